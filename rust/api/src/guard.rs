@@ -1,9 +1,6 @@
 //! The checks that every request passes, and the headers of every response.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, PoisonError},
-};
+use std::sync::{Mutex, PoisonError};
 
 use axum::{
     Extension,
@@ -12,7 +9,11 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use synced_protocol::{network::Network, rate_limit::TokenBucket, time::Micros};
+use synced_protocol::{
+    network::Network,
+    rate_limit::{Buckets, TokenBucket},
+    time::Micros,
+};
 use synced_transport::clock;
 
 use crate::{
@@ -31,7 +32,7 @@ pub(crate) struct Guard {
     tokens: Option<Tokens>,
     /// Each token has one bucket and each anonymous site another, so that strangers use up nothing
     /// of the operator's.
-    rates: Mutex<BTreeMap<(Access, Option<Network>), TokenBucket>>,
+    rates: Mutex<Buckets<(Access, Option<Network>)>>,
 }
 
 impl Guard {
@@ -89,15 +90,9 @@ impl Guard {
             Access::Certificate => return true,
         };
         let mut rates = self.rates.lock().unwrap_or_else(PoisonError::into_inner);
-        if rates.len() >= limits::SITES_MAX && !rates.contains_key(&(access, site)) {
-            // Anonymous sites are sorted first.
-            rates.pop_first();
-        }
-        let full = || TokenBucket::new(limit, now);
-        rates
-            .entry((access, site))
-            .or_insert_with(full)
-            .take(now, 1)
+        let (key, full) = ((access, site), || TokenBucket::new(limit, now));
+        (site.is_none() || rates.has_room(now, &key, limits::SITES_MAX))
+            && rates.entry(now, key, full).take(now, 1)
     }
 }
 
@@ -186,7 +181,7 @@ mod tests {
         for number in 0..2 * limits::SITES_MAX as u32 {
             guard.admits(Micros::from_secs(1), Access::Anonymous, site(number));
         }
-        assert_eq!(guard.rates.lock().unwrap().len(), limits::SITES_MAX);
+        assert_eq!(guard.rates.lock().unwrap().key_count(), limits::SITES_MAX);
         assert_eq!(admitted(Access::ReadOnly, 1), 0);
         assert_eq!(
             admitted(Access::Operator, 0),

@@ -2,7 +2,10 @@
 
 use std::mem;
 
-use crate::time::Micros;
+use crate::{
+    rate_limit::{Buckets, RateLimit, TokenBucket},
+    time::Micros,
+};
 
 /// The default minimum interval between two log messages with the same key.
 pub const LOG_THROTTLE_INTERVAL: Micros = Micros::from_secs(60);
@@ -14,15 +17,13 @@ pub const LOG_THROTTLE_INTERVAL: Micros = Micros::from_secs(60);
 #[derive(Debug)]
 pub struct LogThrottle<K = ()> {
     interval: Micros,
-    /// The burst allowance: the time by which a key's messages may run ahead of the sustained rate.
-    tolerance: Micros,
+    limit: RateLimit,
     keys_max: usize,
-    /// Recently logged keys, each with the time at which its full burst is available again.
-    recent: Vec<(K, Micros)>,
+    recent: Buckets<K>,
     suppressed: u64,
 }
 
-impl<K: PartialEq> LogThrottle<K> {
+impl<K: Ord> LogThrottle<K> {
     /// Allows one message per key and [`LOG_THROTTLE_INTERVAL`]. While `keys_max` keys are being
     /// throttled, messages with other keys are suppressed too.
     #[must_use]
@@ -32,12 +33,12 @@ impl<K: PartialEq> LogThrottle<K> {
 
     /// Like [`new`](Self::new), but allows `burst` messages at once, then one per `interval`.
     #[must_use]
-    pub const fn with_rate(keys_max: usize, interval: Micros, burst: u64) -> Self {
+    pub const fn with_rate(keys_max: usize, interval: Micros, burst: u32) -> Self {
         Self {
             interval,
-            tolerance: Micros(interval.0.saturating_mul(burst.saturating_sub(1))),
+            limit: RateLimit::of_interval(interval, burst),
             keys_max,
-            recent: Vec::new(),
+            recent: Buckets::new(),
             suppressed: 0,
         }
     }
@@ -45,17 +46,15 @@ impl<K: PartialEq> LogThrottle<K> {
     /// Returns `None` if a message with this key must be suppressed. Otherwise returns the number
     /// of messages, with any key, that were suppressed since the last logged message.
     pub fn check(&mut self, now: Micros, key: K) -> Option<u64> {
-        self.recent.retain(|(_, full_at)| *full_at > now);
-        let has_room = self.recent.len() < self.keys_max;
-        match self.recent.iter_mut().find(|(known, _)| *known == key) {
-            Some((_, full_at)) if full_at.since(now) <= self.tolerance => {
-                *full_at = *full_at + self.interval;
-            }
-            None if has_room => self.recent.push((key, now + self.interval)),
-            _ => {
-                self.suppressed += 1;
-                return None;
-            }
+        let (full, cost) = (
+            || TokenBucket::new(self.limit, now),
+            self.interval.0 as usize,
+        );
+        if !self.recent.has_room(now, &key, self.keys_max)
+            || !self.recent.entry(now, key, full).take(now, cost)
+        {
+            self.suppressed += 1;
+            return None;
         }
         Some(mem::take(&mut self.suppressed))
     }

@@ -1,6 +1,13 @@
-//! Token bucket rate limits.
+//! Rate limits: one token bucket, and one table of buckets that forgets its idle keys.
+
+use std::collections::BTreeMap;
 
 use crate::time::Micros;
+
+/// A table with fewer keys keeps its idle ones, which saves allocating them again.
+pub const KEPT_KEYS: usize = 64;
+/// The shortest time between two searches for idle keys, each of which visits the whole table.
+const EVICTION_INTERVAL: Micros = Micros::from_secs(1);
 
 /// A sustained rate and a burst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,6 +23,15 @@ impl RateLimit {
     #[must_use]
     pub const fn new(per_second: u32, burst: u32) -> Self {
         Self { per_second, burst }
+    }
+
+    /// A limit of one event per `interval`, with bursts of up to `burst` events. A token is one
+    /// microsecond, so an event costs `interval`. A burst spans at most 71 minutes.
+    #[must_use]
+    pub const fn of_interval(interval: Micros, burst: u32) -> Self {
+        let span = interval.0.saturating_mul(burst as u64);
+        let fits = span <= u32::MAX as u64;
+        Self::new(1_000_000, if fits { span as u32 } else { u32::MAX })
     }
 
     /// The same rate, with a burst of at least `burst_min`.
@@ -44,7 +60,7 @@ impl RateLimit {
 const TOKEN: i64 = 1_000_000;
 
 /// A token bucket that starts full.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Copy)]
 pub struct TokenBucket {
     rate: RateLimit,
     /// The fill level, in millionths of a token.
@@ -67,6 +83,22 @@ impl TokenBucket {
     pub fn set_rate(&mut self, now: Micros, per_second: u32) {
         self.fill(now);
         self.rate.per_second = per_second;
+    }
+
+    /// Adopts a limit as of the last use, and fills the bucket up to `now`. Returns the tokens that
+    /// it has earned but cannot hold.
+    pub fn refill(&mut self, now: Micros, limit: RateLimit) -> usize {
+        self.rate = limit;
+        self.level = self.level.min(self.capacity());
+        let excess = self.unbounded_level_at(now).saturating_sub(self.capacity());
+        self.fill(now);
+        whole_tokens(excess)
+    }
+
+    /// The number of tokens that can be taken.
+    #[must_use]
+    pub fn available(&self, now: Micros) -> usize {
+        whole_tokens(self.level_at(now))
     }
 
     /// Whether at least `tokens` tokens are available.
@@ -107,8 +139,10 @@ impl TokenBucket {
 
     /// Returns `tokens` to the bucket, up to the burst.
     pub fn refund(&mut self, tokens: usize) {
-        let full = i64::from(self.rate.burst) * TOKEN;
-        self.level = self.level.saturating_add(micro_tokens(tokens)).min(full);
+        self.level = self
+            .level
+            .saturating_add(micro_tokens(tokens))
+            .min(self.capacity());
     }
 
     /// Returns the time at which `tokens` tokens will be available, assuming that none are taken
@@ -126,12 +160,109 @@ impl TokenBucket {
         self.filled_at = self.filled_at.max(now);
     }
 
+    const fn capacity(&self) -> i64 {
+        self.rate.burst as i64 * TOKEN
+    }
+
     fn level_at(&self, now: Micros) -> i64 {
+        self.unbounded_level_at(now).min(self.capacity())
+    }
+
+    fn unbounded_level_at(&self, now: Micros) -> i64 {
         let elapsed = i64::try_from(now.since(self.filled_at).0).unwrap_or(i64::MAX);
         let gained = elapsed.saturating_mul(self.rate.per_second.into());
-        let full = i64::from(self.rate.burst) * TOKEN;
-        self.level.saturating_add(gained).min(full)
+        self.level.saturating_add(gained)
     }
+}
+
+/// One or more token buckets, as an entry of [`Buckets`].
+pub trait Idle {
+    /// Whether a new entry would allow the same, so that this one can be forgotten.
+    fn is_idle(&self, now: Micros) -> bool;
+}
+
+impl Idle for TokenBucket {
+    fn is_idle(&self, now: Micros) -> bool {
+        self.level_at(now) == self.capacity()
+    }
+}
+
+impl<const N: usize> Idle for [TokenBucket; N] {
+    fn is_idle(&self, now: Micros) -> bool {
+        self.iter().all(|bucket| bucket.is_idle(now))
+    }
+}
+
+/// The token buckets of each key. Beyond [`KEPT_KEYS`], an [idle](Idle) key is forgotten within a
+/// second of further use.
+#[derive(Debug)]
+pub struct Buckets<K, V = TokenBucket> {
+    entries: BTreeMap<K, V>,
+    evict_at: Micros,
+}
+
+impl<K: Ord, V: Idle> Buckets<K, V> {
+    /// Creates an empty table.
+    #[must_use]
+    pub const fn new() -> Self {
+        Self {
+            entries: BTreeMap::new(),
+            evict_at: Micros::ZERO,
+        }
+    }
+
+    /// Returns the entry of a key, which `full` creates if the key is unknown or forgotten.
+    pub fn entry(&mut self, now: Micros, key: K, full: impl FnOnce() -> V) -> &mut V {
+        self.evict(now, KEPT_KEYS);
+        self.entries.entry(key).or_insert_with(full)
+    }
+
+    /// Whether an [entry](Self::entry) for this key keeps the table within `keys_max` keys, or adds
+    /// none. Keys that cost their sender nothing need such a bound.
+    pub fn has_room(&mut self, now: Micros, key: &K, keys_max: usize) -> bool {
+        self.evict(now, keys_max);
+        self.entries.len() < keys_max || self.entries.contains_key(key)
+    }
+
+    /// Returns `None` for a key that has used nothing recently.
+    #[must_use]
+    pub fn get(&self, key: &K) -> Option<&V> {
+        self.entries.get(key)
+    }
+
+    /// Returns `None` for a key that has used nothing recently.
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        self.entries.get_mut(key)
+    }
+
+    /// The number of keys that are remembered.
+    #[must_use]
+    pub fn key_count(&self) -> usize {
+        self.entries.len()
+    }
+
+    fn evict(&mut self, now: Micros, keys_min: usize) {
+        if self.entries.len() >= keys_min && now >= self.evict_at {
+            self.evict_at = now + EVICTION_INTERVAL;
+            self.entries.retain(|_, entry| !entry.is_idle(now));
+        }
+    }
+}
+
+impl<K: Ord, V: Idle> Default for Buckets<K, V> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<K, V: Idle> Idle for Buckets<K, V> {
+    fn is_idle(&self, now: Micros) -> bool {
+        self.entries.values().all(|entry| entry.is_idle(now))
+    }
+}
+
+fn whole_tokens(level: i64) -> usize {
+    usize::try_from(level.max(0) / TOKEN).unwrap_or(usize::MAX)
 }
 
 fn micro_tokens(tokens: usize) -> i64 {
@@ -154,6 +285,19 @@ mod tests {
         assert_eq!(bucket.ready_at(1), T0 + Micros(100_000));
         assert!(!bucket.take(T0 + Micros(99_999), 1));
         assert!(bucket.take(T0 + Micros(100_000), 1));
+    }
+
+    #[test]
+    fn a_table_forgets_only_idle_keys() {
+        let mut table = Buckets::new();
+        let full = |now| move || TokenBucket::new(RateLimit::new(1, 1), now);
+        table.entry(T0, 0, full(T0)).overdraw(T0, 2_000);
+        for key in 1..1_000 {
+            let now = T0 + Micros::from_secs(key);
+            assert!(table.entry(now, key, full(now)).take(now, 1));
+            assert!(!table.entry(now, 0, full(now)).take(now, 1));
+            assert!(table.key_count() <= KEPT_KEYS);
+        }
     }
 
     proptest! {

@@ -78,8 +78,6 @@ pub const TALLY_INTERVAL: Micros = Micros::from_millis(250);
 /// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. Shorter datagrams are no
 /// cheaper to process.
 pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;
-/// Idle networks are evicted once this many networks are tracked.
-pub const NETWORKS_COUNTED_MIN: usize = 64;
 /// The maximum number of live values that the players of a room stream at the same time. Further
 /// values are not relayed.
 pub const STREAMED_VALUES_MAX: usize = 1 << 17;

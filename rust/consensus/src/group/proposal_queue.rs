@@ -4,7 +4,10 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use raft::eraftpb::Entry;
-use synced_protocol::time::Micros;
+use synced_protocol::{
+    rate_limit::{RateLimit, TokenBucket},
+    time::Micros,
+};
 
 /// A batch of this many bytes is proposed even if others are in flight.
 const BATCH_BYTES: usize = 64 * 1024;
@@ -13,7 +16,8 @@ const BATCH_BYTES: usize = 64 * 1024;
 const BATCH_INTERVAL_MAX: Micros = Micros::from_millis(4);
 /// How far a group that shares its servers may get ahead of one batch per [`BATCH_INTERVAL_MAX`].
 /// A batch costs them the same wake-ups whatever its size, so a flood could take all their time.
-const BATCH_BURST: Micros = Micros(8 * BATCH_INTERVAL_MAX.0);
+const BATCHES: RateLimit = RateLimit::of_interval(BATCH_INTERVAL_MAX, 8);
+const BATCH_COST: usize = BATCH_INTERVAL_MAX.0 as usize;
 
 /// Proposals that are not committed yet.
 #[derive(Debug, Default)]
@@ -27,8 +31,8 @@ pub(super) struct ProposalQueue {
     last: u64,
     /// The time at which the last batch was proposed.
     proposed_at: Micros,
-    /// The time at which the batches so far would have ended at the shared rate.
-    paid_until: Micros,
+    /// `None` before the first batch.
+    batches: Option<TokenBucket>,
     /// Whether the queued proposals must not wait for those in flight.
     is_expedited: bool,
 }
@@ -81,7 +85,8 @@ impl ProposalQueue {
 
     /// Returns whether the next batch must wait for its [deadline](Self::deadline).
     pub(super) fn has_used_burst(&self) -> bool {
-        self.paid_until + BATCH_INTERVAL_MAX > self.proposed_at + BATCH_BURST
+        self.batches
+            .is_some_and(|batches| !batches.has(self.proposed_at, BATCH_COST))
     }
 
     /// Returns whether `committed` covers every entry that was proposed to raft-rs.
@@ -97,7 +102,9 @@ impl ProposalQueue {
 
     /// Records that a batch was proposed to raft-rs, and the log index of its last entry.
     pub(super) fn record_batch(&mut self, now: Micros, last: u64) {
-        self.paid_until = (self.paid_until.max(now) + BATCH_INTERVAL_MAX).min(now + BATCH_BURST);
+        let batches = self.batches.get_or_insert(TokenBucket::new(BATCHES, now));
+        // Urgent batches do not wait for the limit, and must not leave a debt.
+        batches.take(now, BATCH_COST.min(batches.available(now)));
         (self.proposed_at, self.last) = (now, last);
     }
 }

@@ -1,18 +1,10 @@
 //! Limits how often an address or an account can guess codes and passwords, and ask for rooms.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
     message::{AccountHash, NetworkHash},
-    rate_limit::{RateLimit, TokenBucket},
-    time::Micros,
+    rate_limit::RateLimit,
 };
-
-use crate::config::NETWORKS_COUNTED_MIN;
-
-/// Each bucket refills completely in two minutes.
-const BUCKET: RateLimit = RateLimit::new(10, 1_200);
 
 /// The party that an attempt or a room counts against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -49,7 +41,7 @@ impl Requesters {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Attempt {
     /// A wrong code or password: 20 at once, then 10 a minute.
     Guess,
@@ -63,55 +55,15 @@ pub(crate) enum Attempt {
 }
 
 impl Attempt {
-    const fn cost(self) -> usize {
+    /// The limit of each kind. It refills completely in two minutes.
+    pub(super) const LIMITS: [RateLimit; 4] = [RateLimit::new(10, 1_200); 4];
+
+    pub(super) const fn cost(self) -> usize {
         match self {
             Self::Guess => 60,
             Self::Name => 33,
             Self::Create => 40,
             Self::Search => 5,
-        }
-    }
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct Attempts {
-    buckets: BTreeMap<(Requester, Attempt), TokenBucket>,
-    /// The number of buckets that were left after full ones were last evicted.
-    kept: usize,
-}
-
-impl Attempts {
-    /// Charges an attempt to the account and the site. Returns `false`, and charges nothing, if
-    /// either has used up its attempts.
-    pub(crate) fn take(&mut self, now: Micros, who: Requesters, attempt: Attempt) -> bool {
-        if self.buckets.len() >= NETWORKS_COUNTED_MIN.max(2 * self.kept) {
-            self.buckets
-                .retain(|_, bucket| !bucket.has(now, BUCKET.burst as usize));
-            self.kept = self.buckets.len();
-        }
-        let has_left = |requester| {
-            self.buckets
-                .get(&(requester, attempt))
-                .is_none_or(|bucket| bucket.has(now, attempt.cost()))
-        };
-        if !who.iter().all(has_left) {
-            return false;
-        }
-        for requester in who.iter() {
-            let bucket = self.buckets.entry((requester, attempt));
-            bucket
-                .or_insert_with(|| TokenBucket::new(BUCKET, now))
-                .take(now, attempt.cost());
-        }
-        true
-    }
-
-    /// Takes back the charge for an attempt that turned out not to be one.
-    pub(crate) fn refund(&mut self, who: Requesters, attempt: Attempt) {
-        for requester in who.iter() {
-            if let Some(bucket) = self.buckets.get_mut(&(requester, attempt)) {
-                bucket.refund(attempt.cost());
-            }
         }
     }
 }

@@ -5,6 +5,7 @@
 
 use synced_protocol::{
     limits::{MAX_DATAGRAM_BYTES, PACKET_OVERHEAD_BYTES},
+    rate_limit::{RateLimit, TokenBucket},
     time::Micros,
 };
 
@@ -39,8 +40,8 @@ pub(crate) struct Budget {
     link_limit: Option<u32>,
     load_limit: Option<u32>,
     updated_at: Micros,
-    /// The bytes that each class may send. Negative after a class has sent more.
-    credit: [f32; 2],
+    /// The bytes that each class may send.
+    credit: [TokenBucket; 2],
     /// The recent rate of each class, in bytes per second.
     live_rates: [f32; 2],
     frame_rate: f32,
@@ -53,20 +54,18 @@ pub(crate) struct Budget {
 
 impl Budget {
     pub(crate) fn new(rate: u32, now: Micros) -> Self {
-        let mut budget = Self {
+        Self {
             rate: rate as f32,
             link_limit: None,
             load_limit: None,
             updated_at: now,
-            credit: [0.0; 2],
+            credit: [TokenBucket::new(class_limit(rate as f32), now); 2],
             live_rates: [0.0; 2],
             frame_rate: 0.0,
             message_rate: 0.0,
             frame_bytes: 0,
             packet_space: 0,
-        };
-        budget.credit = [budget.credit_max(); 2];
-        budget
+        }
     }
 
     pub(crate) fn set_link_limit(&mut self, now: Micros, limit: Option<u32>) {
@@ -102,7 +101,7 @@ impl Budget {
     /// Returns the payload that a class may send now, in bytes.
     pub(crate) fn allowance(mut self, now: Micros, class: LiveClass) -> usize {
         self.advance(now);
-        let credit = self.credit[class as usize].max(0.0) as usize;
+        let credit = self.credit[class as usize].available(now);
         let overhead = PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
         credit.saturating_sub(credit.div_ceil(MAX_DATAGRAM_BYTES + overhead) * overhead)
     }
@@ -117,7 +116,7 @@ impl Budget {
             self.packet_space = MAX_DATAGRAM_BYTES.saturating_sub(payload);
             bytes += PACKET_OVERHEAD_BYTES;
         }
-        self.credit[class as usize] -= bytes as f32;
+        self.credit[class as usize].overdraw(now, bytes);
         self.live_rates[class as usize] += bytes as f32 / seconds(BUDGET_AVERAGE_TIME);
     }
 
@@ -158,9 +157,11 @@ impl Budget {
         (self.updated_at, self.frame_bytes, self.packet_space) = (now, 0, 0);
 
         // What one class cannot store goes to the other.
-        let (gain, max) = (self.rate_for_live() * elapsed / 2.0, self.credit_max());
-        let [a, b] = self.credit.map(|credit| credit.min(max) + gain);
-        self.credit = [(a, b), (b, a)].map(|(own, other)| (own + (other - max).max(0.0)).min(max));
+        let limit = class_limit(self.rate_for_live());
+        let [trackers, values] = &mut self.credit;
+        let excess = [trackers.refill(now, limit), values.refill(now, limit)];
+        values.refund(excess[0]);
+        trackers.refund(excess[1]);
     }
 
     fn rate_for_live(&self) -> f32 {
@@ -169,13 +170,17 @@ impl Budget {
         let left = (left - self.message_rate).max(left * (1.0 - MESSAGE_SHARE_MAX));
         self.load_limit.map_or(left, |limit| left.min(limit as f32))
     }
+}
 
-    /// Even the lowest rate must allow the largest datagram eventually.
-    fn credit_max(&self) -> f32 {
-        let packet = MAX_DATAGRAM_BYTES + PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
-        (self.rate_for_live() * seconds(BUDGET_BURST_TIME))
-            .clamp(packet as f32, BUDGET_BURST_BYTES_MAX as f32)
-    }
+/// Returns the limit of one class if both have `rate` bytes per second. Even the lowest rate must
+/// allow the largest datagram eventually.
+fn class_limit(rate: f32) -> RateLimit {
+    let packet = MAX_DATAGRAM_BYTES + PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
+    let burst = (rate * seconds(BUDGET_BURST_TIME)) as usize;
+    RateLimit::new(
+        rate as u32 / 2,
+        burst.clamp(packet, BUDGET_BURST_BYTES_MAX) as u32,
+    )
 }
 
 fn seconds(time: Micros) -> f32 {

@@ -7,6 +7,7 @@ use synced_protocol::{
     link::{CloseCode, ConnectionId},
     message::{Hello, NetworkHash, Refusal},
     network::Resource,
+    rate_limit::TokenBucket,
     room::RoomRefusal,
     time::Micros,
 };
@@ -97,15 +98,8 @@ impl Gateway<'_> {
         bytes: usize,
     ) -> bool {
         let is_taken = self
-            .port
-            .ledger
-            .quota(now, network, traffic)
-            .is_none_or(|all_rooms| {
-                self.clients.quotas[traffic as usize]
-                    .of(now, network)
-                    .take(now, bytes)
-                    && all_rooms.take(now, bytes)
-            });
+            .quotas(now, id, network, traffic)
+            .is_none_or(|quotas| quotas.into_iter().all(|quota| quota.take(now, bytes)));
         if !is_taken && let Some(client) = self.clients.connections.get(&id) {
             let (limit, effect) = match traffic {
                 Traffic::Changes => ("changes", "proposals are rejected"),
@@ -125,14 +119,24 @@ impl Gateway<'_> {
     /// Charges a client's network for the existing nodes that its proposal has sent to others.
     pub(crate) fn charge_revealed(&mut self, now: Micros, id: ConnectionId, bytes: usize) {
         let network = self.network(id);
-        if bytes > 0
-            && let Some(all_rooms) = self.port.ledger.quota(now, network, Traffic::Changes)
+        for quota in self
+            .quotas(now, id, network, Traffic::Changes)
+            .into_iter()
+            .flatten()
         {
-            all_rooms.overdraw(now, bytes);
-            self.clients.quotas[Traffic::Changes as usize]
-                .of(now, network)
-                .overdraw(now, bytes);
+            quota.overdraw(now, bytes);
         }
+    }
+
+    fn quotas(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        network: NetworkHash,
+        traffic: Traffic,
+    ) -> Option<[&mut TokenBucket; 2]> {
+        let room = self.port.room_of(id)?;
+        self.port.ledger.quotas(now, network, room, traffic)
     }
 
     /// Reserves memory for data that will wait for a client, or from it.

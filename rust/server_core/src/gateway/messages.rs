@@ -1,6 +1,11 @@
 //! Limits the messages that one player receives, and shares that limit among their senders.
 
-use synced_protocol::{id::PlayerId, limits::PACKET_OVERHEAD_BYTES, time::Micros};
+use synced_protocol::{
+    id::PlayerId,
+    limits::PACKET_OVERHEAD_BYTES,
+    rate_limit::{RateLimit, TokenBucket},
+    time::Micros,
+};
 
 use crate::config::{MESSAGE_BURST_BYTES_MIN, MESSAGE_BURST_TIME};
 
@@ -17,9 +22,8 @@ pub(crate) struct MessageSender {
 /// sent little. Players who flood therefore cannot displace their messages.
 #[derive(Debug, Default)]
 pub(super) struct MessageCredit {
-    /// The bytes that were sent beyond the rate.
-    used: f32,
-    updated_at: Micros,
+    /// `None` before the first message.
+    bytes: Option<TokenBucket>,
     /// The bytes from each sender since `counted_from`, ordered by sender.
     senders: Vec<(PlayerId, f32)>,
     counted_from: Micros,
@@ -35,9 +39,11 @@ impl MessageCredit {
         sender: MessageSender,
         payload: usize,
     ) -> bool {
-        let bytes_in = |time: Micros| rate * time.0 as f32 * 1e-6;
-        self.used = (self.used - bytes_in(now.since(self.updated_at))).max(0.0);
-        self.updated_at = now;
+        let earned = rate * MESSAGE_BURST_TIME.as_secs_f64() as f32;
+        let burst = earned.max(MESSAGE_BURST_BYTES_MIN as f32);
+        let limit = RateLimit::new(rate as u32, burst as u32);
+        let credit = self.bytes.get_or_insert(TokenBucket::new(limit, now));
+        credit.refill(now, limit);
         if now.since(self.counted_from) >= MESSAGE_BURST_TIME {
             self.senders.clear();
             self.counted_from = now;
@@ -46,22 +52,21 @@ impl MessageCredit {
             .senders
             .binary_search_by_key(&sender.player, |(id, _)| *id);
         let sent = index.map_or(0.0, |index| self.senders[index].1);
-        let burst = bytes_in(MESSAGE_BURST_TIME).max(MESSAGE_BURST_BYTES_MIN as f32);
         let share = if sender.is_host {
             0.5
         } else {
             0.25 / self.senders.len().max(2) as f32
         };
-        let ceiling = match (sent < share * bytes_in(MESSAGE_BURST_TIME), sender.is_host) {
-            (true, true) => 1.0,
-            (true, false) => 0.75,
+        let reserve = match (sent < share * earned, sender.is_host) {
+            (true, true) => 0.0,
+            (true, false) => 0.25,
             (false, _) => 0.5,
         };
-        if self.used >= ceiling * burst {
+        if credit.available(now) as f32 <= reserve * burst {
             return false;
         }
         let bytes = (payload + PACKET_OVERHEAD_BYTES) as f32;
-        self.used += bytes;
+        credit.overdraw(now, bytes as usize);
         match index {
             Ok(index) => self.senders[index].1 += bytes,
             Err(index) => self.senders.insert(index, (sender.player, bytes)),

@@ -21,7 +21,7 @@ pub(crate) mod event;
 mod inbound;
 pub(crate) mod ledger;
 pub(crate) mod messages;
-mod network_limits;
+mod network_hash;
 pub(crate) mod outbound;
 mod outbox;
 mod overload;
@@ -47,13 +47,8 @@ use synced_protocol::{
 };
 
 use self::{
-    connection::Connection,
-    event::ConnectionState,
-    ledger::{Traffic, price},
-    network_limits::NetworkBuckets,
-    pacing::ProposalPacer,
-    port::PlayerPort,
-    relay_batch::RelayBatch,
+    connection::Connection, event::ConnectionState, ledger::price, pacing::ProposalPacer,
+    port::PlayerPort, relay_batch::RelayBatch,
 };
 use crate::{
     stats::BudgetStats,
@@ -71,8 +66,6 @@ pub(crate) struct Clients {
     /// Connections that were detached from their player, with their former state.
     released: VecDeque<(ConnectionId, ConnectionState)>,
     timers: Timers<Timer>,
-    /// The quotas in this room, by [`Traffic`].
-    quotas: [NetworkBuckets; 3],
     pacer: ProposalPacer,
     relay_batch: RelayBatch,
     /// Whether watching clients need a leader update.
@@ -93,7 +86,7 @@ enum Timer {
     Backlog(ConnectionId),
     LeaderUpdate(ConnectionId),
     HelloRetry(ConnectionId),
-    Pace(NetworkHash),
+    Pace(GroupId, NetworkHash),
 }
 
 impl Clients {
@@ -104,8 +97,7 @@ impl Clients {
             joined_changes: 0,
             released: VecDeque::new(),
             timers: Timers::new(),
-            quotas: Traffic::QUOTAS.map(NetworkBuckets::new),
-            pacer: ProposalPacer::new(),
+            pacer: ProposalPacer::default(),
             relay_batch: RelayBatch::default(),
             has_leader_update: false,
         }

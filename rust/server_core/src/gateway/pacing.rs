@@ -7,15 +7,14 @@ use bytes::Bytes;
 use synced_protocol::{
     control,
     id::{ClientSeq, PlayerId},
-    link::ConnectionId,
+    link::{CloseCode, ConnectionId},
     message::{ClientMessage, NetworkHash},
     mutation::Rejection,
     network::is_fair_share,
-    time::Micros,
 };
 
-use super::{event::Proposal, network_limits::NetworkBuckets};
-use crate::config::{NETWORK_PACE, PACED_BYTES_MAX, WAITING_PROPOSALS_MAX};
+use super::event::Proposal;
+use crate::config::{PACED_BYTES_MAX, WAITING_PROPOSALS_MAX};
 
 /// The memory of a waiting proposal without its frame.
 const ENTRY_BYTES: usize = 2 * size_of::<WaitingProposal>();
@@ -26,29 +25,25 @@ pub(crate) struct WaitingProposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
-    /// The cost against [`NETWORK_PACE`], in bytes.
+    /// The cost against [`NETWORK_PACE`](crate::config::NETWORK_PACE), in bytes.
     pub(crate) cost: usize,
     /// An error if the proposal exceeds a limit. Such a proposal is queued only so that its
     /// rejection is sent in order.
     pub(crate) frame: Result<Bytes, Rejection>,
 }
 
-/// The result of queuing a proposal.
-#[derive(Debug)]
-pub(crate) enum Paced {
-    /// The proposal exceeds a limit, and its rejection need not wait for earlier proposals.
-    Rejected(Rejection),
-    /// The proposal is queued. The value is the time at which its site's first queued proposal is
-    /// due.
-    Waits(Micros),
-    /// The connection has too many waiting proposals.
-    Flooding,
+/// The answer of the gateway's limits to a proposal.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Admitted {
+    Pass,
+    /// The proposal, or its rejection, is queued behind the earlier ones of its site.
+    Wait,
+    Refuse(Rejection),
 }
 
-/// A queue of waiting proposals for each [site](NetworkHash::site).
-#[derive(Debug)]
+/// A queue of waiting proposals for each [site](NetworkHash::site). The ledger has their pace.
+#[derive(Debug, Default)]
 pub(crate) struct ProposalPacer {
-    buckets: NetworkBuckets,
     /// Contains only the sites that have waiting proposals.
     queues: BTreeMap<NetworkHash, SiteQueue>,
     /// For each connection with waiting proposals: its site, and the number of those proposals.
@@ -69,29 +64,12 @@ impl WaitingProposal {
 }
 
 impl ProposalPacer {
-    pub(crate) const fn new() -> Self {
-        Self {
-            buckets: NetworkBuckets::new(NETWORK_PACE),
-            queues: BTreeMap::new(),
-            connections: BTreeMap::new(),
-            bytes: 0,
-        }
-    }
-
-    /// Returns whether a proposal may pass at once, and charges its cost if so. It may pass if its
-    /// site has no queued proposals and is within the rate.
-    pub(crate) fn try_pass(&mut self, now: Micros, site: NetworkHash, cost: usize) -> bool {
-        site == NetworkHash::UNKNOWN
-            || !self.queues.contains_key(&site) && self.buckets.of(now, site).take(now, cost)
-    }
-
-    /// Queues a proposal behind the waiting ones of its site.
+    /// Queues a proposal behind the waiting ones of its site. Fails if its connection has too many.
     pub(crate) fn enqueue(
         &mut self,
-        now: Micros,
         site: NetworkHash,
         mut proposal: WaitingProposal,
-    ) -> Paced {
+    ) -> Result<Admitted, CloseCode> {
         if let Ok(frame) = &proposal.frame {
             let has_room = self.has_room(site, proposal.bytes());
             // The frame is copied, because it is a slice of a larger receive buffer.
@@ -103,12 +81,12 @@ impl ProposalPacer {
         let own = own.map_or(0, |(_, count)| *count);
         if let Err(reason) = proposal.frame {
             if own == 0 {
-                return Paced::Rejected(reason);
+                return Ok(Admitted::Refuse(reason));
             }
             proposal.cost = 0;
         }
         if own >= WAITING_PROPOSALS_MAX {
-            return Paced::Flooding;
+            return Err(CloseCode::Flooding);
         }
         self.connections
             .insert(proposal.connection, (site, own + 1));
@@ -116,7 +94,7 @@ impl ProposalPacer {
         queue.bytes += proposal.bytes();
         self.bytes += proposal.bytes();
         queue.proposals.push_back(proposal);
-        Paced::Waits(self.next_at(now, site).unwrap_or(now))
+        Ok(Admitted::Wait)
     }
 
     /// Drops the waiting proposals of a connection. Its client repeats them if it resumes.
@@ -146,12 +124,10 @@ impl ProposalPacer {
         self.queues.iter().map(|(site, queue)| (*site, queue.bytes))
     }
 
-    /// Returns a site's next proposal with its cost, if it is due.
-    pub(crate) fn pop_due(&mut self, now: Micros, site: NetworkHash) -> Option<(Proposal, usize)> {
+    /// Removes a site's next proposal.
+    pub(crate) fn pop(&mut self, site: NetworkHash) -> Option<Proposal> {
         let queue = self.queues.get_mut(&site)?;
-        let bucket = self.buckets.of(now, site);
-        let is_due = |first: &mut WaitingProposal| bucket.take(now, first.cost);
-        let due = queue.proposals.pop_front_if(is_due)?;
+        let due = queue.proposals.pop_front()?;
         queue.bytes -= due.bytes();
         self.bytes -= due.bytes();
         if queue.proposals.is_empty() {
@@ -165,18 +141,17 @@ impl ProposalPacer {
             Ok(ClientMessage::Propose { transaction, .. }) => Ok((transaction, frame)),
             _ => Err(Rejection::TooMany),
         });
-        let proposal = Proposal {
+        Some(Proposal {
             connection: due.connection,
             player: due.player,
             seq: due.seq,
             content,
-        };
-        Some((proposal, due.cost))
+        })
     }
 
-    pub(crate) fn next_at(&mut self, now: Micros, site: NetworkHash) -> Option<Micros> {
-        let first = self.queues.get(&site)?.proposals.front()?;
-        Some(self.buckets.of(now, site).ready_at(first.cost))
+    /// Returns the cost of a site's next proposal, or `None` if none waits.
+    pub(crate) fn next_cost(&self, site: NetworkHash) -> Option<usize> {
+        Some(self.queues.get(&site)?.proposals.front()?.cost)
     }
 }
 
@@ -184,7 +159,6 @@ impl ProposalPacer {
 mod tests {
     use super::*;
 
-    const NOW: Micros = Micros::from_secs(100);
     const FRAME: Bytes = Bytes::from_static(&[0; 32 * 1024]);
 
     fn proposal(connection: u64, seq: u64) -> WaitingProposal {
@@ -192,41 +166,36 @@ mod tests {
             connection: ConnectionId(connection),
             player: PlayerId(1),
             seq: ClientSeq(seq),
-            cost: NETWORK_PACE.burst as usize / 2,
+            cost: FRAME.len(),
             frame: Ok(FRAME),
         }
     }
 
     #[test]
     fn excess_proposals_are_queued_in_order_without_delaying_other_sites() {
-        let mut pace = ProposalPacer::new();
+        let mut pace = ProposalPacer::default();
         let [greedy, other] = [1, 2].map(NetworkHash);
-        let mut waits = |site: NetworkHash, seq| {
-            let proposal = proposal(site.0, seq);
-            !pace.try_pass(NOW, site, proposal.cost)
-                && matches!(pace.enqueue(NOW, site, proposal), Paced::Waits(_))
-        };
-        assert_eq!(
-            [1, 2, 3, 4].map(|seq| waits(greedy, seq)),
-            [false, false, true, true]
-        );
-        assert!(!waits(other, 1) && !waits(NetworkHash::UNKNOWN, 1));
-        assert!(pace.pop_due(NOW, greedy).is_none());
         for seq in [3, 4] {
-            let due = pace.next_at(NOW, greedy).unwrap();
-            let (next, _) = pace.pop_due(due, greedy).unwrap();
-            assert_eq!(next.seq, ClientSeq(seq));
+            assert_eq!(pace.enqueue(greedy, proposal(1, seq)), Ok(Admitted::Wait));
         }
-        assert_eq!(pace.next_at(NOW, greedy), None);
+        assert_eq!(
+            [greedy, other].map(|site| pace.next_cost(site)),
+            [Some(FRAME.len()), None]
+        );
+        for seq in [3, 4] {
+            assert_eq!(pace.pop(greedy).unwrap().seq, ClientSeq(seq));
+        }
+        assert_eq!(pace.next_cost(greedy), None);
         assert_eq!((pace.bytes, pace.connections.len()), (0, 0));
     }
 
     #[test]
     fn sites_share_one_queue_limit_and_free_their_share_on_release() {
-        let mut pace = ProposalPacer::new();
+        let mut pace = ProposalPacer::default();
         for (site, fraction) in [(1, 2), (2, 4), (3, 8)] {
             for seq in 0..1_100 {
-                pace.enqueue(NOW, NetworkHash(site), proposal(site, seq));
+                pace.enqueue(NetworkHash(site), proposal(site, seq))
+                    .unwrap();
             }
             let own = pace.queues[&NetworkHash(site)].bytes;
             assert!(

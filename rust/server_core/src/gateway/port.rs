@@ -18,13 +18,12 @@ use synced_protocol::{
 
 use super::{
     admission::Admission,
-    attempts::Attempts,
     backlog::PartEncoder,
     budget::{Budget, LiveClass},
     connection::Connection,
     counters::Counters,
     ledger::Ledger,
-    network_limits,
+    network_hash::network_hash,
     outbox::Outbox,
     overload::Overload,
 };
@@ -51,10 +50,10 @@ pub(crate) struct PlayerPort {
     pub(super) outbox: Outbox,
     overload: Overload,
     pub(crate) admission: Admission,
-    pub(crate) attempts: Attempts,
+
     pub(crate) ledger: Ledger,
     pub(super) parts: PartEncoder,
-    refusal_log: LogThrottle<(IpAddr, Refusal)>,
+    refusal_log: LogThrottle<(IpAddr, String)>,
     limit_log: LogThrottle<(NetworkHash, &'static str)>,
     pub(super) counters: Counters,
     is_stopping: bool,
@@ -71,7 +70,7 @@ impl PlayerPort {
             outbox: Outbox::default(),
             overload: Overload::default(),
             admission: Admission::default(),
-            attempts: Attempts::default(),
+
             ledger: Ledger::new(&config.limits, has_disk),
             parts: PartEncoder::default(),
             refusal_log: LogThrottle::new(REFUSALS_LOGGED_MAX),
@@ -89,9 +88,9 @@ impl PlayerPort {
 
     /// Returns the hash of an address's network. Only servers with the same secret can compute it.
     pub(crate) fn network_hash(&self, address: IpAddr) -> NetworkHash {
-        match network_limits::network_hash(self.secret, address) {
+        match network_hash(self.secret, address) {
             NetworkHash::UNKNOWN if !self.trusts_localhost => {
-                network_limits::network_hash(self.secret, UNTRUSTED_LOCALHOST)
+                network_hash(self.secret, UNTRUSTED_LOCALHOST)
             }
             network => network,
         }
@@ -197,7 +196,10 @@ impl PlayerPort {
         refusal: &Refusal,
         detail: &str,
     ) {
-        if let Some(suppressed) = self.refusal_log.check(now, (remote.ip(), refusal.clone())) {
+        if let Some(suppressed) = self
+            .refusal_log
+            .check(now, (remote.ip(), refusal.to_string()))
+        {
             tracing::info!(connection = id.0, %remote, suppressed, detail, "refused: {refusal}");
         }
     }

@@ -133,7 +133,7 @@ impl Inquiry {
         {
             opening.result = Some(opened);
             if opening.forbidden.is_none() && matches!(opened, Opened::Found(_)) {
-                io.port.attempts.refund(who, Attempt::Create);
+                io.port.ledger.refund_attempt(who, Attempt::Create);
             }
         }
     }
@@ -245,7 +245,7 @@ impl Inquiry {
 
     fn refund_guess(&mut self, guess: Attempt, io: &mut ServerIo<'_>) {
         self.has_paid_for_guess = false;
-        io.port.attempts.refund(self.requesters(), guess);
+        io.port.ledger.refund_attempt(self.requesters(), guess);
     }
 
     /// Finds a room by its code.
@@ -466,7 +466,10 @@ impl Inquiry {
     }
 
     fn charge(&self, attempt: Attempt, io: &mut ServerIo<'_>) -> Result<(), RoomRefusal> {
-        let is_allowed = io.port.attempts.take(io.now, self.requesters(), attempt);
+        let is_allowed = io
+            .port
+            .ledger
+            .take_attempt(io.now, self.requesters(), attempt);
         is_allowed.then_some(()).ok_or(RoomRefusal::TooManyAttempts)
     }
 }

@@ -1,8 +1,12 @@
 //! Limits the rate of new connections per site, before any cryptography is done for them.
 
-use std::{collections::HashMap, net::IpAddr};
+use std::net::IpAddr;
 
-use synced_protocol::{network::Network, rate_limit::TokenBucket, time::Micros};
+use synced_protocol::{
+    network::Network,
+    rate_limit::{Buckets, TokenBucket},
+    time::Micros,
+};
 
 use crate::limits::{SITE_HANDSHAKES, SITES_UNVALIDATED_MAX};
 
@@ -10,14 +14,11 @@ const BURST: usize = SITE_HANDSHAKES.burst as usize;
 /// The share of a site's burst that is reserved for validated addresses, so that packets with a
 /// forged source address cannot lock the site out.
 const VALIDATED_RESERVE: usize = 3 * BURST / 4;
-/// How often idle sites are removed.
-const PRUNE_INTERVAL: Micros = Micros::from_secs(1);
 
 /// The recent connections of each [site](Network::site).
 #[derive(Debug, Default)]
 pub(crate) struct HandshakeRate {
-    sites: HashMap<Network, TokenBucket>,
-    prune_at: Micros,
+    sites: Buckets<Network>,
 }
 
 /// Whether a client has shown that it receives what is sent to its address.
@@ -35,15 +36,11 @@ impl HandshakeRate {
         let Some(site) = Network::of(client).map(Network::site) else {
             return true;
         };
-        if now >= self.prune_at {
-            self.prune_at = now + PRUNE_INTERVAL;
-            self.sites.retain(|_, bucket| !bucket.has(now, BURST));
-        }
-        if !validated && self.sites.len() >= SITES_UNVALIDATED_MAX {
+        if !validated && !self.sites.has_room(now, &site, SITES_UNVALIDATED_MAX) {
             return false;
         }
         let full = || TokenBucket::new(SITE_HANDSHAKES, now);
-        let bucket = self.sites.entry(site).or_insert_with(full);
+        let bucket = self.sites.entry(now, site, full);
         (validated || bucket.has(now, VALIDATED_RESERVE + 1)) && bucket.take(now, 1)
     }
 }
@@ -96,7 +93,7 @@ mod tests {
         for forged in 0..2 * SITES_UNVALIDATED_MAX as u32 {
             rate.admits(NOW, forged.to_be_bytes().into(), Address::Unvalidated);
         }
-        assert_eq!(rate.sites.len(), SITES_UNVALIDATED_MAX);
+        assert_eq!(rate.sites.key_count(), SITES_UNVALIDATED_MAX);
         assert_eq!(
             admitted(&mut rate, NOW, "192.0.2.1", Address::Validated),
             VALIDATED_RESERVE
@@ -107,6 +104,6 @@ mod tests {
             "192.0.2.2",
             Address::Unvalidated,
         );
-        assert_eq!(rate.sites.len(), 1);
+        assert_eq!(rate.sites.key_count(), 1);
     }
 }

@@ -30,7 +30,7 @@ const DECRYPT_ERROR: u64 = 0x100 + 51;
 const CERTIFICATE_REQUIRED: u64 = 0x100 + 116;
 
 /// The reason why an incoming connection is refused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RefusalReason {
     NoCertificate,
     OtherCluster,

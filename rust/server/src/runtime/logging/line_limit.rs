@@ -8,11 +8,11 @@ use std::sync::{
 use synced_api::AUDIT_TARGET;
 use synced_protocol::{log_throttle::LogThrottle, time::Micros};
 use synced_transport::clock;
-use tracing::{Event, Level, Subscriber, callsite::Identifier};
+use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::{Layer, layer::Context};
 
 /// How many lines one call site may log at once. All players of a full server may join together.
-const LINE_BURST: u64 = 1_000;
+const LINE_BURST: u32 = 1_000;
 /// After its burst, a call site may log one line per interval.
 const LINE_INTERVAL: Micros = Micros::from_secs(1);
 
@@ -24,7 +24,7 @@ static REPORTS: Mutex<LogThrottle> = Mutex::new(LogThrottle::new(1));
 
 /// Throttles log lines per call site. Debug, trace and audit lines are not throttled.
 #[derive(Debug)]
-pub(super) struct LineLimit(Mutex<LogThrottle<Identifier>>);
+pub(super) struct LineLimit(Mutex<LogThrottle<&'static str>>);
 
 impl Default for LineLimit {
     fn default() -> Self {
@@ -35,7 +35,8 @@ impl Default for LineLimit {
 }
 
 impl LineLimit {
-    fn allows(&self, now: Micros, call_site: Identifier) -> bool {
+    /// `call_site` is the name of an event, which consists of its file and its line.
+    fn allows(&self, now: Micros, call_site: &'static str) -> bool {
         let mut throttle = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         throttle.check(now, call_site).is_some()
     }
@@ -46,7 +47,7 @@ impl<S: Subscriber> Layer<S> for LineLimit {
         let metadata = event.metadata();
         let is_allowed = *metadata.level() > Level::INFO
             || [GAME_OUTPUT, AUDIT_TARGET].contains(&metadata.target())
-            || self.allows(clock::now(), metadata.callsite());
+            || self.allows(clock::now(), metadata.name());
         if !is_allowed {
             SUPPRESSED.fetch_add(1, Ordering::Relaxed);
         }

@@ -17,7 +17,7 @@ use super::{
     Gateway, Timer,
     event::{ClientEvent, ConnectionState, Proposal},
     ledger::{Traffic, price},
-    pacing::{Paced, WaitingProposal},
+    pacing::{Admitted, WaitingProposal},
 };
 use crate::{
     config::{HELLO_RETRY, MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, STEP_BYTES_MIN},
@@ -80,7 +80,18 @@ impl Gateway<'_> {
         }
         match (client.state(), message) {
             (Joined(player), ClientMessage::Propose { seq, transaction }) => {
-                self.limit_proposal(now, id, player, seq, transaction, frame)
+                let content = match self.admit(now, id, player, seq, &transaction, &frame)? {
+                    Admitted::Pass => Ok((transaction, frame)),
+                    Admitted::Wait => return Ok(None),
+                    Admitted::Refuse(reason) => Err(reason),
+                };
+                let proposal = Proposal {
+                    connection: id,
+                    player,
+                    seq,
+                    content,
+                };
+                Ok(Some(ClientEvent::Proposal(proposal)))
             }
             (Watching, ClientMessage::Watch { room }) => {
                 client.limits.charge_query(now)?;
@@ -150,20 +161,20 @@ impl Gateway<'_> {
         }
     }
 
-    /// Applies the limits of the connection and of its network. Returns `None` if the proposal has
-    /// to wait for the pacer.
-    fn limit_proposal(
+    /// Applies all limits of a connection and of its network to a proposal.
+    fn admit(
         &mut self,
         now: Micros,
         connection: ConnectionId,
         player: PlayerId,
         seq: ClientSeq,
-        transaction: Transaction,
-        frame: Bytes,
-    ) -> Result<Option<ClientEvent>, CloseCode> {
-        let Some(client) = self.clients.connections.get_mut(&connection) else {
-            return Ok(None);
-        };
+        transaction: &Transaction,
+        frame: &Bytes,
+    ) -> Result<Admitted, CloseCode> {
+        let client = self.clients.connections.get_mut(&connection);
+        let (client, room) = client
+            .zip(self.port.room_of(connection))
+            .ok_or(CloseCode::Done)?;
         let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
         let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
         let rate = client.limits.check_proposal(now);
@@ -172,47 +183,34 @@ impl Gateway<'_> {
         if rate == RateVerdict::Flooding {
             return Err(CloseCode::Flooding);
         }
-        let is_allowed = rate == RateVerdict::Allowed && has_quota;
         let cost = cost.min(NETWORK_PACE.burst as usize);
-        let content = if is_allowed
-            && self.port.ledger.indebted_until(now, site).is_none()
-            && self.clients.pacer.try_pass(now, site, cost)
-        {
-            self.port.ledger.charge(now, site, price::proposal(cost));
-            Ok((transaction, frame))
-        } else {
-            let frame = if is_allowed {
-                self.port
-                    .ledger
-                    .check_work(now, site)
-                    .and_then(|()| self.reserve_queue(now, connection, frame.len()))
-                    .map(|()| frame)
-                    .map_err(Rejection::Exhausted)
-            } else {
-                Err(Rejection::TooMany)
-            };
-            let waiting = WaitingProposal {
+        let is_first = self.clients.pacer.next_cost(site).is_none();
+        let mut may_wait = Err(Rejection::TooMany);
+        if rate == RateVerdict::Allowed && has_quota {
+            if is_first {
+                match self.port.ledger.take_turn(now, site, room, cost) {
+                    Ok(()) => return Ok(Admitted::Pass),
+                    Err(at) => self.clients.timers.set(at, Timer::Pace(room, site)),
+                }
+            }
+            may_wait = self
+                .port
+                .ledger
+                .check_work(now, site)
+                .and_then(|()| self.reserve_queue(now, connection, frame.len()))
+                .map_err(Rejection::Exhausted);
+        }
+        let frame = may_wait.map(|()| frame.clone());
+        self.clients.pacer.enqueue(
+            site,
+            WaitingProposal {
                 connection,
                 player,
                 seq,
                 cost,
                 frame,
-            };
-            match self.clients.pacer.enqueue(now, site, waiting) {
-                Paced::Rejected(reason) => Err(reason),
-                Paced::Waits(due) => {
-                    self.clients.timers.set(due, Timer::Pace(site));
-                    return Ok(None);
-                }
-                Paced::Flooding => return Err(CloseCode::Flooding),
-            }
-        };
-        Ok(Some(ClientEvent::Proposal(Proposal {
-            connection,
-            player,
-            seq,
-            content,
-        })))
+            },
+        )
     }
 
     /// Retries a hello after [`HELLO_RETRY`], because it cannot be decided yet.
@@ -246,18 +244,16 @@ impl Gateway<'_> {
                         return Some(ClientEvent::Hello(id, Box::new(hello)));
                     }
                 }
-                Timer::Pace(site) => {
-                    if let Some(at) = self.port.ledger.indebted_until(now, site) {
-                        self.clients.timers.set(at, Timer::Pace(site));
+                Timer::Pace(room, site) => {
+                    let Some(cost) = self.clients.pacer.next_cost(site) else {
                         continue;
-                    }
-                    let due = self.clients.pacer.pop_due(now, site);
-                    if let Some(at) = self.clients.pacer.next_at(now, site) {
-                        self.clients.timers.set(at, Timer::Pace(site));
-                    }
-                    if let Some((proposal, cost)) = due {
-                        self.port.ledger.charge(now, site, price::proposal(cost));
-                        return Some(ClientEvent::Proposal(proposal));
+                    };
+                    let turn = self.port.ledger.take_turn(now, site, room, cost);
+                    self.clients
+                        .timers
+                        .set(turn.err().unwrap_or(now), Timer::Pace(room, site));
+                    if turn.is_ok() {
+                        return self.clients.pacer.pop(site).map(ClientEvent::Proposal);
                     }
                 }
             }
@@ -267,7 +263,7 @@ impl Gateway<'_> {
 
 #[cfg(test)]
 mod tests {
-    use synced_protocol::{link::Output, message::Game};
+    use synced_protocol::{id::GroupId, link::Output, message::Game};
 
     use super::*;
     use crate::{
@@ -292,6 +288,7 @@ mod tests {
         let mut gateway = Gateway::new(&mut port, &mut clients);
         gateway.on_connected(NOW, ID, ([192, 0, 2, 1], 4000).into());
         gateway.set_state(ID, state);
+        port.route(ID, Some(GroupId::DEFAULT_ROOM));
         (port, clients)
     }
 

@@ -13,14 +13,14 @@ use synced_protocol::{
     id::GroupId,
     message::NetworkHash,
     network::Resource,
-    rate_limit::{RateLimit, TokenBucket},
+    rate_limit::{Buckets, Idle, RateLimit, TokenBucket},
     time::Micros,
 };
 
-use super::attempts::{Requester, Requesters};
+use super::attempts::{Attempt, Requester, Requesters};
 use crate::config::{
-    Limits, NETWORK_BUSY_ROOMS_MAX, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_STREAMS,
-    NETWORK_WORK, NETWORKS_COUNTED_MIN, WORK_DEBT_MAX, WORK_DEBT_REFUSED,
+    Limits, NETWORK_BUSY_ROOMS_MAX, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_PACE,
+    NETWORK_STREAMS, NETWORK_WORK, WORK_DEBT_MAX, WORK_DEBT_REFUSED,
 };
 
 /// What each room may keep of its log, and again of its updates, in bytes.
@@ -45,7 +45,7 @@ pub(super) enum Traffic {
 
 impl Traffic {
     /// The quota of each kind in one room.
-    pub(super) const QUOTAS: [RateLimit; 3] = [NETWORK_CHANGES, NETWORK_STREAMS, NETWORK_MESSAGES];
+    const QUOTAS: [RateLimit; 3] = [NETWORK_CHANGES, NETWORK_STREAMS, NETWORK_MESSAGES];
 }
 
 /// What a payer holds until it is released.
@@ -137,7 +137,11 @@ struct Account {
     opened_at: Micros,
     work: TokenBucket,
     work_charged: u64,
+    /// The quotas in all rooms together, by [`Traffic`].
     traffic: [TokenBucket; 3],
+    rooms: Buckets<GroupId, RoomQuotas>,
+    /// By [`Attempt`].
+    attempts: [TokenBucket; 4],
     reports: TokenBucket,
     held: Holding,
 }
@@ -151,23 +155,49 @@ impl Account {
             work: TokenBucket::new(NETWORK_WORK, now),
             work_charged: 0,
             traffic: Traffic::QUOTAS.map(bucket),
+            rooms: Buckets::new(),
+            attempts: Attempt::LIMITS.map(|limit| TokenBucket::new(limit, now)),
             reports: TokenBucket::new(REPORTS, now),
             held: Holding::NONE,
         }
     }
+}
 
-    /// Whether a new account would allow the same.
+impl Idle for Account {
     fn is_idle(&self, now: Micros) -> bool {
-        let mut buckets = self.traffic.iter().chain([&self.work, &self.reports]);
-        self.held == Holding::NONE && buckets.all(|bucket| bucket.percent(now) == 100)
+        self.held == Holding::NONE
+            && [self.work, self.reports].is_idle(now)
+            && self.traffic.is_idle(now)
+            && self.attempts.is_idle(now)
+            && self.rooms.is_idle(now)
+    }
+}
+
+/// The limits of an address in one room.
+#[derive(Debug)]
+struct RoomQuotas {
+    traffic: [TokenBucket; 3],
+    pace: TokenBucket,
+}
+
+impl RoomQuotas {
+    fn new(now: Micros) -> Self {
+        Self {
+            traffic: Traffic::QUOTAS.map(|quota| TokenBucket::new(quota, now)),
+            pace: TokenBucket::new(NETWORK_PACE, now),
+        }
+    }
+}
+
+impl Idle for RoomQuotas {
+    fn is_idle(&self, now: Micros) -> bool {
+        self.traffic.is_idle(now) && self.pace.is_idle(now)
     }
 }
 
 #[derive(Debug)]
 pub(crate) struct Ledger {
-    accounts: BTreeMap<Requester, Account>,
-    /// The number of accounts that were left after idle ones were last evicted.
-    kept: usize,
+    accounts: Buckets<Requester, Account>,
     /// The holdings of the accounts and the total are the sums of these entries.
     entries: BTreeMap<GroupId, Vec<(Payer, Holding)>>,
     total: Holding,
@@ -187,8 +217,7 @@ impl Ledger {
             u64::MAX
         };
         Self {
-            accounts: BTreeMap::new(),
-            kept: 0,
+            accounts: Buckets::new(),
             entries: BTreeMap::new(),
             total: Holding::NONE,
             total_max: Holding {
@@ -229,16 +258,7 @@ impl Ledger {
     }
 
     fn open(&mut self, now: Micros, payer: Payer) -> Option<&mut Account> {
-        let payer = payer?;
-        if self.accounts.len() >= NETWORKS_COUNTED_MIN.max(2 * self.kept) {
-            self.accounts.retain(|_, account| !account.is_idle(now));
-            self.kept = self.accounts.len();
-        }
-        Some(
-            self.accounts
-                .entry(payer)
-                .or_insert_with(|| Account::new(now)),
-        )
+        Some(self.accounts.entry(now, payer?, || Account::new(now)))
     }
 }
 
@@ -292,14 +312,63 @@ impl Ledger {
             .is_none_or(|account| account.reports.take(now, REPORT_INTERVAL_S as usize))
     }
 
-    /// Returns a network's quota for all rooms together, or `None` if it has no limit.
-    pub(super) fn quota(
+    /// Charges an attempt to the account and the site. Returns `false`, and charges nothing, if
+    /// either has used up its attempts.
+    pub(crate) fn take_attempt(&mut self, now: Micros, who: Requesters, attempt: Attempt) -> bool {
+        let (index, cost) = (attempt as usize, attempt.cost());
+        let mut known = who.iter().filter_map(|payer| self.accounts.get(&payer));
+        if known.any(|account| !account.attempts[index].has(now, cost)) {
+            return false;
+        }
+        for payer in who.iter() {
+            self.accounts
+                .entry(now, payer, || Account::new(now))
+                .attempts[index]
+                .take(now, cost);
+        }
+        true
+    }
+
+    /// Takes back the charge for an attempt that turned out not to be one.
+    pub(crate) fn refund_attempt(&mut self, who: Requesters, attempt: Attempt) {
+        for payer in who.iter() {
+            if let Some(account) = self.accounts.get_mut(&payer) {
+                account.attempts[attempt as usize].refund(attempt.cost());
+            }
+        }
+    }
+
+    /// Returns a network's quota in one room and that in all rooms, or `None` if it has no limit.
+    pub(super) fn quotas(
         &mut self,
         now: Micros,
         network: NetworkHash,
+        room: GroupId,
         traffic: Traffic,
-    ) -> Option<&mut TokenBucket> {
-        Some(&mut self.open(now, Requester::site_of(network))?.traffic[traffic as usize])
+    ) -> Option<[&mut TokenBucket; 2]> {
+        let account = self.open(now, Requester::site_of(network))?;
+        let room = account.rooms.entry(now, room, || RoomQuotas::new(now));
+        Some([&mut room.traffic, &mut account.traffic].map(|quotas| &mut quotas[traffic as usize]))
+    }
+
+    /// Charges for a proposal that costs `cost` bytes of a room's pace. Fails with the time until
+    /// which the proposal must wait, for that pace or for the network's debt.
+    pub(super) fn take_turn(
+        &mut self,
+        now: Micros,
+        network: NetworkHash,
+        room: GroupId,
+        cost: usize,
+    ) -> Result<(), Micros> {
+        let Some(account) = self.open(now, Requester::site_of(network)) else {
+            return Ok(());
+        };
+        let pace = &mut account.rooms.entry(now, room, || RoomQuotas::new(now)).pace;
+        if !account.work.has(now, 0) || !pace.take(now, cost) {
+            return Err(account.work.ready_at(0).max(pace.ready_at(cost)));
+        }
+        self.charge(now, network, price::proposal(cost));
+        Ok(())
     }
 }
 
@@ -433,6 +502,8 @@ impl Ledger {
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::rate_limit::KEPT_KEYS;
+
     use super::*;
 
     const NOW: Micros = Micros::from_secs(100);
@@ -460,6 +531,24 @@ mod tests {
     }
 
     #[test]
+    fn a_site_beyond_the_pace_of_a_room_waits_only_there() {
+        let mut ledger = Ledger::new(&Limits::DEFAULT, true);
+        let cost = NETWORK_PACE.burst as usize;
+        let mut turn = |at, site, room| ledger.take_turn(at, site, GroupId(room), cost);
+        assert_eq!(turn(NOW, GREEDY, 2), Ok(()));
+        let due = turn(NOW, GREEDY, 2).unwrap_err();
+        assert_eq!(due, NOW + Micros::from_millis(500));
+        assert_eq!(
+            [
+                turn(NOW, GREEDY, 3),
+                turn(NOW, NetworkHash(2), 2),
+                turn(due, GREEDY, 2)
+            ],
+            [Ok(()); 3]
+        );
+    }
+
+    #[test]
     fn only_accounts_that_hold_and_owe_nothing_are_forgotten() {
         let mut ledger = Ledger::new(&Limits::DEFAULT, true);
         ledger.hold(
@@ -471,7 +560,7 @@ mod tests {
         for number in 2..1_000 {
             ledger.charge(NOW + Micros::from_secs(number), NetworkHash(number), 1);
         }
-        assert!(ledger.accounts.len() <= NETWORKS_COUNTED_MIN);
+        assert!(ledger.accounts.key_count() <= KEPT_KEYS);
         assert_eq!(ledger.statement(NOW, GREEDY).memory.charged, 5);
         ledger.forget(GroupId(2));
         assert_eq!(

@@ -36,13 +36,13 @@ pub(crate) fn check_access(
     let given = port
         .password_hash(password)
         .ok_or(RoomRefusal::WrongPassword)?;
-    if !port.attempts.take(now, who, Attempt::Guess) {
+    if !port.ledger.take_attempt(now, who, Attempt::Guess) {
         return Err(RoomRefusal::TooManyAttempts);
     }
     // The hashes are keyed, so the time of the comparison reveals nothing about the password.
     if given != expected {
         return Err(RoomRefusal::WrongPassword);
     }
-    port.attempts.refund(who, Attempt::Guess);
+    port.ledger.refund_attempt(who, Attempt::Guess);
     Ok(())
 }

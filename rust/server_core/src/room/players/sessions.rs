@@ -116,7 +116,7 @@ impl Sessions {
         key_hash: JoinKeyHash,
         token_used: u32,
     ) -> Option<JoinRequest> {
-        let resumes = self.by_player.get(&player).map(|it| it.resumes.clone());
+        let resumes = self.by_player.get(&player).map(|it| it.resumes);
         // A newer token shows that the returning client has already resumed here.
         if self.token_used(player) < token_used {
             self.close(player);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{
     link::ConnectionId,
+    rate_limit::{RateLimit, TokenBucket},
     sketch::{Epsilon, Occasion},
     time::Micros,
 };
@@ -17,8 +18,7 @@ const RETRY: Micros = Micros::from_millis(20);
 pub(super) struct Repairs {
     /// The occasion of each waiting repair, and the time from which it may begin.
     waiting: BTreeMap<ConnectionId, (Occasion, Micros)>,
-    /// The time until which each player's repairs would last if they came at the sustained rate.
-    paid_until: BTreeMap<ConnectionId, Micros>,
+    rates: BTreeMap<ConnectionId, TokenBucket>,
 }
 
 impl Repairs {
@@ -31,18 +31,16 @@ impl Repairs {
         epsilon: Epsilon,
     ) {
         self.waiting.entry(id).or_insert_with(|| {
-            let paid_until = self.paid_until.entry(id).or_default();
-            let due_at = paid_until
-                .since(Micros(REPAIR_INTERVAL.0 * u64::from(epsilon.rounds())))
-                .max(now);
-            *paid_until = now.max(*paid_until) + REPAIR_INTERVAL;
-            (occasion, due_at)
+            let limit = RateLimit::of_interval(REPAIR_INTERVAL, u32::from(epsilon.rounds()) + 1);
+            let rate = self.rates.entry(id).or_insert(TokenBucket::new(limit, now));
+            rate.overdraw(now, REPAIR_INTERVAL.0 as usize);
+            (occasion, rate.ready_at(0))
         });
     }
 
     pub(super) fn remove(&mut self, id: ConnectionId) {
         self.waiting.remove(&id);
-        self.paid_until.remove(&id);
+        self.rates.remove(&id);
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {

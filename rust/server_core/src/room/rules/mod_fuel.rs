@@ -1,16 +1,19 @@
 //! Limits the instructions that players can make a mod execute: per player, per site, and in total.
 
-use std::collections::BTreeMap;
-
 use synced_mods::FUEL;
-use synced_protocol::{id::PlayerId, message::NetworkHash, rate_limit::RateLimit, time::Micros};
-
-use crate::config::NETWORKS_COUNTED_MIN;
+use synced_protocol::{
+    id::PlayerId,
+    message::NetworkHash,
+    rate_limit::{Buckets, RateLimit, TokenBucket},
+    time::Micros,
+};
 
 /// Instructions are counted in thousands.
 const UNIT: u64 = 1_000;
 /// The maximum cost of one call of a mod.
 const CALL: u32 = (FUEL / UNIT) as u32;
+/// The fuel that must be left for a decision and for the mod's reaction.
+const RESERVE: usize = 2 * CALL as usize;
 /// The limit per player: a few percent of a core, with a burst of ten maximal calls.
 const PLAYER: RateLimit = RateLimit::new(20_000, 10 * CALL);
 /// The limit for all players of one [site](NetworkHash::site).
@@ -22,35 +25,22 @@ const SHARED: RateLimit = RateLimit::new(80_000, 20 * CALL);
 
 /// Tracks recent fuel usage. Players on the server's own machine are subject only to the per-player
 /// limit.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct ModFuel {
-    players: BTreeMap<(PlayerId, NetworkHash), Account>,
-    /// A site's buckets outlive its players, so that rejoining does not reset them.
-    sites: BTreeMap<NetworkHash, SiteAccounts>,
-    shared: Account,
+    players: Buckets<(PlayerId, NetworkHash)>,
+    /// The buckets for [`SITE`] and [`GUARANTEED`]. They outlive a site's players, so that
+    /// rejoining does not reset them.
+    sites: Buckets<NetworkHash, [TokenBucket; 2]>,
+    shared: TokenBucket,
 }
 
-#[derive(Debug, Default, Clone, Copy)]
-struct SiteAccounts {
-    total: Account,
-    guaranteed: Account,
-}
-
-/// A leaky bucket, stored as the time at which it will be empty. It may overflow, since the cost of
-/// a call is known only afterwards.
-#[derive(Debug, Default, Clone, Copy)]
-struct Account {
-    empty_at: Micros,
-}
-
-impl Account {
-    /// Whether enough fuel is left for a decision and for the mod's reaction.
-    fn allows(self, now: Micros, limit: RateLimit) -> bool {
-        self.empty_at.since(now) <= leak_time(u64::from(limit.burst - 2 * CALL), limit)
-    }
-
-    fn charge(&mut self, now: Micros, limit: RateLimit, units: u64) {
-        self.empty_at = self.empty_at.max(now) + leak_time(units, limit);
+impl Default for ModFuel {
+    fn default() -> Self {
+        Self {
+            players: Buckets::new(),
+            sites: Buckets::new(),
+            shared: TokenBucket::new(SHARED, Micros::ZERO),
+        }
     }
 }
 
@@ -66,22 +56,17 @@ fn key(player: PlayerId, network: NetworkHash) -> (PlayerId, NetworkHash) {
     )
 }
 
-fn leak_time(units: u64, limit: RateLimit) -> Micros {
-    Micros(units * 1_000_000 / u64::from(limit.per_second))
-}
-
 impl ModFuel {
     /// Whether this player has enough fuel left for the mod to check a proposal.
     pub(crate) fn allows(&self, now: Micros, player: PlayerId, network: NetworkHash) -> bool {
-        let own = self
-            .players
-            .get(&key(player, network))
-            .copied()
-            .unwrap_or_default();
-        let site = self.sites.get(&network.site()).copied().unwrap_or_default();
-        own.allows(now, PLAYER)
-            && site.total.allows(now, SITE)
-            && (site.guaranteed.allows(now, GUARANTEED) || self.shared.allows(now, SHARED))
+        let has_fuel = |bucket: &TokenBucket| bucket.has(now, RESERVE);
+        self.players.get(&key(player, network)).is_none_or(has_fuel)
+            && self
+                .sites
+                .get(&network.site())
+                .is_none_or(|[total, guaranteed]| {
+                    has_fuel(total) && (has_fuel(guaranteed) || has_fuel(&self.shared))
+                })
     }
 
     /// Counts the instructions of a call that a player has caused.
@@ -92,32 +77,30 @@ impl ModFuel {
         network: NetworkHash,
         instructions: u64,
     ) {
-        let units = instructions.div_ceil(UNIT);
-        if self.players.len() >= NETWORKS_COUNTED_MIN
-            && !self.players.contains_key(&key(player, network))
-        {
-            self.players.retain(|_, account| account.empty_at > now);
-            let is_used =
-                |site: &SiteAccounts| site.total.empty_at.max(site.guaranteed.empty_at) > now;
-            self.sites.retain(|_, site| is_used(site));
-        }
-        let own = self.players.entry(key(player, network)).or_default();
-        own.charge(now, PLAYER, units);
+        let units = instructions.div_ceil(UNIT) as usize;
+        let full = |limit| TokenBucket::new(limit, now);
+        self.players
+            .entry(now, key(player, network), || full(PLAYER))
+            .overdraw(now, units);
         if network == NetworkHash::UNKNOWN {
             return;
         }
-        let site = self.sites.entry(network.site()).or_default();
-        site.total.charge(now, SITE, units);
-        if site.guaranteed.allows(now, GUARANTEED) {
-            site.guaranteed.charge(now, GUARANTEED, units);
+        let [total, guaranteed] = self
+            .sites
+            .entry(now, network.site(), || [SITE, GUARANTEED].map(full));
+        total.overdraw(now, units);
+        if guaranteed.has(now, RESERVE) {
+            guaranteed.overdraw(now, units);
         } else {
-            self.shared.charge(now, SHARED, units);
+            self.shared.overdraw(now, units);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::rate_limit::KEPT_KEYS;
+
     use super::*;
 
     const START: Micros = Micros::from_secs(100);
@@ -170,6 +153,6 @@ mod tests {
                 1,
             );
         }
-        assert!(fuel.players.len().max(fuel.sites.len()) <= NETWORKS_COUNTED_MIN + 1);
+        assert!(fuel.players.key_count().max(fuel.sites.key_count()) <= KEPT_KEYS);
     }
 }

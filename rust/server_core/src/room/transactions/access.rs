@@ -63,14 +63,14 @@ pub(super) fn find_room(
     if !io
         .gateway
         .port_mut()
-        .attempts
-        .take(io.now, who, Attempt::Guess)
+        .ledger
+        .take_attempt(io.now, who, Attempt::Guess)
     {
         return Err(RoomFault::Refused(RoomRefusal::TooManyAttempts).into());
     }
     let room = look_up(&part.room, io)?;
     let port = io.gateway.port_mut();
-    port.attempts.refund(who, Attempt::Guess);
+    port.ledger.refund_attempt(who, Attempt::Guess);
     if room.id == io.cluster.id() {
         return Ok(room.id);
     }
