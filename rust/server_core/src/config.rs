@@ -49,7 +49,7 @@ pub const UNDECIDED_BYTES_MAX: usize =
 /// The rate limit, in bytes, for forwarding the changes from one network. Changes beyond the burst
 /// are queued, so that they do not delay other players' changes.
 pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
-/// The quota for the live data of all players of one network, in bytes. It suffices for 16 players
+/// The quota for the live data of all players of one network, in bytes. It suffices for 30 players
 /// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
 /// The quota for the messages of all players of one network, in bytes for each receiver. It exceeds
@@ -66,6 +66,10 @@ pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
 /// The work that one network may cause in all rooms of a server. A unit stands for about a
 /// microsecond of the server's thread. Requests wait while the network is in debt.
 pub const NETWORK_WORK: RateLimit = RateLimit::new(200_000, 100_000);
+/// The [work](NETWORK_WORK) of relaying one network's trackers and voices, in all rooms.
+pub const NETWORK_PRESENCE_WORK: RateLimit = RateLimit::new(250_000, 40_000);
+/// The [work](NETWORK_WORK) of relaying one network's messages and live values.
+pub const NETWORK_DATA_WORK: RateLimit = RateLimit::new(200_000, 40_000);
 /// A network that owes this much [work](NETWORK_WORK) has its requests refused.
 pub const WORK_DEBT_REFUSED: u32 = 1_000_000;
 /// A network that owes this much [work](NETWORK_WORK) loses each connection that sends anything.
@@ -75,9 +79,6 @@ pub const WORK_DEBT_MAX: u32 = 2 * WORK_DEBT_REFUSED;
 pub const HELLO_WAIT_MAX: Micros = Micros::from_secs(3);
 /// The shortest time between two counts of a room's memory and disk space.
 pub const TALLY_INTERVAL: Micros = Micros::from_millis(250);
-/// The minimum cost of a datagram against [`NETWORK_STREAMS`], in bytes. Shorter datagrams are no
-/// cheaper to process.
-pub const NETWORK_STREAMS_DATAGRAM_BYTES_MIN: usize = 200;
 /// The maximum number of live values that the players of a room stream at the same time. Further
 /// values are not relayed.
 pub const STREAMED_VALUES_MAX: usize = 1 << 17;

@@ -34,6 +34,8 @@ impl Level {
     pub const EXACT: Self = Self(0);
     /// The finest level that a server encodes.
     pub const FINEST_REDUCED: Self = Self(1);
+    /// The coarsest level at the full rate.
+    pub const DISTANT: Self = Self(3);
     /// The first level below the full rate.
     pub const HALF_RATE: Self = Self(4);
     /// The level with the fewest bytes.

@@ -95,6 +95,10 @@ impl InFlight {
         }
     }
 
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.datagrams.capacity() * size_of::<Sent>() + self.aliases.capacity() * size_of::<u16>()
+    }
+
     pub(super) const fn assume_loss(&mut self) {
         self.lossy_for = LOSSY_FOR_DATAGRAMS;
     }

@@ -25,6 +25,15 @@ enum Content {
 }
 
 impl Packed {
+    /// The size of a string, an array or a dictionary, in bytes. It is zero for other values.
+    #[must_use]
+    pub const fn heap_bytes(&self) -> usize {
+        match &self.0 {
+            Content::Numbers(_) => 0,
+            Content::Bytes(bytes) => bytes.len(),
+        }
+    }
+
     /// Packs a value, and quantizes it if it is a transform and there is a precision. `scratch` is
     /// any reused buffer. Returns `None` if the value exceeds [`MAX_LIVE_VALUE_BYTES`] or
     /// [`MAX_LIVE_VALUE_MEMORY_BYTES`].

@@ -21,7 +21,7 @@ const ACK_INTERVAL_MIN: Micros = Micros::from_millis(12);
 /// Rounds that begin sooner after another one are ignored, because each visits all values.
 const ROUND_INTERVAL_MIN: Micros = Micros(PushConfig::INTERVAL_MIN.0 / 2);
 
-/// The receiving end of one direction of a connection. It holds about 170 bytes per alias.
+/// The receiving end of one direction of a connection.
 #[derive(Debug, Default)]
 pub struct ValueReceiver {
     aliases: Vec<Option<Alias>>,
@@ -56,6 +56,15 @@ struct HeldValues<'a, F> {
 }
 
 impl ValueReceiver {
+    /// The memory of one alias, in bytes.
+    pub const ALIAS_BYTES: usize = size_of::<Option<Alias>>();
+
+    /// The number of aliases for which the table has memory.
+    #[must_use]
+    pub const fn capacity(&self) -> usize {
+        self.aliases.capacity()
+    }
+
     /// Passes each value to `accept`, including late and repeated ones. If `accept` returns `false`
     /// for any value, the datagram is not acknowledged, so that the sender repeats its values. The
     /// same happens if the datagram is so late that one of its baselines has been replaced.

@@ -53,12 +53,13 @@ pub enum Batch {
     Complete,
 }
 
-/// The sending end of one direction of a connection. It holds about 250 bytes per alias.
+/// The sending end of one direction of a connection.
 #[derive(Debug)]
 pub struct ValueSender {
     config: PushConfig,
     aliases: BTreeMap<ValueName, u16>,
-    slots: Vec<Option<Slot>>,
+    /// Slots are boxed, so that one high alias does not keep the memory of all lower ones.
+    slots: Vec<Option<Box<Slot>>>,
     free: BinaryHeap<Reverse<u16>>,
     /// The waiting aliases by the time at which they became due. The one that has waited longest
     /// goes first, so nothing starves when bandwidth is short.
@@ -77,6 +78,7 @@ pub struct ValueSender {
     comparison: Option<Comparison>,
     /// The last alias that was considered for reuse.
     reuse_cursor: usize,
+    repeated: (usize, usize),
 }
 
 #[derive(Debug)]
@@ -122,11 +124,14 @@ struct Baseline {
 struct SentValues<'a> {
     now: Micros,
     round: Round,
-    slots: &'a mut [Option<Slot>],
+    slots: &'a mut [Option<Box<Slot>>],
     queue: &'a mut BinaryHeap<Reverse<(Micros, u16)>>,
 }
 
 impl ValueSender {
+    /// The memory of one alias with its entry in the index, in bytes.
+    pub const ALIAS_BYTES: usize = size_of::<Slot>() + 3 * size_of::<(ValueName, u16)>();
+
     /// Creates a sender. Its sequence numbers start from the session time, so they are newer than
     /// those of an earlier sender on the same connection.
     #[must_use]
@@ -146,6 +151,7 @@ impl ValueSender {
             refresh_lead: Micros::ZERO,
             comparison: None,
             reuse_cursor: 0,
+            repeated: (0, 0),
         }
     }
 
@@ -166,6 +172,32 @@ impl ValueSender {
     pub const fn assuming_loss(mut self) -> Self {
         self.in_flight.assume_loss();
         self
+    }
+
+    /// Iterates over the properties that have an alias. Each takes [`Self::ALIAS_BYTES`].
+    pub fn names(&self) -> impl ExactSizeIterator<Item = &ValueName> {
+        self.aliases.keys()
+    }
+
+    /// Whether a property can be [scheduled](Self::changed) without another alias.
+    #[must_use]
+    pub fn has_alias(&self, name: ValueName) -> bool {
+        self.aliases.contains_key(&name)
+    }
+
+    /// Returns the number of unchanged values that were written since the last call, and the sum of
+    /// their [sizes](super::Packed::heap_bytes).
+    pub fn take_repeated(&mut self) -> (usize, usize) {
+        std::mem::take(&mut self.repeated)
+    }
+
+    /// The memory of the tables and queues, which outlasts the aliases, in bytes.
+    #[must_use]
+    pub fn table_bytes(&self) -> usize {
+        self.slots.capacity() * size_of::<Box<Slot>>()
+            + self.free.capacity() * size_of::<u16>()
+            + self.queue.capacity() * size_of::<(Micros, u16)>()
+            + self.in_flight.memory_bytes()
     }
 
     /// Whether the receiver would gain from an unchanged value. It does if the property has no
@@ -374,8 +406,16 @@ impl ValueSender {
                     let needs_copy = self.in_flight.is_lossy()
                         && self.copies.len() < COPIES_MAX
                         && slot.is_isolated(now.local, &update);
+                    let is_repeat = !slot.has_changed;
                     if !slot.write(now.local, sequence, alias, update, bytes_max, writer) {
                         break;
+                    }
+                    if is_repeat {
+                        let (values, bytes) = self.repeated;
+                        self.repeated = (
+                            values.saturating_add(1),
+                            bytes.saturating_add(update.packed.heap_bytes()),
+                        );
                     }
                     self.in_flight.add(now.local, sequence, alias);
                     self.copies.extend(needs_copy.then(|| PlannedCopy {
@@ -416,7 +456,7 @@ impl ValueSender {
             self.slots.push(None);
             Reverse(self.slots.len() as u16 - 1)
         });
-        self.slots[usize::from(alias)] = Some(Slot {
+        self.slots[usize::from(alias)] = Some(Box::new(Slot {
             name,
             detail: Detail::default(),
             is_queued: false,
@@ -428,7 +468,7 @@ impl ValueSender {
             baseline: None,
             candidate: None,
             bank: false,
-        });
+        }));
         self.aliases.insert(name, alias);
         Some(alias)
     }

@@ -17,7 +17,7 @@ use super::{
     attempts::Requester,
     connection::Connection,
     event::ConnectionState,
-    ledger::{Holding, Ledger, Traffic, price},
+    ledger::{Holding, Ledger, Relay, Traffic, price},
 };
 use crate::config::HELLO_WAIT_MAX;
 
@@ -85,6 +85,26 @@ impl Gateway<'_> {
     pub(crate) fn log_exhausted(&mut self, now: Micros, id: ConnectionId, resource: Resource) {
         if let Some(client) = self.clients.connections.get(&id) {
             self.port.log_limit(now, client, resource.code(), resource);
+        }
+    }
+
+    /// Whether a network can pay for relaying a datagram. The datagram must be dropped otherwise.
+    pub(crate) fn admit_relay(&mut self, now: Micros, network: NetworkHash, relay: Relay) -> bool {
+        let is_admitted = self.port.ledger.affords(now, network, relay);
+        if !is_admitted {
+            self.port.counters.count_throttled();
+            self.log_audience(now, network);
+        }
+        is_admitted
+    }
+
+    /// Tells the operator that a network's live data costs more time or memory than its share.
+    pub(crate) fn log_audience(&mut self, now: Micros, network: NetworkHash) {
+        let mut clients = self.clients.connections.values();
+        if let Some(client) = clients.find(|client| client.network().site() == network.site()) {
+            let message = "this address streams too much to too many players, so its live data \
+                           is delayed or dropped; stream less, or give nodes a visibility radius";
+            self.port.log_limit(now, client, "audience", message);
         }
     }
 

@@ -250,9 +250,10 @@ impl Connection {
         }
     }
 
-    /// Keeps a datagram for the next relay batch.
-    pub(super) fn add_to_batch(&mut self, datagram: Bytes) {
+    /// Keeps a datagram for the next relay batch. Returns whether it is the first.
+    pub(super) fn add_to_batch(&mut self, datagram: Bytes) -> bool {
         self.batched.push(datagram);
+        self.batched.len() == 1
     }
 
     /// Passes each datagram of the batch to `send`, with the budget that pays for it.

@@ -1,12 +1,7 @@
 //! The parts of a room that its leader works with.
 
-use synced_protocol::{
-    id::PlayerId,
-    intent::Record,
-    message::{Change, NetworkHash},
-    time::Micros,
-};
-use synced_world::{Player, World};
+use synced_protocol::{intent::Record, message::Change, time::Micros};
+use synced_world::World;
 
 use super::{io::RoomIo, live::LiveLane, log::RoomLog, rules::ActiveRules};
 
@@ -29,14 +24,6 @@ impl LeaderContext<'_, '_> {
     pub(super) fn session_time(&self) -> Micros {
         self.io.cluster.session_time(self.io.now)
     }
-}
-
-/// Returns the network that pays for what a player does.
-pub(super) fn network_of(world: &World, player: PlayerId) -> NetworkHash {
-    world
-        .player(player)
-        .filter(|known| !known.hosts())
-        .map_or(NetworkHash::UNKNOWN, Player::network)
 }
 
 pub(super) fn append(change: Change, context: &mut LeaderContext<'_, '_>) {

@@ -2,8 +2,14 @@
 
 use synced_events::{FeedItem, LiveData};
 use synced_protocol::{
-    hlc::HlcTimestamp, latency::LatencyHistogram, message::Game, room::RoomInfo, time::Micros,
+    hlc::HlcTimestamp,
+    id::PlayerId,
+    latency::LatencyHistogram,
+    message::{Game, NetworkHash},
+    room::RoomInfo,
+    time::Micros,
 };
+use synced_world::{Player, World};
 
 use crate::{
     cluster::room_group::RoomCluster,
@@ -87,4 +93,12 @@ pub(super) fn report(io: &mut RoomIo<'_>, item: impl FnOnce() -> FeedItem) {
 pub(super) fn report_live(io: &mut RoomIo<'_>, data: LiveData) {
     let time = io.cluster.session_time(io.now);
     report(io, || FeedItem::Live(time, data));
+}
+
+/// Returns the network that pays for what a player does.
+pub(super) fn network_of(world: &World, player: PlayerId) -> NetworkHash {
+    world
+        .player(player)
+        .filter(|known| !known.hosts())
+        .map_or(NetworkHash::UNKNOWN, Player::network)
 }

@@ -11,8 +11,14 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::{io::RoomIo, players::Players};
-use crate::gateway::messages::MessageSender;
+use super::{
+    io::{RoomIo, network_of},
+    players::Players,
+};
+use crate::gateway::{
+    ledger::{Relay, price::Audience},
+    messages::MessageSender,
+};
 
 #[derive(Debug, Default)]
 pub(super) struct MessageRelay {
@@ -35,10 +41,11 @@ impl MessageRelay {
             player: sender,
             is_host,
         };
-        let count = world.players().len();
+        let (count, network) = (world.players().len(), network_of(world, sender));
         let mut has_remote_receiver = false;
         for packet in packets.iter() {
             if from.is_some_and(|id| !io.gateway.admit_packet(io.now, id, &packet, count, is_host))
+                || !io.gateway.admit_relay(io.now, network, Relay::Messages)
             {
                 return;
             }
@@ -46,15 +53,21 @@ impl MessageRelay {
             forwarded_header(&mut self.buffer, sender);
             self.buffer.extend_from_slice(packet.chunks);
             let datagram = self.buffer.split().freeze();
+            let mut audience = Audience::default();
             let send = |receiver| match players.connection_of(receiver) {
                 _ if receiver == sender => {}
-                Some(id) => io.gateway.forward(io.now, id, source, &datagram),
+                Some(id) => io
+                    .gateway
+                    .forward(io.now, id, source, &datagram, &mut audience),
                 None => has_remote_receiver |= world.player(receiver).is_some(),
             };
             match packet.to.listed() {
                 Some(listed) => listed.iter().copied().for_each(send),
                 None => world.players().map(|(id, _)| id).for_each(send),
             }
+            io.gateway
+                .ledger()
+                .charge_relay(io.now, network, Relay::Messages, audience.price());
         }
         if from.is_some() && has_remote_receiver {
             io.cluster.relay_copy(packets.raw);

@@ -55,8 +55,8 @@ pub(crate) use self::players::{
 };
 use self::{
     agreement::Agreement,
-    context::{LeaderContext, network_of},
-    io::{RoomIo, report},
+    context::LeaderContext,
+    io::{RoomIo, network_of, report},
     leader::LeaderState,
     leader_link::LeaderLink,
     live::LiveLane,
@@ -507,6 +507,7 @@ impl Room {
         report: &Positions<'_>,
         io: &mut RoomIo<'_>,
     ) {
+        io.gateway.charge(io.now, id, price::scan(report.raw.len()));
         match self.live.on_positions(report, &self.world) {
             Ok(()) => io.cluster.relay_copy(report.raw),
             Err(_) => io.gateway.close(id, CloseCode::Malformed),

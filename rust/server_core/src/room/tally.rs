@@ -107,6 +107,7 @@ impl Tally {
                 io.cluster.consensus_mut().limit_log(room, bytes);
             }
         }
+        live.tally_streams(world, io);
         for (id, bytes) in snapshots.kept_views() {
             let payer = Requester::site_of(io.gateway.network(id));
             io.gateway

@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    config::{NETWORK_MESSAGES, NETWORK_STREAMS_DATAGRAM_BYTES_MIN},
+    config::NETWORK_MESSAGES,
     gateway::{
         Gateway,
         event::{ClientDatagram, ConnectionState},
@@ -118,8 +118,7 @@ impl Gateway<'_> {
             }
             _ => return Ok(None),
         };
-        let cost = bytes.len().max(NETWORK_STREAMS_DATAGRAM_BYTES_MIN);
-        if !self.take_quota(now, id, network, Traffic::Streams, cost) {
+        if !self.take_quota(now, id, network, Traffic::Streams, bytes.len()) {
             self.port.counters.count_throttled();
             return Ok(None);
         }

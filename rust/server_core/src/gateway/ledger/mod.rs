@@ -5,6 +5,7 @@
 //! through rooms, each of which replaces its entries from time to time.
 
 pub(crate) mod price;
+mod relay;
 
 use std::collections::BTreeMap;
 
@@ -17,6 +18,7 @@ use synced_protocol::{
     time::Micros,
 };
 
+pub(crate) use self::relay::Relay;
 use super::attempts::{Attempt, Requester, Requesters};
 use crate::config::{
     Limits, NETWORK_BUSY_ROOMS_MAX, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_PACE,
@@ -53,7 +55,7 @@ impl Traffic {
 pub(crate) struct Holding {
     /// The memory of nodes, live values and rooms, in bytes.
     pub(crate) memory: u64,
-    /// The memory of data that waits to be sent or decided, in bytes.
+    /// The memory of data that waits to be sent or decided, and of its baselines, in bytes.
     pub(crate) queues: u64,
     /// In bytes.
     pub(crate) disk: u64,
@@ -123,6 +125,8 @@ pub struct Statement {
     /// The work since the server first charged the address, in the units of [`NETWORK_WORK`]. A
     /// server with many addresses forgets those that hold and owe nothing.
     pub work: Usage,
+    /// The work of relaying its live data in the same time, in the same units.
+    pub relay: Usage,
     /// The memory of nodes, live values and rooms, in bytes.
     pub memory: Usage,
     /// The memory of data that waits to be sent or decided, in bytes. A frame for several players
@@ -137,6 +141,8 @@ struct Account {
     opened_at: Micros,
     work: TokenBucket,
     work_charged: u64,
+    relay: [TokenBucket; 2],
+    relay_charged: u64,
     /// The quotas in all rooms together, by [`Traffic`].
     traffic: [TokenBucket; 3],
     rooms: Buckets<GroupId, RoomQuotas>,
@@ -154,6 +160,8 @@ impl Account {
             opened_at: now,
             work: TokenBucket::new(NETWORK_WORK, now),
             work_charged: 0,
+            relay: relay::LIMITS.map(|limit| TokenBucket::new(limit, now)),
+            relay_charged: 0,
             traffic: Traffic::QUOTAS.map(bucket),
             rooms: Buckets::new(),
             attempts: Attempt::LIMITS.map(|limit| TokenBucket::new(limit, now)),
@@ -170,6 +178,7 @@ impl Idle for Account {
             && self.traffic.is_idle(now)
             && self.attempts.is_idle(now)
             && self.rooms.is_idle(now)
+            && self.relay.is_idle(now)
     }
 }
 
@@ -239,13 +248,19 @@ impl Ledger {
     pub(crate) fn statement(&self, now: Micros, network: NetworkHash) -> Statement {
         let unused = Account::new(now);
         let account = self.find(Requester::site_of(network)).unwrap_or(&unused);
-        let earned =
-            now.since(account.opened_at).0 / 1_000 * u64::from(NETWORK_WORK.per_second / 1_000);
+        let milliseconds = now.since(account.opened_at).0 / 1_000;
+        let earned = |limit: RateLimit| {
+            milliseconds * u64::from(limit.per_second / 1_000) + u64::from(limit.burst)
+        };
         let usage = |charged, allowed| Usage { charged, allowed };
         Statement {
             work: usage(
                 account.work_charged,
-                earned + u64::from(NETWORK_WORK.burst + WORK_DEBT_MAX),
+                earned(NETWORK_WORK) + u64::from(WORK_DEBT_MAX),
+            ),
+            relay: usage(
+                account.relay_charged,
+                relay::LIMITS.map(earned).iter().sum(),
             ),
             memory: usage(account.held.memory, self.share_max.memory),
             queues: usage(account.held.queues, self.share_max.queues),
@@ -372,6 +387,41 @@ impl Ledger {
     }
 }
 
+// The work of relaying.
+impl Ledger {
+    /// Whether a network can pay for one more datagram, or one more slice of values.
+    pub(crate) fn affords(&self, now: Micros, network: NetworkHash, relay: Relay) -> bool {
+        self.relay_bucket(network, relay)
+            .is_none_or(|bucket| bucket.has(now, relay.reserve()))
+    }
+
+    /// Returns the time from which a network can pay for `work`. It may be in the past.
+    pub(crate) fn affords_at(&self, network: NetworkHash, relay: Relay, work: usize) -> Micros {
+        self.relay_bucket(network, relay)
+            .map_or(Micros::ZERO, |bucket| {
+                bucket.ready_at(relay.reserve() + work)
+            })
+    }
+
+    /// Charges work at its [price].
+    pub(crate) fn charge_relay(
+        &mut self,
+        now: Micros,
+        network: NetworkHash,
+        relay: Relay,
+        work: usize,
+    ) {
+        if let Some(account) = self.open(now, Requester::site_of(network)) {
+            account.relay[relay.rate()].overdraw(now, work);
+            account.relay_charged += work as u64;
+        }
+    }
+
+    fn relay_bucket(&self, network: NetworkHash, relay: Relay) -> Option<&TokenBucket> {
+        Some(&self.find(Requester::site_of(network))?.relay[relay.rate()])
+    }
+}
+
 // Memory and disk space.
 impl Ledger {
     /// Checks that a payer and the server have space for `more`.
@@ -401,6 +451,14 @@ impl Ledger {
     pub(crate) fn free_memory(&self, payer: Payer) -> u64 {
         let share = payer.map_or(u64::MAX, |_| self.share_max.minus(self.held(payer)).memory);
         share.min(self.total_max.minus(self.total).memory)
+    }
+
+    /// Returns the bytes that a payer can still get for live values on their way to receivers. A
+    /// quarter of the queues is left to proposals and snapshots.
+    pub(crate) fn free_for_streams(&self, payer: Payer) -> usize {
+        let free = |max: Holding, held: Holding| (max.queues / 4 * 3).saturating_sub(held.queues);
+        let share = payer.map_or(u64::MAX, |_| free(self.share_max, self.held(payer)));
+        usize::try_from(share.min(free(self.total_max, self.total))).unwrap_or(usize::MAX)
     }
 
     /// Checks that a saved room may be loaded for a client, and charges for that. Only the client's

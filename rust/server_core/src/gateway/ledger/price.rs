@@ -6,8 +6,10 @@ use synced_world::Effort;
 pub(crate) const CONNECTION: usize = 500;
 /// A hello with its token and its log entry.
 pub(crate) const HELLO: usize = 200;
-/// A datagram that was received. The quotas of live data and messages limit its relays.
-pub(crate) const DATAGRAM: usize = 2;
+/// A datagram that was received, even if it is dropped.
+pub(crate) const DATAGRAM: usize = 5;
+/// A packet that would not have been sent otherwise. Its size hardly matters.
+pub(crate) const PACKET: usize = 6;
 /// One step of bringing a sketch up to date.
 pub(crate) const SKETCH_STEP: usize = 200;
 /// The token, the records and the messages of a transaction between rooms.
@@ -61,4 +63,52 @@ pub(crate) const fn instructions(count: u64) -> usize {
 pub(crate) const fn effort(before: Effort, after: Effort) -> usize {
     after.touched_nodes.saturating_sub(before.touched_nodes) as usize
         + copy(after.retained_bytes.saturating_sub(before.retained_bytes))
+}
+
+/// Decoding, checking and storing the live values of a datagram, which take this much memory.
+pub(crate) const fn stored_values(values: usize, memory_bytes: usize) -> usize {
+    2 + values * 9 / 4 + copy(memory_bytes as u64)
+}
+
+/// Decoding, checking and reducing a block of one tracker.
+pub(crate) const fn tracker_block(bytes: usize) -> usize {
+    2 + bytes / 16
+}
+
+/// The receivers of live data, counted while it is passed on.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Audience {
+    /// In sixteenths of a unit.
+    work: usize,
+}
+
+impl Audience {
+    /// Counts decisions whether a player gets an item.
+    pub(crate) const fn consider(&mut self, decisions: usize) {
+        self.work += decisions;
+    }
+
+    /// Counts copies of a datagram or of a player's trackers, with their total size.
+    pub(crate) const fn copy(&mut self, copies: usize, bytes: usize) {
+        self.work += 4 * copies + bytes / 16;
+    }
+
+    /// Counts live values, each of which is encoded against its receiver's baseline.
+    pub(crate) const fn encode(&mut self, values: usize, bytes: usize) {
+        self.work += 8 * values + bytes / 8;
+    }
+
+    /// Counts the baselines that were allocated.
+    pub(crate) const fn allocate(&mut self, baselines: usize) {
+        self.work += 24 * baselines;
+    }
+
+    /// Counts a packet unless the receiver's next one was due anyway.
+    pub(crate) const fn open_packet(&mut self, is_new: bool) {
+        self.work += is_new as usize * 16 * PACKET;
+    }
+
+    pub(crate) const fn price(self) -> usize {
+        self.work.div_ceil(16)
+    }
 }

@@ -11,6 +11,7 @@ use synced_protocol::{
 use crate::gateway::{
     Gateway,
     budget::{Budget, DATAGRAM_OVERHEAD_BYTES, LiveClass},
+    ledger::price::{self, Audience},
     messages::MessageSender,
     subscriptions::UnsubscribedNodes,
 };
@@ -48,6 +49,11 @@ impl Gateway<'_> {
         self.port
             .outbox
             .pong(id, Bytes::copy_from_slice(&encode_pong(&pong)));
+        self.charge(
+            now,
+            id,
+            price::PACKET + price::scan(self.clients.connections.len()),
+        );
     }
 
     /// Returns the highest downlink loss that a player of this server reported recently.
@@ -70,6 +76,7 @@ impl Gateway<'_> {
         now: Micros,
         id: ConnectionId,
         is_after_gap: bool,
+        audience: &mut Audience,
         filter: impl FnOnce(&UnsubscribedNodes) -> Option<Bytes>,
     ) -> Relayed {
         let Some(client) = self.clients.connections.get_mut(&id) else {
@@ -85,11 +92,13 @@ impl Gateway<'_> {
         if is_after_gap {
             client.loss.on_omission(now);
         }
+        audience.copy(1, datagram.len());
         if self.clients.relay_batch.is_idle(now) {
+            audience.open_packet(true);
             self.port
                 .send_live(now, id, &mut client.budget, LiveClass::Trackers, datagram);
         } else {
-            client.add_to_batch(datagram);
+            audience.open_packet(client.add_to_batch(datagram));
         }
         Relayed::Sent
     }
@@ -151,7 +160,9 @@ impl Gateway<'_> {
         id: ConnectionId,
         sender: MessageSender,
         datagram: &Bytes,
+        audience: &mut Audience,
     ) {
+        audience.consider(1);
         if let Some(client) = self.clients.connections.get_mut(&id)
             && client.state().is_joined()
             && client.message_credit.take(
@@ -162,6 +173,8 @@ impl Gateway<'_> {
             )
         {
             client.budget.charge_message(now, datagram.len());
+            audience.copy(1, datagram.len());
+            audience.open_packet(true);
             self.port.outbox.datagram(id, datagram.clone());
         }
     }

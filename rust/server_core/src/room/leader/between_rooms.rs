@@ -23,7 +23,8 @@ use crate::{
     config::JOIN_WAIT_MAX,
     gateway::ledger::price,
     room::{
-        context::{LeaderContext, append, append_record, network_of},
+        context::{LeaderContext, append, append_record},
+        io::network_of,
         log::receipts::EditReceipt,
         rules::Trigger,
         tally::reserve_part,

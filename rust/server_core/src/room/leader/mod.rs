@@ -34,8 +34,8 @@ use self::{
     waiting::{Request, WaitList},
 };
 use super::{
-    context::{LeaderContext, append, network_of},
-    io::RoomIo,
+    context::{LeaderContext, append},
+    io::{RoomIo, network_of},
     kicks,
     tally::reserve_growth,
     transactions::coordinator::Coordinator,

@@ -44,11 +44,14 @@ use self::{
     values::LiveValues,
 };
 use super::{
-    io::{RoomIo, report_live},
+    io::{RoomIo, network_of, report_live},
     views::Views,
 };
 use crate::{
-    gateway::{attempts::Requester, ledger::Holding},
+    gateway::{
+        attempts::Requester,
+        ledger::{Holding, Relay, price},
+    },
     stats::{BlockRejections, ServerStats},
 };
 
@@ -105,6 +108,9 @@ impl LiveLane {
             self.datagrams_ahead += 1;
             return Ok(());
         }
+        if !admit_trackers(player, live, world, io) {
+            return Ok(());
+        }
         io.latencies
             .propagation
             .record(session_time.since(live.sent_at));
@@ -128,7 +134,7 @@ impl LiveLane {
         }
         if let Some(datagram) = self.writer.finish() {
             io.cluster.relay(&datagram);
-            self.relay(player, live.sent_at, &datagram, views, io);
+            self.relay(player, live.sent_at, &datagram, world, views, io);
         }
         Ok(())
     }
@@ -144,6 +150,9 @@ impl LiveLane {
         views: &Views,
         io: &mut RoomIo<'_>,
     ) -> Result<(), DecodeError> {
+        if !admit_trackers(player, live, world, io) {
+            return Ok(());
+        }
         self.writer.begin(player, hlc, live);
         for block in live.blocks() {
             let block = block?;
@@ -157,7 +166,7 @@ impl LiveLane {
             }
         }
         if let Some(datagram) = self.writer.finish() {
-            self.relay(player, live.sent_at, &datagram, views, io);
+            self.relay(player, live.sent_at, &datagram, world, views, io);
         }
         Ok(())
     }
@@ -279,6 +288,11 @@ impl LiveLane {
         self.values.bytes_by_site()
     }
 
+    /// Enters the memory of the values on their way to receivers in the ledger.
+    pub(super) fn tally_streams(&self, world: &World, io: &mut RoomIo<'_>) {
+        self.push.tally(world, io);
+    }
+
     /// Drops the baselines of a connection that no longer has a player.
     pub(super) fn on_released(&mut self, id: ConnectionId) {
         self.push.remove_link(id);
@@ -357,6 +371,7 @@ impl LiveLane {
         player: PlayerId,
         sent_at: Micros,
         datagram: &Bytes,
+        world: &World,
         views: &Views,
         io: &mut RoomIo<'_>,
     ) {
@@ -368,7 +383,7 @@ impl LiveLane {
             views,
             positions: &self.positions,
         };
-        self.fanout.relay(
+        let work = self.fanout.relay(
             player,
             sent_at,
             datagram,
@@ -376,6 +391,9 @@ impl LiveLane {
             surroundings,
             io,
         );
+        io.gateway
+            .ledger()
+            .charge_relay(io.now, network_of(world, player), Relay::Trackers, work);
     }
 
     /// Records the detail at which the players of another server need trackers.
@@ -675,6 +693,28 @@ impl LiveLane {
         stats.counters.blocks_relayed += self.blocks_relayed;
         stats.counters.datagrams_ahead += self.datagrams_ahead;
     }
+}
+
+/// Charges for reading a datagram, also if it turns out to be invalid. Returns `false` if its
+/// sender cannot pay.
+fn admit_trackers(
+    player: PlayerId,
+    live: &LiveDatagram<'_>,
+    world: &World,
+    io: &mut RoomIo<'_>,
+) -> bool {
+    let network = network_of(world, player);
+    if !io.gateway.admit_relay(io.now, network, Relay::Trackers) {
+        return false;
+    }
+    let blocks = live.blocks().map_while(Result::ok);
+    let work = blocks
+        .map(|block| price::tracker_block(block.raw.len()))
+        .sum();
+    io.gateway
+        .ledger()
+        .charge_relay(io.now, network, Relay::Trackers, work);
+    true
 }
 
 /// Returns a block's node if the player is allowed to track that node.

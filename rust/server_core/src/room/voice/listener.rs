@@ -3,6 +3,8 @@
 use bytes::Bytes;
 use synced_protocol::{id::PlayerId, message::NetworkHash, time::Micros, voice::VoiceSettings};
 
+use crate::gateway::ledger::price::Audience;
+
 /// A speaker loses its slot after this time without a frame.
 const SLOT_TIMEOUT: Micros = Micros::from_millis(300);
 /// A slot changes hands at most this often, which bounds the frames that many speakers can send
@@ -83,6 +85,7 @@ impl Listener {
         speaker: Candidate,
         slots_max: usize,
         datagram: &Bytes,
+        audience: &mut Audience,
     ) {
         let count = slots_max.min(self.settings.speakers_max.into());
         self.slots
@@ -111,6 +114,8 @@ impl Listener {
         } else {
             return;
         }
+        audience.copy(1, datagram.len());
+        audience.open_packet(self.pending.is_empty());
         self.pending.push(datagram.clone());
         self.pending_since.get_or_insert(now);
     }
@@ -180,6 +185,7 @@ mod tests {
                     speaker,
                     4,
                     &Bytes::from(vec![site]),
+                    &mut Audience::default(),
                 );
             }
             let sites: Vec<u8> = listener

@@ -27,7 +27,10 @@ use self::{
     speaker::Speaker,
 };
 use super::{io::RoomIo, live::history::History, views::Views};
-use crate::timers::earliest;
+use crate::{
+    gateway::ledger::{Relay, price::Audience},
+    timers::earliest,
+};
 
 /// With more listeners, a frame waits at most one [`FRAME_DURATION`] to share a packet with the
 /// listener's next trackers or with other frames. An overloaded server may double that.
@@ -112,13 +115,13 @@ impl VoiceRelay {
         io: &mut RoomIo<'_>,
     ) -> bool {
         let now = io.now;
-        let Some((team, site)) = world
-            .player(player)
-            .filter(|it| !it.is_muted())
-            .map(|it| (it.team(), it.network().site()))
-        else {
+        let Some(known) = world.player(player).filter(|known| !known.is_muted()) else {
             return false;
         };
+        let site = known.network().site();
+        if !io.gateway.admit_relay(now, site, Relay::Voice) {
+            return false;
+        }
         if !self.speakers.contains_key(&player) {
             self.speakers.retain(|id, _| world.player(*id).is_some());
         }
@@ -136,21 +139,10 @@ impl VoiceRelay {
         reserve_shared(&mut self.buffer, 2 * MAX_DATAGRAM_BYTES);
         speech.encode_for_listeners(player, &mut self.buffer);
         let datagram = self.buffer.split().freeze();
-        let whereabouts = |player| world.player(player)?.whereabouts();
-        let origin = whereabouts(player);
+        let mut audience = Audience::default();
+        audience.consider(self.listeners.len());
         for (&id, listener) in &mut self.listeners {
-            let is_addressed = match speech.scope {
-                Scope::Room => {
-                    origin.is_none()
-                        || Whereabouts::share_level(origin, whereabouts(listener.player()))
-                }
-                Scope::Team => {
-                    team != Team::NONE
-                        && world.player(listener.player()).map(Player::team) == Some(team)
-                }
-                Scope::Channel(channel) => listener.listens_to(channel),
-            };
-            if !is_addressed
+            if !is_addressed(speech.scope, known, listener, world)
                 || !listener.wants(player)
                 || self.blocked.binary_search(&listener.player()).is_ok()
             {
@@ -172,8 +164,11 @@ impl VoiceRelay {
                 is_last: speech.frame.is_last,
             };
             let affordable = (io.gateway.voice_rate(id) / SPEAKER_RATE) as usize;
-            listener.offer(now, candidate, affordable.max(1), &datagram);
+            listener.offer(now, candidate, affordable.max(1), &datagram, &mut audience);
         }
+        io.gateway
+            .ledger()
+            .charge_relay(now, site, Relay::Voice, audience.price());
         self.flush_at = earliest([self.flush_at, Some(now + self.wait_max(io))]);
         self.flush(io);
         true
@@ -218,5 +213,22 @@ impl VoiceRelay {
         } else {
             FRAME_DURATION.max(io.gateway.packet_interval())
         }
+    }
+}
+
+fn is_addressed(scope: Scope, speaker: &Player, listener: &Listener, world: &World) -> bool {
+    let other = || world.player(listener.player());
+    match scope {
+        Scope::Room => {
+            speaker.whereabouts().is_none()
+                || Whereabouts::share_level(
+                    speaker.whereabouts(),
+                    other().and_then(Player::whereabouts),
+                )
+        }
+        Scope::Team => {
+            speaker.team() != Team::NONE && other().map(Player::team) == Some(speaker.team())
+        }
+        Scope::Channel(channel) => listener.listens_to(channel),
     }
 }

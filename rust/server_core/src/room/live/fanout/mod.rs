@@ -45,7 +45,10 @@ use self::{
 use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
     config::DETAIL_PLAN_INTERVAL,
-    gateway::{Gateway, budget::LiveClass, event::ConnectionState, outbound::datagrams::Relayed},
+    gateway::{
+        Gateway, budget::LiveClass, event::ConnectionState, ledger::price::Audience,
+        outbound::datagrams::Relayed,
+    },
     room::{io::RoomIo, views::Views},
     timers::earliest,
 };
@@ -156,6 +159,7 @@ impl Fanout {
     }
 
     /// Relays a datagram whose blocks have been added, and queues the records that it completes.
+    /// Returns the price of its audience.
     pub(super) fn relay(
         &mut self,
         player: PlayerId,
@@ -164,12 +168,14 @@ impl Fanout {
         writer: &mut RelayWriter,
         surroundings: Surroundings<'_>,
         io: &mut RoomIo<'_>,
-    ) {
+    ) -> usize {
         let now = io.now;
         self.update_receivers(now, surroundings, io.gateway);
         let Some(sender) = self.senders.get_mut(&player) else {
-            return;
+            return 0;
         };
+        let mut audience = Audience::default();
+        audience.consider(self.receivers.len());
         self.tick_at.get_or_insert(now + TICK);
         sender.count(now, sent_at, datagram.len());
         let mut is_relayed = false;
@@ -179,13 +185,17 @@ impl Fanout {
                 continue;
             }
             let view = surroundings.views.of(receiver.connection);
-            let relayed =
-                io.gateway
-                    .relay(now, receiver.connection, link.has_gap(), |unsubscribed| {
-                        writer.filter(datagram, |node| {
-                            view.shows(node) && !unsubscribed.contains(node)
-                        })
-                    });
+            let relayed = io.gateway.relay(
+                now,
+                receiver.connection,
+                link.has_gap(),
+                &mut audience,
+                |unsubscribed| {
+                    writer.filter(datagram, |node| {
+                        view.shows(node) && !unsubscribed.contains(node)
+                    })
+                },
+            );
             link.set_gap(relayed != Relayed::Sent);
             is_relayed |= relayed == Relayed::Sent;
             if relayed == Relayed::Sent && !receiver.queue.is_empty() {
@@ -199,9 +209,16 @@ impl Fanout {
         if is_relayed {
             io.gateway.end_relay(now, datagram.len());
         }
-        let send_at = queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+        let send_at = queue_records(
+            now,
+            sender,
+            &mut self.encoder,
+            &mut self.receivers,
+            &mut audience,
+        );
         self.send_at = earliest([self.send_at, send_at]);
         self.send_due(surroundings, io);
+        audience.price()
     }
 
     /// Records that a player has taken or released a node, as its owner or its simulator.
@@ -394,7 +411,10 @@ impl Fanout {
         {
             is_active = true;
             if now.since(sender.heard_at()) >= PAUSE {
-                let send_at = queue_records(now, sender, &mut self.encoder, &mut self.receivers);
+                // A pause repeats only a few records, which were paid for when they arrived.
+                let unpaid = &mut Audience::default();
+                let send_at =
+                    queue_records(now, sender, &mut self.encoder, &mut self.receivers, unpaid);
                 self.send_at = earliest([self.send_at, send_at]);
             }
         }
@@ -611,6 +631,7 @@ fn queue_records(
     sender: &mut Sender,
     encoder: &mut Encoder,
     receivers: &mut [Receiver],
+    audience: &mut Audience,
 ) -> Option<Micros> {
     let updates = sender.encode(now, encoder);
     if updates.iter().all(Option::is_none) {
@@ -621,6 +642,8 @@ fn queue_records(
         if let Some(level) = link.level()
             && let Some(update) = &updates[level.index()]
         {
+            audience.copy(1, update.size());
+            audience.open_packet(receiver.queue.is_empty());
             receiver.queue.push(update, link.distance_m());
             receiver.schedule.on_update(now, level);
             send_at = earliest([send_at, receiver.schedule.send_at()]);

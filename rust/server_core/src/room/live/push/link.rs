@@ -6,19 +6,31 @@ use synced_protocol::{
     id::PlayerId,
     link::ConnectionId,
     push::{
-        Ack, Batch, Detail, MAX_VALUES_DATAGRAM_BYTES, PushConfig, ValueCheck, ValueName,
-        ValueReceiver, ValueSender, ValueUpdate, ValueWriter, ValuesDatagram,
+        Ack, Batch, Detail, MAX_VALUES_DATAGRAM_BYTES, ValueCheck, ValueName, ValueReceiver,
+        ValueSender, ValueUpdate, ValueWriter, ValuesDatagram,
     },
     time::{Micros, Now},
     value::Value,
 };
 
 use super::{
+    arrival::Arrival,
     detail::{INTERVAL_MAX, Pressure, Subject},
+    memory::{Allowance, ENTRIES_MIN},
     recipients::Recipients,
     sources::{Origin, Sources},
 };
-use crate::{gateway::budget::LiveClass, room::io::RoomIo, timers::earliest};
+use crate::{
+    gateway::{
+        budget::LiveClass,
+        ledger::{
+            Relay,
+            price::{self, Audience},
+        },
+    },
+    room::io::RoomIo,
+    timers::earliest,
+};
 
 /// When the budget is used up, the link waits for this many bytes, which hold any value.
 const RESUME_BYTES: usize = 640;
@@ -39,7 +51,8 @@ pub(super) struct Link {
 }
 
 impl Link {
-    pub(super) fn new(id: ConnectionId, config: PushConfig, session_time: Micros) -> Self {
+    pub(super) fn new(id: ConnectionId, io: &RoomIo<'_>) -> Self {
+        let (config, session_time) = (io.config.push, io.cluster.session_time(io.now));
         Self {
             sender: ValueSender::new(config, session_time).staggered(id.0),
             receiver: ValueReceiver::default(),
@@ -56,11 +69,34 @@ impl Link {
         now: Micros,
         datagram: &ValuesDatagram<'_>,
         streamed_values: usize,
+        memory: &mut Allowance,
         accept: impl FnMut(ValueUpdate<'_>, Value) -> bool,
     ) -> Result<(), DecodeError> {
+        let before = self.receiver.capacity();
+        // The table grows to twice its size, or to the highest alias.
+        let free = memory.free() / ValueReceiver::ALIAS_BYTES;
+        let affordable = before.max(free / 2).max(ENTRIES_MIN);
         self.receiver
-            .limit_aliases(SPARE_ALIASES + 2 * streamed_values);
-        self.receiver.receive(now, datagram, accept)
+            .limit_aliases(affordable.min(SPARE_ALIASES + 2 * streamed_values));
+        let result = self.receiver.receive(now, datagram, accept);
+        memory.take((self.receiver.capacity() - before) * ValueReceiver::ALIAS_BYTES);
+        result
+    }
+
+    /// The memory that the link's own player pays for, in bytes.
+    pub(super) fn own_bytes(&self) -> usize {
+        size_of::<Self>()
+            + self.sender.table_bytes()
+            + self.receiver.capacity() * ValueReceiver::ALIAS_BYTES
+    }
+
+    /// Iterates over the sender of each value that has an alias.
+    pub(super) fn senders(&self) -> impl Iterator<Item = PlayerId> {
+        self.sender.names().map(|name| name.player)
+    }
+
+    pub(super) fn has_due_values(&self, now: Micros) -> bool {
+        self.sender.oldest().is_some_and(|due_at| due_at <= now)
     }
 
     pub(super) fn on_ack(&mut self, now: Micros, ack: Ack) {
@@ -91,7 +127,9 @@ impl Link {
         if check.is_answer() {
             self.sender.on_answer(now, check, writer, send);
         } else {
+            let mut compared = 0;
             let holds = |name, stamp| {
+                compared += 1;
                 sources.renew(
                     times,
                     ValueName { player, ..name },
@@ -100,6 +138,7 @@ impl Link {
                 )
             };
             self.receiver.on_check(now, check, writer, holds, send);
+            io.gateway.charge(now, id, price::scan(compared));
         }
     }
 
@@ -117,19 +156,47 @@ impl Link {
         self.pressure.detail(distance, subject)
     }
 
-    /// Schedules a value that has changed.
-    pub(super) fn push(&mut self, now: Micros, name: ValueName, detail: Detail) {
-        self.sender.changed(now, name, detail);
+    /// Schedules a value that has changed, or that this player lacks at this precision.
+    pub(super) fn push(
+        &mut self,
+        now: Micros,
+        arrival: &Arrival,
+        detail: Detail,
+        memory: &mut Allowance,
+        audience: &mut Audience,
+    ) {
+        let (name, aliases) = (arrival.name, self.sender.names().len());
+        let is_news = arrival.is_new || self.sender.is_missing(name, arrival.stamp, detail.level);
+        if is_news
+            && memory.admits(aliases, ValueSender::ALIAS_BYTES, || {
+                self.sender.has_alias(name)
+            })
+        {
+            self.sender.changed(now, name, detail);
+            let added = self.sender.names().len() - aliases;
+            memory.take(added * ValueSender::ALIAS_BYTES);
+            audience.allocate(added);
+            audience.encode(1, arrival.packed.heap_bytes());
+        } else {
+            // The lookup, and that of the link's next refresh, cost as much as a copy.
+            audience.copy(1, 0);
+        }
     }
 
-    /// Schedules a value that this player has never been sent, or only less precisely.
-    pub(super) fn offer(&mut self, now: Micros, update: ValueUpdate<'_>, detail: Detail) {
-        if self
-            .sender
-            .is_missing(update.name, update.stamp, detail.level)
-        {
-            self.push(now, update.name, detail);
+    /// Charges the player for the values that were sent again, because it can claim any loss.
+    /// Returns `false` if the link has to wait until they are paid for.
+    fn pay_for_repeats(&mut self, id: ConnectionId, io: &mut RoomIo<'_>) -> bool {
+        let (values, bytes) = self.sender.take_repeated();
+        if values == 0 {
+            return true;
         }
+        let (network, mut audience) = (io.gateway.network(id), Audience::default());
+        audience.encode(values, bytes);
+        audience.open_packet(true);
+        let ledger = io.gateway.ledger();
+        ledger.charge_relay(io.now, network, Relay::RepeatedValues, audience.price());
+        self.blocked_until = ledger.affords_at(network, Relay::RepeatedValues, 0);
+        self.blocked_until <= io.now
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
@@ -156,6 +223,7 @@ impl Link {
             io.gateway
                 .send_live(now, id, class, writer.ack(Ack { interval_ms, ..ack }));
         }
+
         self.sender.repeat_lost(now);
         let times = Now {
             local: now,
@@ -171,10 +239,11 @@ impl Link {
         {
             io.gateway.send_live(now, id, class, check);
         }
+
         if self.flush_at().is_none_or(|at| now < at) {
             return false;
         }
-        while self.sender.oldest().is_some_and(|due_at| due_at <= now) {
+        while self.has_due_values(now) {
             let allowance = io.gateway.live_allowance(now, id, class);
             let recipient = recipients.recipient(id, io.gateway);
             let newest = |name, level| {
@@ -187,9 +256,10 @@ impl Link {
             if let Some(datagram) = datagram {
                 io.gateway.send_live(now, id, class, datagram);
             }
-            if allowance < MAX_VALUES_DATAGRAM_BYTES
-                && self.sender.oldest().is_some_and(|due_at| due_at <= now)
-            {
+            if !self.pay_for_repeats(id, io) {
+                return true;
+            }
+            if allowance < MAX_VALUES_DATAGRAM_BYTES && self.has_due_values(now) {
                 // Waiting for a large datagram also saves packets on an overloaded server.
                 let rate = io.gateway.live_rate(now, id, class).max(1);
                 let missing = RESUME_BYTES.saturating_sub(left).max(RESUME_BYTES / 2);

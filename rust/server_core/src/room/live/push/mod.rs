@@ -3,8 +3,11 @@
 //! Other servers get every value in full, because one datagram serves all of them, and each has
 //! baselines of its own for its players. For the same reason, their refresh repeats the values.
 
+mod arrival;
+mod delivery;
 mod detail;
 mod link;
+mod memory;
 mod recipients;
 mod sources;
 
@@ -14,26 +17,28 @@ use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId, PropertyId},
     link::ConnectionId,
+    message::NetworkHash,
     push::{
-        Ack, Detail, Packed, ValueCheck, ValueName, ValueReceiver, ValueUpdate, ValueWriter,
+        Ack, ValueCheck, ValueName, ValueReceiver, ValueSender, ValueUpdate, ValueWriter,
         ValuesDatagram,
     },
     time::{Micros, Now},
     value::Value,
 };
-
-use self::{detail::Subject, sources::Origin};
+use synced_world::World;
 
 pub(super) use self::recipients::Recipients;
 use self::{
-    detail::INTERVAL_MAX,
+    arrival::{Arrival, Deferred},
+    detail::Subject,
     link::Link,
-    sources::{Key, Sources},
+    memory::Allowance,
+    sources::{Key, Origin, SOURCE_BYTES, Sources},
 };
 use crate::{
     config::{PUSH_BATCH_PLAYERS_MIN, PUSH_BATCH_TIME_PER_PLAYER},
-    gateway::event::ConnectionState,
-    room::io::RoomIo,
+    gateway::ledger::{Relay, price},
+    room::io::{RoomIo, network_of},
     timers::earliest,
 };
 
@@ -49,8 +54,10 @@ pub(super) struct ValuePush {
     sources: Sources,
     links: BTreeMap<ConnectionId, Link>,
     writer: ValueWriter,
-    /// The valid values of the current datagram.
+    /// The valid values of the current datagram, or of the current step of a sweep.
     arrivals: Vec<Arrival>,
+    /// The values that each site has not paid for yet, and the time of their next turn.
+    deferred: BTreeMap<NetworkHash, (Micros, Deferred)>,
     /// The nodes with values that have entered views since the last flush.
     entered: Vec<(ConnectionId, NodeId)>,
     /// The time at which a link has something to do.
@@ -61,17 +68,6 @@ pub(super) struct ValuePush {
     sweep_at: Micros,
     /// The property at which the current sweep continues.
     sweep_from: Option<Key>,
-}
-
-#[derive(Debug)]
-struct Arrival {
-    name: ValueName,
-    stamp: Micros,
-    is_thinned: bool,
-    subject: Subject,
-    is_new: bool,
-    position: Option<[f32; 3]>,
-    packed: Packed,
 }
 
 impl ValuePush {
@@ -90,97 +86,97 @@ impl ValuePush {
         if sender.is_none() && recipients.lacks(datagram.sequence) {
             return Ok(());
         }
-        let (now, session_time) = (io.now, io.cluster.session_time(io.now));
-        let times = Now {
-            local: now,
-            session: session_time,
-        };
-        let origin = sender.map_or(Origin::OtherServer, |_| Origin::LocalPlayer);
-        let new_link = |id| Link::new(id, io.config.push, session_time);
+        let (now, mut count, mut bytes) = (io.now, 0, 0);
         self.arrivals.clear();
         // Rejected values are acknowledged too, because sending them again would not help.
-        let accept = |ValueUpdate {
-                          mut name,
-                          stamp,
-                          is_thinned,
-                          packed,
-                      }: ValueUpdate<'_>,
-                      value: Value| {
-            name.player = sender.map_or(name.player, |(_, player)| player);
+        let accept = |mut update: ValueUpdate<'_>, value: Value| {
+            update.name.player = sender.map_or(update.name.player, |(_, player)| player);
+            (count, bytes) = (count + 1, bytes + value.memory_bytes());
             let subject = match value {
                 Value::Body(_) => Subject::Body,
                 _ => Subject::Other,
             };
-            if admit(name, stamp, value) {
-                let (position, packed) = (recipients.position(name.node), packed.clone());
-                self.arrivals.push(Arrival {
-                    name,
-                    stamp,
-                    is_thinned,
-                    subject,
-                    is_new: false,
-                    position,
-                    packed,
-                });
+            if admit(update.name, update.stamp, value) {
+                self.arrivals
+                    .push(Arrival::new(update, subject, recipients));
             }
             true
         };
-        let mut requested_interval = Micros::ZERO;
         if let Some((id, _)) = sender {
-            let link = self.links.entry(id).or_insert_with(|| new_link(id));
-            requested_interval = link.requested_interval();
-            link.receive(now, datagram, self.sources.len(), accept)?;
-        } else {
-            ValueReceiver::default().receive(now, datagram, accept)?;
-        }
-        if self.sources.is_empty() {
-            self.sweep_at = now + io.config.push.refresh_interval();
-        }
-        for arrival in &mut self.arrivals {
-            arrival.is_new = self.sources.store(times, arrival.update(), origin);
-        }
-
-        let mut demand = INTERVAL_MAX;
-        for (id, state) in io.gateway.connections() {
-            let ConnectionState::Joined(player) = state else {
-                continue;
-            };
-            let link = self.links.entry(id).or_insert_with(|| new_link(id));
-            let recipient = recipients.recipient(id, io.gateway);
-            let is_wanted = |it: &&Arrival| it.name.player != player && recipient.gets(it.name);
-            for arrival in self.arrivals.iter().filter(is_wanted) {
-                let mut detail =
-                    link.detail(recipient.distance_to(arrival.position), arrival.subject);
-                demand = demand.min(detail.interval);
-                // Thinning twice at the same interval would only add a delay.
-                if arrival.is_thinned && detail.interval <= requested_interval {
-                    detail.interval = Micros::ZERO;
-                }
-                if arrival.is_new {
-                    link.push(now, arrival.name, detail);
-                } else {
-                    link.offer(now, arrival.update(), detail);
-                }
+            let network = io.gateway.network(id);
+            if !io.gateway.admit_relay(now, network, Relay::StoredValues) {
+                return Ok(());
             }
-        }
-        if let Some((id, _)) = sender {
+            let link = self.links.entry(id).or_insert_with(|| Link::new(id, io));
+            let (thinned_to, mut memory) = (link.requested_interval(), Allowance::of(network, io));
+            link.receive(now, datagram, self.sources.len(), &mut memory, accept)?;
+            memory.settle(io);
+            let work = price::stored_values(count, bytes);
+            io.gateway
+                .ledger()
+                .charge_relay(now, network, Relay::StoredValues, work);
+            self.store(Origin::LocalPlayer, recipients.world, io);
+            let mut demand = self.dispatch(thinned_to, recipients, io);
             if io.cluster.has_remote_players() {
-                demand = Micros::ZERO;
+                demand = Some(Micros::ZERO);
                 let updates = self.arrivals.iter().map(Arrival::update);
                 relay_to_servers(updates, recipients, &mut self.writer, io);
             }
-            // Rejected values say nothing about what receivers will need.
-            if let Some(link) = self
-                .links
-                .get_mut(&id)
-                .filter(|_| !self.arrivals.is_empty())
-            {
+            let demand = demand.max(self.useful_interval(now, network.site()));
+            if let Some((link, demand)) = self.links.get_mut(&id).zip(demand) {
                 link.add_demand(demand);
             }
+        } else {
+            ValueReceiver::default().receive(now, datagram, accept)?;
+            self.store(Origin::OtherServer, recipients.world, io);
+            self.dispatch(Micros::ZERO, recipients, io);
         }
         self.due_at = Some(now);
         self.flush(recipients, io);
         Ok(())
+    }
+
+    /// Stores the current arrivals, and drops those for which their sender has no memory.
+    fn store(&mut self, origin: Origin, world: &World, io: &mut RoomIo<'_>) {
+        let times = Now {
+            local: io.now,
+            session: io.cluster.session_time(io.now),
+        };
+        if self.sources.is_empty() {
+            self.sweep_at = io.now + io.config.push.refresh_interval();
+        }
+        for run in self
+            .arrivals
+            .chunk_by_mut(|one, next| one.name.player == next.name.player)
+        {
+            let mut memory = Allowance::of(network_of(world, run[0].name.player), io);
+            for arrival in run {
+                arrival.is_new = self
+                    .sources
+                    .store(times, arrival.update(), origin, &mut memory);
+            }
+            memory.settle(io);
+        }
+        self.arrivals
+            .retain(|arrival| arrival.is_new || self.sources.contains(arrival.name));
+    }
+
+    /// Charges each sender for its values and for their baselines on all links, and each player for
+    /// the rest of its own link.
+    pub(super) fn tally(&self, world: &World, io: &mut RoomIo<'_>) {
+        let mut by_sender = BTreeMap::new();
+        let mut add = |player, bytes| *by_sender.entry(player).or_insert(0) += bytes;
+        self.sources
+            .players()
+            .for_each(|player| add(player, SOURCE_BYTES));
+        for (&id, link) in &self.links {
+            link.senders()
+                .for_each(|player| add(player, ValueSender::ALIAS_BYTES));
+            memory::hold(io.gateway.network(id), link.own_bytes(), io);
+        }
+        for (player, bytes) in by_sender {
+            memory::hold(network_of(world, player), bytes, io);
+        }
     }
 
     pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
@@ -238,7 +234,12 @@ impl ValuePush {
 
     pub(super) fn deadline(&self) -> Option<Micros> {
         let due_at = self.due_at.map(|at| at.max(self.batch_until));
-        earliest([due_at, (!self.sources.is_empty()).then_some(self.sweep_at)])
+        let resume_at = self.deferred.values().map(|(due_at, _)| *due_at).min();
+        earliest([
+            due_at,
+            resume_at,
+            (!self.sources.is_empty()).then_some(self.sweep_at),
+        ])
     }
 
     /// Sends what is due. A packet costs about the same CPU time whatever its size, so a large room
@@ -247,25 +248,16 @@ impl ValuePush {
         if io.now >= self.sweep_at && !self.sources.is_empty() {
             self.sweep(recipients, io);
         }
+        if !self.deferred.is_empty() {
+            self.resume(recipients, io);
+        }
         if self
             .due_at
             .is_none_or(|at| io.now < at.max(self.batch_until))
         {
             return;
         }
-        for (id, node) in self.entered.drain(..) {
-            if let Some((link, ConnectionState::Joined(player))) =
-                self.links.get_mut(&id).zip(io.gateway.state(id))
-            {
-                for name in self
-                    .sources
-                    .names_of(node)
-                    .filter(|name| name.player != player)
-                {
-                    link.push(io.now, name, Detail::default());
-                }
-            }
-        }
+        self.deliver_entered(recipients, io);
         let (mut due_at, mut has_sent) = (None, false);
         for (&id, link) in &mut self.links {
             has_sent |= link.flush(id, &self.sources, recipients, &mut self.writer, io);
@@ -286,6 +278,9 @@ impl ValuePush {
         let from = self.sweep_from.unwrap_or_else(|| {
             self.sources
                 .sweep(now - Micros(REFRESHES_MISSED_MIN * interval.0));
+            for (_, deferred) in self.deferred.values_mut() {
+                deferred.prune(&self.sources, recipients);
+            }
             (NodeId(0), PropertyId(0))
         });
         let steps = self
@@ -304,23 +299,10 @@ impl ValuePush {
             .map(|(name, _)| (name.node, name.property));
         self.sweep_at = now + Micros(interval.0 / steps as u64);
         let get = |name| self.sources.get(name, 0, recipients.world);
-        for (id, state) in io.gateway.connections() {
-            let ConnectionState::Joined(player) = state else {
-                continue;
-            };
-            let new_link = || Link::new(id, io.config.push, io.cluster.session_time(now));
-            let link = self.links.entry(id).or_insert_with(new_link);
-            let recipient = recipients.recipient(id, io.gateway);
-            let names = rest().take(count).map(|(name, _)| name);
-            for update in names
-                .filter(|name| name.player != player && recipient.gets(*name))
-                .filter_map(get)
-            {
-                let distance = recipient.distance_to(recipients.position(update.name.node));
-                link.offer(now, update, link.detail(distance, Subject::Other));
-            }
-            self.due_at = earliest([self.due_at, link.deadline()]);
-        }
+        self.arrivals.clear();
+        let updates = rest().take(count).filter_map(|(name, _)| get(name));
+        self.arrivals
+            .extend(updates.map(|update| Arrival::new(update, Subject::Other, recipients)));
         if io.cluster.has_remote_players() {
             let updates = rest().take(count).filter_map(|(name, stamp)| {
                 Some(ValueUpdate {
@@ -331,23 +313,9 @@ impl ValuePush {
             });
             relay_to_servers(updates, recipients, &mut self.writer, io);
         }
-    }
-}
-
-impl Arrival {
-    const fn update(&self) -> ValueUpdate<'_> {
-        let Self {
-            name,
-            stamp,
-            is_thinned,
-            ..
-        } = *self;
-        ValueUpdate {
-            name,
-            stamp,
-            is_thinned,
-            packed: &self.packed,
-        }
+        self.arrivals
+            .sort_unstable_by_key(|arrival| (arrival.name.player, arrival.name));
+        self.dispatch(Micros::ZERO, recipients, io);
     }
 }
 

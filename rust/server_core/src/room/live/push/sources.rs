@@ -7,16 +7,20 @@ use std::{
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
+    limits::MAX_LIVE_VALUE_BYTES,
     live::MAX_VALUE_AGE,
     push::{LEVEL_MAX, Packed, ValueName, ValueUpdate},
     time::{Micros, Now},
 };
 use synced_world::World;
 
+use super::memory::Allowance;
 use crate::config::STREAMED_VALUES_MAX;
 
 pub(super) type Key = (NodeId, PropertyId);
 
+/// The most memory of one value, in bytes. The nodes of a B-tree can be half empty.
+pub(super) const SOURCE_BYTES: usize = 2 * size_of::<Source>() + MAX_LIVE_VALUE_BYTES;
 /// The bits of a timestamp that mark teleports.
 const TELEPORT_MARK: u64 = 3;
 
@@ -52,7 +56,13 @@ pub(super) enum Origin {
 
 impl Sources {
     /// Stores a value, and returns whether it is new. A new sender's clock may be behind.
-    pub(super) fn store(&mut self, now: Now, update: ValueUpdate<'_>, origin: Origin) -> bool {
+    pub(super) fn store(
+        &mut self,
+        now: Now,
+        update: ValueUpdate<'_>,
+        origin: Origin,
+        memory: &mut Allowance,
+    ) -> bool {
         let ValueUpdate {
             name,
             stamp,
@@ -62,6 +72,7 @@ impl Sources {
         let key = (name.node, name.property);
         if self.renew(now, name, stamp, origin)
             || self.0.len() >= STREAMED_VALUES_MAX && !self.0.contains_key(&key)
+            || !memory.admits(self.0.len(), SOURCE_BYTES, || self.0.contains_key(&key))
         {
             return false;
         }
@@ -76,8 +87,26 @@ impl Sources {
             renewed_at: (origin == Origin::LocalPlayer).then_some(now.local),
             renewed_stamp: stamp,
         };
-        self.0.insert(key, source);
+        if self.0.insert(key, source).is_none() {
+            memory.take(SOURCE_BYTES);
+        }
         true
+    }
+
+    pub(super) fn contains(&self, name: ValueName) -> bool {
+        self.0.contains_key(&(name.node, name.property))
+    }
+
+    /// Records that receivers have not been sent the previous value.
+    pub(super) fn mark_thinned(&mut self, name: ValueName) {
+        if let Some(source) = self.0.get_mut(&(name.node, name.property)) {
+            source.is_thinned = true;
+        }
+    }
+
+    /// Iterates over the sender of each value.
+    pub(super) fn players(&self) -> impl Iterator<Item = PlayerId> {
+        self.0.values().map(|source| source.player)
     }
 
     /// Records that a value is still current. Returns `false` if neither it nor a newer one is
