@@ -50,6 +50,8 @@ pub(crate) struct Connection {
     pub(super) message_credit: MessageCredit,
     pub(super) unsubscribed: UnsubscribedNodes,
     observers: Observers,
+    /// The time until which every player may see where this one is.
+    seen_until: Micros,
     /// Whether the client can apply a patch instead of its next snapshot.
     has_world: bool,
     pub(super) loss: LossMeters,
@@ -83,6 +85,7 @@ impl Connection {
             message_credit: MessageCredit::default(),
             unsubscribed: UnsubscribedNodes::default(),
             observers: Observers::default(),
+            seen_until: Micros::ZERO,
             has_world: false,
             loss: LossMeters::new(),
             path: None,
@@ -138,6 +141,10 @@ impl Connection {
 
     pub(super) const fn exempt_from_network_quotas(&mut self) {
         self.network = NetworkHash::UNKNOWN;
+    }
+
+    pub(super) const fn on_seen(&mut self, until: Micros) {
+        self.seen_until = until;
     }
 
     pub(super) const fn on_path(&mut self, stats: PathStats) {
@@ -266,6 +273,11 @@ impl Connection {
     /// Returns the client's recent loss report. The report is ignored while nodes are omitted,
     /// because the client may count the resulting gaps as losses.
     pub(super) fn recent_loss(&self, now: Micros) -> Option<Loss> {
+        if now >= self.seen_until && !self.observers.positions().is_empty() {
+            // A sender who skips sequence numbers would learn from the report that this player is
+            // near. The other direction of the same path stands in for it.
+            return Some(self.loss.uplink(now));
+        }
         let is_complete = self.state.is_joined() && self.unsubscribed.is_empty();
         self.loss.downlink(now).filter(|_| is_complete)
     }

@@ -118,6 +118,19 @@ impl Scene {
             }
         });
         let movers = movers.collect();
+        // Senders adapt only to a viewer whom they may see.
+        let (head, (mut samples, feed)) = (net.spawn(viewer, 1), RingBuffer::new(1));
+        net.run(FRAME);
+        net.act_as_client(viewer, |client, now| {
+            samples.push(hand_at(now)).unwrap();
+            client.command(
+                now,
+                SessionCommand::AttachTracker {
+                    node: head,
+                    feed: TrackerFeed::new(feed),
+                },
+            );
+        });
         net.run(Micros(100_000 - net.now().0 % 1_000));
         Self {
             net,

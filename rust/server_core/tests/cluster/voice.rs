@@ -327,6 +327,16 @@ fn speakers_learn_the_loss_that_the_server_and_the_listeners_measure() {
         [0, 1].map(|player| party.ports[player].loss().ratio())
     };
     assert_eq!(talk(&mut party, 1), [0.0; 2]);
+    // The report of a listener at a hidden place would show that it is in range.
+    let [_, speaker] = talk(&mut party, 2);
+    assert!((0.4..0.6).contains(&speaker), "{speaker}");
+    for player in 0..2 {
+        command(
+            &mut party.net,
+            player,
+            SessionCommand::Observe(Observers::default()),
+        );
+    }
     // With only one speaker, the listener cannot tell that the frames were lost on their way up.
     let [listener, speaker] = talk(&mut party, 2);
     assert!(listener == 0.0 && speaker > 0.9, "{listener} {speaker}");

@@ -67,6 +67,13 @@ impl Gateway<'_> {
         reports.max().unwrap_or(Loss::NONE)
     }
 
+    /// Records that a client's position is no secret until a local time.
+    pub(crate) fn on_seen(&mut self, id: ConnectionId, until: Micros) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.on_seen(until);
+        }
+    }
+
     /// Relays a datagram with trackers to a joined client, either at once or with the current
     /// batch. `filter` removes the nodes that the client must not get. `is_after_gap` is true if
     /// earlier datagrams of the sender were omitted. Call [`Self::end_relay`] after the last

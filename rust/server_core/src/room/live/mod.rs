@@ -250,6 +250,7 @@ impl LiveLane {
         };
         let recipients = Recipients {
             world,
+            fanout: &self.fanout,
             views,
             positions: &self.positions,
         };
@@ -314,6 +315,7 @@ impl LiveLane {
         self.push.flush(
             Recipients {
                 world,
+                fanout: &self.fanout,
                 views,
                 positions: &self.positions,
             },

@@ -159,6 +159,12 @@ impl Views {
         }
     }
 
+    /// Whether the rules let a player see a node. Its range does not matter, because a player can
+    /// claim to be anywhere.
+    pub(super) fn permits(&self, player: PlayerId, node: NodeId) -> bool {
+        self.exposures.get(node).sight(player) != Sight::Hidden
+    }
+
     /// The log index that another server must have applied before its views can protect what
     /// players write now.
     pub(super) const fn changed_at(&self) -> LogIndex {

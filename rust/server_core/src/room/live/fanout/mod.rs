@@ -40,7 +40,7 @@ use self::{
     queue::Queue,
     schedule::{PacketBudget, Schedule, finest_level},
     sender::{Encoder, PAUSE, Sender},
-    survey::Survey,
+    survey::{PlacedTracker, Survey},
 };
 use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
@@ -369,6 +369,14 @@ impl Fanout {
         earliest([self.tick_at, self.send_at])
     }
 
+    /// Whether the rules let `viewer` see a tracker of `player`, and thus where that player is.
+    pub(super) fn is_seen(&self, player: PlayerId, viewer: PlayerId, views: &Views) -> bool {
+        let tracks = self.senders.get(&player).map_or(&[][..], Sender::tracks);
+        tracks
+            .iter()
+            .any(|track| views.permits(viewer, track.node()))
+    }
+
     /// Returns the connections that were sent a bundle since the last call.
     pub(super) fn take_served(&mut self) -> impl Iterator<Item = ConnectionId> {
         self.served.drain(..)
@@ -397,6 +405,13 @@ impl Fanout {
         for index in 0..self.receivers.len() {
             if self.receivers[index].plan_at <= now {
                 self.plan(now, index, surroundings, io.gateway);
+                let Receiver {
+                    connection, player, ..
+                } = self.receivers[index];
+                // A visitor sees only what everyone sees.
+                if self.is_seen(player, PlayerId::VISITOR, surroundings.views) {
+                    io.gateway.on_seen(connection, now + DEMAND_LIFETIME);
+                }
             }
             self.send_demand(index, io);
         }
@@ -422,15 +437,15 @@ impl Fanout {
         self.tick_at = is_active.then_some(now + TICK);
     }
 
-    /// Chooses the levels of one receiver. The survey must be current.
-    fn plan(
+    /// Lists the senders that one receiver gets. The survey must be current.
+    fn find_candidates(
         &mut self,
         now: Micros,
         index: usize,
         surroundings: Surroundings<'_>,
         gateway: &Gateway<'_>,
     ) {
-        let receiver = &mut self.receivers[index];
+        let receiver = &self.receivers[index];
         let id = receiver.connection;
         let (view, observers, unsubscribed) = (
             surroundings.views.of(id),
@@ -440,9 +455,27 @@ impl Fanout {
         let elapsed = now.since(receiver.planned_at);
         let partners = self.partners.of(now, receiver.player);
         self.candidates.clear();
+        let own = self
+            .senders
+            .keys()
+            .position(|player| *player == receiver.player);
+        let own = own
+            .and_then(|own| self.survey.senders().nth(own))
+            .map_or(&[][..], |(_, trackers)| trackers);
+        let finest =
+            PacketBudget::new(f32::MAX, gateway.player_count(), gateway.packet_interval()).finest();
         for ((&player, sender), (rates, trackers)) in
             self.senders.iter_mut().zip(self.survey.senders())
         {
+            let permits = |viewer, trackers: &[PlacedTracker]| {
+                trackers
+                    .iter()
+                    .any(|(node, _)| surroundings.views.permits(viewer, *node))
+            };
+            let sees_receiver = observers.positions().is_empty() || permits(player, own);
+            if !sees_receiver && permits(receiver.player, trackers) {
+                sender.serve_unseen(now, finest);
+            }
             let (mut is_shown, mut wanted, mut distance_m) = (false, 0_u8, None::<f32>);
             for &(node, position) in trackers
                 .iter()
@@ -468,12 +501,26 @@ impl Fanout {
                         .map_or(0.0, |it| sender.links_mut()[index].approach_m(it, elapsed)),
                     is_partner: partners.contains(&Some(player)),
                     is_active,
+                    sees_receiver,
                     rates,
                     current: sender.link(index).level(),
                     level: Level::EXACT,
                 });
             }
         }
+    }
+
+    /// Chooses the levels of one receiver. The survey must be current.
+    fn plan(
+        &mut self,
+        now: Micros,
+        index: usize,
+        surroundings: Surroundings<'_>,
+        gateway: &Gateway<'_>,
+    ) {
+        self.find_candidates(now, index, surroundings, gateway);
+        let receiver = &mut self.receivers[index];
+        let (id, elapsed) = (receiver.connection, now.since(receiver.planned_at));
         let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
         let packets = PacketBudget::new(rate, gateway.player_count(), gateway.packet_interval());
         let budget = (rate - packets.header_rate()).max(rate / 2.0);
@@ -499,6 +546,9 @@ impl Fanout {
             candidate.current = Some(level);
             sender.use_level(now, level);
             sender.use_level(now, candidate.level.min(level));
+            if candidate.sees_receiver {
+                sender.ask(now, candidate.level.min(level));
+            }
             if candidate.level > level {
                 receiver.queue.notify(candidate.player, candidate.level);
             }

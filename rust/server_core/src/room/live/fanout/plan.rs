@@ -70,6 +70,8 @@ pub(super) struct Candidate {
     pub(super) is_partner: bool,
     /// Whether the sender's trackers are streaming.
     pub(super) is_active: bool,
+    /// Whether the sender may be told a level that depends on the receiver's position.
+    pub(super) sees_receiver: bool,
     /// The bytes per second of each level.
     pub(super) rates: [f32; Level::COUNT],
     pub(super) current: Option<Level>,
@@ -224,6 +226,7 @@ mod tests {
             approach_m: 0.0,
             is_partner: false,
             is_active: true,
+            sees_receiver: true,
             rates,
             current: None,
             level: Level::EXACT,

@@ -47,8 +47,10 @@ pub(super) struct Sender {
 
 #[derive(Debug, Clone, Copy, Default)]
 struct LevelState {
-    /// The times until which a receiver of this server, and of any server, needs the level.
+    /// The time until which the level is encoded.
     used_until: Micros,
+    /// The times until which this server, and any server, asks the sender for the level.
+    asked_until: Micros,
     needed_until: Micros,
     /// The send time from which the next records are due. `None` while the level is unused.
     due_at: Option<Micros>,
@@ -269,7 +271,23 @@ impl Sender {
     /// Records that a receiver of this server uses a level.
     pub(super) fn use_level(&mut self, now: Micros, level: Level) {
         self.levels[level.index()].used_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
+    }
+
+    /// Asks the sender for a level, on behalf of a receiver of this server.
+    pub(super) fn ask(&mut self, now: Micros, level: Level) {
+        self.levels[level.index()].asked_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
         self.need(now, level);
+    }
+
+    /// Provides for a receiver whose position the sender must not learn, wherever that receiver is.
+    /// `finest` is the finest level that the room's size and the server's load allow.
+    pub(super) fn serve_unseen(&mut self, now: Micros, finest: Level) {
+        let asked = finest.max(Level::DISTANT);
+        self.ask(now, asked);
+        // An accomplice could tell from its first records whether a level was already in use.
+        for level in Level::all().filter(|level| (finest..=asked).contains(level)) {
+            self.use_level(now, level);
+        }
     }
 
     /// Records that a receiver of any server needs a level.
@@ -277,9 +295,9 @@ impl Sender {
         self.levels[level.index()].needed_until = now + DEMAND_LIFETIME;
     }
 
-    /// Returns the finest level that a receiver of this server uses.
+    /// Returns the finest level that this server asks for.
     pub(super) fn local_demand(&self, now: Micros) -> Option<Level> {
-        Level::all().find(|level| self.levels[level.index()].used_until > now)
+        Level::all().find(|level| self.levels[level.index()].asked_until > now)
     }
 
     /// Returns the finest level that any receiver needs. Without receivers, it is one whose

@@ -7,7 +7,7 @@ use synced_protocol::{id::NodeId, input::Level};
 use super::{super::positions::NodePositions, sender::Sender};
 
 /// A tracked node and its reported position.
-type PlacedTracker = (NodeId, Option<[f32; 3]>);
+pub(super) type PlacedTracker = (NodeId, Option<[f32; 3]>);
 
 #[derive(Debug, Default)]
 pub(super) struct Survey {

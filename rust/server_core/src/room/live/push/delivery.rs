@@ -153,6 +153,13 @@ impl ValuePush {
                 link.has_due_values(now),
             );
             for arrival in slice.iter().filter(|arrival| arrival.name.player != player) {
+                // The sender is told the demand, which would reveal a distance or a range.
+                if demand > Micros::ZERO
+                    && recipient.has_position()
+                    && recipients.is_unseen(player, arrival.name)
+                {
+                    demand = Micros::ZERO;
+                }
                 if !recipient.gets(arrival.name) {
                     continue;
                 }

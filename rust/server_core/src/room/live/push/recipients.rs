@@ -1,12 +1,17 @@
 //! Which live values a player may get, and how far away they are.
 
-use synced_protocol::{id::NodeId, link::ConnectionId, push::ValueName, view::Observers};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    link::ConnectionId,
+    push::ValueName,
+    view::Observers,
+};
 use synced_world::World;
 
 use crate::{
     gateway::{Gateway, subscriptions::UnsubscribedNodes},
     room::{
-        live::positions::NodePositions,
+        live::{fanout::Fanout, positions::NodePositions},
         views::{View, Views},
     },
 };
@@ -20,6 +25,7 @@ pub(in crate::room::live) struct Recipients<'a> {
     pub(in crate::room::live) world: &'a World,
     pub(in crate::room::live) views: &'a Views,
     pub(in crate::room::live) positions: &'a NodePositions,
+    pub(in crate::room::live) fanout: &'a Fanout,
 }
 
 /// What the room knows about one receiver.
@@ -54,6 +60,12 @@ impl<'a> Recipients<'a> {
             > 0
     }
 
+    /// Whether a player may get a value, while its sender must not learn where that player is.
+    pub(super) fn is_unseen(self, player: PlayerId, name: ValueName) -> bool {
+        self.views.permits(player, name.node)
+            && !self.fanout.is_seen(player, name.player, self.views)
+    }
+
     pub(super) fn position(self, node: NodeId) -> Option<[f32; 3]> {
         self.positions.get(node)
     }
@@ -64,6 +76,10 @@ impl Recipient<'_> {
         self.unsubscribed
             .is_some_and(|nodes| !nodes.contains(name.node))
             && self.view.shows_property(name.node, name.property)
+    }
+
+    pub(super) fn has_position(&self) -> bool {
+        !self.observers.positions().is_empty()
     }
 
     /// Returns the distance from the nearest observer in meters, if it is known.
