@@ -1,8 +1,12 @@
-//! Builders for the nodes and mutations that tests propose.
+//! Builders for the nodes, mutations and datagrams that tests send.
 
 use bytes::Bytes;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    input::{InputFrame, Precision},
+    limits::MAX_PROPERTIES,
+    live::{Fit, LiveWriter, NodeRef, Positions},
+    messaging::{Address, Channel, Chunk, Fragment, PacketWriter, Service, UnreliableChunk},
     mutation::{
         Addition, Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Receivers, Spawn,
         Transaction,
@@ -10,6 +14,7 @@ use synced_protocol::{
     push::{Packed, ValueName, ValueUpdate, ValueWriter},
     time::Micros,
     value::Value,
+    voice::{Frame, Payload, Scope, Source, Speech},
 };
 
 /// An authored node named `Cup` below the root, owned by the server, with the default policy and
@@ -130,6 +135,95 @@ pub fn values_datagram(
         );
     }
     writer.finish().expect("there is a value")
+}
+
+/// A datagram with a block of 20 bytes for each node: the sample of a resting tracker.
+///
+/// # Panics
+/// Panics unless all blocks fit.
+#[must_use]
+pub fn samples(sequence: u32, sent_at: Micros, nodes: &[NodeId]) -> Vec<u8> {
+    let mut writer = LiveWriter::default();
+    writer.begin(sequence, sent_at);
+    let frame = InputFrame {
+        sampled_at: sent_at,
+        ..InputFrame::default()
+    };
+    for node in nodes {
+        assert_eq!(writer.input(*node, &[frame], Precision::Fine), Fit::Written);
+    }
+    writer.bytes().to_vec()
+}
+
+/// A datagram that reports a node on the x axis, in meters.
+#[must_use]
+pub fn position_report(player: PlayerId, node: NodeId, x: f32) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    Positions::begin(player, &mut bytes);
+    Positions::put(NodeRef::Id(node), [x, 0.0, 0.0], &mut bytes);
+    bytes
+}
+
+/// A datagram with a frame of speech for the whole room, at the highest loudness.
+#[must_use]
+#[expect(clippy::expect_used, reason = "the payload is constant")]
+pub fn loud_speech(sequence: u16, node: Option<NodeId>) -> Vec<u8> {
+    let payload = Payload::new(&[0; 40]).expect("the payload fits");
+    let speech = Speech {
+        scope: Scope::Room,
+        source: Some(Source {
+            node,
+            position: [0.0; 3],
+            range_m: 0,
+        }),
+        frame: Frame {
+            sequence,
+            time: Micros::ZERO,
+            loudness: 127,
+            is_last: false,
+            payload,
+        },
+    };
+    let mut bytes = Vec::new();
+    speech.encode(&mut bytes);
+    bytes
+}
+
+/// A datagram with an unreliable message of one byte. No `receivers` stand for all other players.
+#[must_use]
+pub fn short_message(sender: PlayerId, receivers: &[PlayerId]) -> Vec<u8> {
+    let chunk = Chunk::Unreliable(UnreliableChunk {
+        channel: Channel {
+            service: Service::Script,
+            number: 0,
+        },
+        is_ordered: false,
+        fragment: Fragment::default(),
+        bytes: &[0],
+    });
+    let mut writer = PacketWriter::default();
+    writer.add(sender, Address::new(receivers), &chunk);
+    writer.finish().unwrap_or_default().into()
+}
+
+/// As many live properties as a node can have.
+#[must_use]
+pub fn live_properties() -> Vec<PropertySpec> {
+    (0..MAX_PROPERTIES)
+        .map(|index| property(&index.to_string(), Lane::Live, Value::Nil))
+        .collect()
+}
+
+/// A datagram that renews all [`live_properties`] of the nodes.
+///
+/// # Panics
+/// Panics unless there are one to three nodes.
+#[must_use]
+pub fn all_values(sequence: u32, stamp: Micros, nodes: &[NodeId]) -> Vec<u8> {
+    let of_node =
+        |&node| (0..MAX_PROPERTIES).map(move |index| (node, PropertyId(index as u8), Value::Nil));
+    let values: Vec<_> = nodes.iter().flat_map(of_node).collect();
+    values_datagram(PlayerId::SERVER, sequence, stamp, &values).into()
 }
 
 /// Returns the step that adds to an integer, unless the sum would be negative.

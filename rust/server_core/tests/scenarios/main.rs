@@ -9,6 +9,7 @@
 
 mod common;
 
+mod audience;
 mod bad_input;
 mod chaos;
 mod commit_order;

@@ -15,11 +15,13 @@
 //! | `moderation` | ways around mutes, bans and reports |
 //! | `sketches` | false summaries of a player's world |
 //! | `cheats` | requests that would copy an item, reveal hidden state or bypass a right |
+//! | `audience` | live data for many receivers, and probes for the position of a receiver |
 //! | `rooms` | requests in rooms of the attacker that use up what all rooms share |
 
 mod access;
 mod accounts;
 mod attacker;
+mod audience;
 mod cheats;
 mod connections;
 mod ending;

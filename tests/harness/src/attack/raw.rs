@@ -158,6 +158,15 @@ impl RawClient {
         (self.connection.send_datagram(bytes.to_vec().into())).map_err(Failure::new)
     }
 
+    /// Waits for the next datagram.
+    pub(super) async fn next_datagram(&self) -> Outcome<Vec<u8>> {
+        self.connection
+            .read_datagram()
+            .await
+            .map(Vec::from)
+            .map_err(Failure::new)
+    }
+
     /// Ends the stream, but keeps the connection.
     pub fn finish(&mut self) -> Outcome {
         self.send.finish().map_err(Failure::new)

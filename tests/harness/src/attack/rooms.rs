@@ -10,11 +10,10 @@ use synced_protocol::{
     mutation::{Lane, Mutation, PropertySpec, Spawn},
     room::{Password, RoomCode, RoomOptions, RoomRequest},
     room_part::{Action, Operation, RoomPart},
-    time::Micros,
     value::Value,
-    voice::{FRAME_DURATION, Frame, Payload, Scope, Source, Speech, VoiceSettings},
+    voice::{FRAME_DURATION, VoiceSettings},
 };
-use synced_testbed::builders::{property, steps, under};
+use synced_testbed::builders::{loud_speech, property, steps, under};
 use tokio::time::sleep;
 
 use super::{
@@ -122,25 +121,8 @@ pub(super) async fn shout(attacker: &Attacker) -> Outcome<Ending> {
             .send(&ClientMessage::Voice(VoiceSettings::default()))
             .await?;
     }
-    let payload = Payload::new(&[0; 40]).ok_or_else(|| Failure::new("the payload is too large"))?;
     for sequence in attacker.rounds(10) {
-        let speech = Speech {
-            scope: Scope::Room,
-            source: Some(Source {
-                node: None,
-                position: [0.0; 3],
-                range_m: 0,
-            }),
-            frame: Frame {
-                sequence: sequence as u16,
-                time: Micros::ZERO,
-                loudness: 127,
-                is_last: false,
-                payload,
-            },
-        };
-        let mut datagram = Vec::new();
-        speech.encode(&mut datagram);
+        let datagram = loud_speech(sequence as u16, None);
         for speaker in &mut crowd {
             speaker.raw().datagram(&datagram)?;
         }

@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use super::{
     access, accounts,
     attacker::{Attacker, Effort},
+    audience::{self, Load},
     cheats, connections,
     ending::Ending,
     floods, malformed, moderation, rooms, sketches, world,
@@ -194,6 +195,36 @@ pub static ATTACKS: &[Attack] = &[
         code: |it| Box::pin(cheats::mint_coins(it)),
     },
     Attack {
+        name: "live values for a crowd",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(audience::flood(attacker, Load::Values)),
+    },
+    Attack {
+        name: "baselines for a crowd",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(audience::flood(attacker, Load::Baselines)),
+    },
+    Attack {
+        name: "trackers for a crowd",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(audience::flood(attacker, Load::Trackers)),
+    },
+    Attack {
+        name: "messages for a crowd",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(audience::flood(attacker, Load::Messages)),
+    },
+    Attack {
+        name: "all live data in small rooms",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(audience::flood(attacker, Load::Mixed)),
+    },
+    Attack {
+        name: "a probe for a hidden player",
+        expected: Ending::Completed,
+        code: |attacker| Box::pin(audience::probe_for_a_player(attacker)),
+    },
+    Attack {
         name: "slow joins",
         expected: Ending::Completed,
         code: |it| Box::pin(rooms::join_slowly(it)),
@@ -346,7 +377,13 @@ pub static ATTACKS: &[Attack] = &[
 ];
 
 /// The attacks that create rooms on a standalone server. They need about ten seconds to build up.
-pub const IN_OWN_ROOMS: [&str; 7] = [
+pub const IN_OWN_ROOMS: [&str; 13] = [
+    "live values for a crowd",
+    "baselines for a crowd",
+    "trackers for a crowd",
+    "messages for a crowd",
+    "all live data in small rooms",
+    "a probe for a hidden player",
     "slow joins",
     "returns to a large room",
     "path lookups",

@@ -3,8 +3,6 @@
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    input::{InputFrame, Precision},
-    live::{Fit, LiveWriter, NodeRef, Positions},
     message::{Hello, JoinKey, SignedToken},
     mutation::{Lane, Mutation, Spawn},
     room::RoomRequest,
@@ -13,7 +11,7 @@ use synced_protocol::{
     value::Value,
 };
 #[allow(unused_imports, reason = "each test binary uses only some helpers")]
-pub use synced_testbed::builders::{despawn, give, set, steps};
+pub use synced_testbed::builders::{despawn, give, position_report, samples, set, steps};
 use synced_testbed::builders::{property, scene_instance, values_datagram};
 
 /// A property of [`instance`] on the confirmed lane.
@@ -72,30 +70,7 @@ pub fn timed_touch(nodes: &[NodeId], at: Micros, seen: LogIndex) -> Mutation {
     }
 }
 
-/// A datagram that reports a node on the x axis.
-pub fn position_report(player: PlayerId, node: NodeId, x: f32) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    Positions::begin(player, &mut bytes);
-    assert!(Positions::put(NodeRef::Id(node), [x, 0.0, 0.0], &mut bytes));
-    bytes
-}
-
 /// A datagram with one value for each property, all with the same timestamp.
 pub fn live(sequence: u32, sent_at: Micros, values: &[(NodeId, PropertyId, Value)]) -> Vec<u8> {
     values_datagram(PlayerId::SERVER, sequence, sent_at, values).to_vec()
-}
-
-/// A datagram with a block of 20 bytes for each node: the sample of a resting tracker.
-#[allow(dead_code, reason = "each test binary uses only some helpers")]
-pub fn samples(sequence: u32, sent_at: Micros, nodes: &[NodeId]) -> Vec<u8> {
-    let mut writer = LiveWriter::default();
-    writer.begin(sequence, sent_at);
-    let frame = InputFrame {
-        sampled_at: sent_at,
-        ..InputFrame::default()
-    };
-    for node in nodes {
-        assert_eq!(writer.input(*node, &[frame], Precision::Fine), Fit::Written);
-    }
-    writer.bytes().to_vec()
 }
