@@ -5,9 +5,10 @@ use std::sync::LazyLock;
 use synced_protocol::{
     control::PROTOCOL_VERSION,
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    limits::MAX_PROPERTIES,
     message::{AccountHash, Game},
     moderation::MODERATOR_ROLE,
-    mutation::{Access, Lane, Origin, ParentRef, Policy, Spawn},
+    mutation::{Access, Lane, Origin, ParentRef, Policy, Spawn, Transfer},
     room::RoomCode,
     short_text::Role,
     value::Value,
@@ -36,6 +37,8 @@ pub(super) const SERIAL: &str = "serial";
 /// The names of the hidden scenes, and the seats below which the dealer spawns them.
 pub(super) const SECRETS: [&str; 2] = ["Wolf", "Seer"];
 pub(super) const SEATS: [&str; 2] = ["Seat1", "Seat2"];
+/// Anyone may take the ball, which only the server moves. Anyone may move the puck.
+pub(super) const BODIES: [&str; 2] = ["Ball", "Puck"];
 /// The live property of a crate, which follows its confirmed ones.
 pub(super) const LIVE: PropertyId = PropertyId(3);
 
@@ -50,15 +53,36 @@ pub(super) enum Kind {
     Crate,
     /// Only the dealer spawns and sees these.
     Secret,
+    /// A player streams a probe's tracker and its many values. Only those nearby receive it.
+    Probe,
+    /// The dealer's avatar, which nobody else sees.
+    Ghost,
 }
 
 impl Kind {
-    pub(super) const ALL: [Self; 4] = [Self::Item, Self::Avatar, Self::Crate, Self::Secret];
+    pub(super) const ALL: [Self; 6] = [
+        Self::Item,
+        Self::Avatar,
+        Self::Crate,
+        Self::Secret,
+        Self::Probe,
+        Self::Ghost,
+    ];
 
     pub(super) fn of(node: &Node) -> Option<Self> {
         Self::ALL
             .into_iter()
             .find(|kind| kind.origin() == node.origin())
+    }
+
+    /// Returns a scene of this kind that a player has spawned and still owns.
+    pub(super) fn owned_by(self, player: PlayerId, world: &World) -> Option<NodeId> {
+        let is_own = |node: &&Node| node.owner() == player && node.id().spawner() == Some(player);
+        world
+            .nodes()
+            .filter(is_own)
+            .find(|node| Self::of(node) == Some(self))
+            .map(Node::id)
     }
 
     pub(super) fn origin(self) -> Origin {
@@ -68,8 +92,8 @@ impl Kind {
 
     pub(super) fn policy(self) -> SpawnerPolicy {
         let (access, limit_per_player) = match self {
-            Self::Item | Self::Secret => (dealer_only(), 0),
-            Self::Avatar => (Access::Anyone, 1),
+            Self::Item | Self::Secret | Self::Ghost => (dealer_only(), 0),
+            Self::Avatar | Self::Probe => (Access::Anyone, 1),
             Self::Crate => (Access::Anyone, 3),
         };
         SpawnerPolicy {
@@ -81,7 +105,7 @@ impl Kind {
 
     /// The root, followed by the parts.
     pub(super) fn nodes(self) -> &'static [NodeRules] {
-        static SCENES: LazyLock<[Vec<NodeRules>; 4]> = LazyLock::new(|| {
+        static SCENES: LazyLock<[Vec<NodeRules>; 6]> = LazyLock::new(|| {
             [
                 vec![
                     node("", Access::Owner, &["wear"]),
@@ -93,6 +117,8 @@ impl Kind {
                 ],
                 vec![node("", Access::Anyone, &["a", "b", "c", "live"])],
                 vec![private(node("", dealer_only(), &["face"]))],
+                vec![probe()],
+                vec![private(node("", dealer_only(), &["live"]))],
             ]
         });
         &SCENES[self as usize]
@@ -123,7 +149,14 @@ impl Kind {
     }
 
     const fn spawner_path(self) -> &'static str {
-        ["Main/Items", "Main/Avatars", "Main/Crates", "Main/Secrets"][self as usize]
+        [
+            "Main/Items",
+            "Main/Avatars",
+            "Main/Crates",
+            "Main/Secrets",
+            "Main/Probes",
+            "Main/Ghosts",
+        ][self as usize]
     }
 }
 
@@ -131,6 +164,8 @@ impl Kind {
 pub(super) static LEVEL: LazyLock<Vec<NodeRules>> = LazyLock::new(|| {
     let mut board = node("Board", dealer_only(), &["face"]);
     board.policy.visibility.owner_only = 1;
+    let mut ball = node(BODIES[0], Access::Server, &["pose"]);
+    ball.policy.transfer = Transfer::Always;
     vec![
         node("Chest", Access::Anyone, &[COINS]),
         node("Door", Access::Server, &["angle"]),
@@ -140,6 +175,8 @@ pub(super) static LEVEL: LazyLock<Vec<NodeRules>> = LazyLock::new(|| {
         private(node("Deck", dealer_only(), &[])),
         node("Deck/Card", dealer_only(), &["face"]),
         board,
+        ball,
+        node(BODIES[1], Access::Owner, &["pose"]),
     ]
 });
 
@@ -234,6 +271,10 @@ impl TokenVerifier for RoleTokens {
     }
 }
 
+pub(super) fn has_role(roles: &[Role], name: &str) -> bool {
+    roles.iter().any(|role| role.as_str() == name)
+}
+
 fn dealer_only() -> Access {
     Access::Role(Role::new(DEALER))
 }
@@ -241,12 +282,16 @@ fn dealer_only() -> Access {
 fn node(root: &str, write: Access, properties: &[&str]) -> NodeRules {
     let property = |&path: &&str| PropertyRules {
         path: path.to_owned(),
-        lane: if path == "live" {
-            Lane::Live
-        } else {
-            Lane::Confirmed
+        lane: match path {
+            "pose" => Lane::Body,
+            _ if path.starts_with("live") => Lane::Live,
+            _ => Lane::Confirmed,
         },
-        value: Some(Value::Int(if path == COINS { FIRST_COINS } else { 0 })),
+        value: Some(match path {
+            "pose" => Value::Vector3([0.0; 3]),
+            COINS => Value::Int(FIRST_COINS),
+            _ => Value::Int(0),
+        }),
         is_typed: false,
     };
     NodeRules {
@@ -260,6 +305,17 @@ fn node(root: &str, write: Access, properties: &[&str]) -> NodeRules {
         },
         properties: properties.iter().map(property).collect(),
     }
+}
+
+fn probe() -> NodeRules {
+    let paths = Vec::from_iter((0..MAX_PROPERTIES).map(|index| format!("live{index}")));
+    let mut probe = node(
+        "",
+        Access::Owner,
+        &Vec::from_iter(paths.iter().map(String::as_str)),
+    );
+    probe.policy.visibility.radius_cm = 1_500;
+    probe
 }
 
 fn private(mut node: NodeRules) -> NodeRules {

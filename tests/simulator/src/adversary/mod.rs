@@ -4,12 +4,13 @@
 //! Each seed is played twice, with different hidden state. The run checks that
 //! - items and coins are conserved;
 //! - nothing changes without the right to change it;
-//! - the ledger has charged the adversary for its entries, and keeps it within its shares, also
-//!   during the flood with which two seeds in three end;
-//! - the adversary receives the same bytes in both plays (*noninterference*: Goguen and Meseguer,
-//!   "Security Policies and Security Models", 1982).
+//! - the ledger has charged the adversary for its entries and its audience, and keeps it within its
+//!   shares, also during the flood with which six seeds in seven end;
+//! - the adversary receives the same frames and datagrams in both plays (*noninterference*: Goguen
+//!   and Meseguer, "Security Policies and Security Models", 1982).
 
 mod client;
+mod coverage;
 mod dealer;
 mod game;
 mod play;
@@ -17,9 +18,12 @@ mod referee;
 mod requests;
 
 use bytes::Bytes;
-use synced_protocol::{control, id::mix, message::ServerMessage};
+use synced_protocol::{control, id::mix, live::Datagram, message::ServerMessage};
 
-use self::{play::Play, requests::Flood};
+use self::{
+    play::{Finale, Play},
+    requests::{Flood, Stream},
+};
 use crate::{
     checker::{Invariant, Violation, ensure},
     plan::AdversaryPlan,
@@ -33,8 +37,13 @@ pub(crate) fn run(
     plan: AdversaryPlan,
     report: &mut RunReport,
 ) -> Result<(), Violation> {
-    let flood = [None, Some(Flood::Steps), Some(Flood::Lookups)][(config.seed % 3) as usize];
-    let first = Play::start(config, plan, mix(config.seed))?.run(flood, report)?;
+    let finale = match config.seed % 7 {
+        0 => None,
+        1 => Some(Finale::Requests(Flood::Steps)),
+        2 => Some(Finale::Requests(Flood::Lookups)),
+        other => Some(Finale::Live(Stream::ALL[other as usize - 3])),
+    };
+    let first = Play::start(config, plan, mix(config.seed))?.run(finale, report)?;
     let second =
         Play::start(config, plan, !mix(config.seed))?.run(None, &mut RunReport::default())?;
     report.hash = first
@@ -54,8 +63,16 @@ pub(crate) fn run(
 }
 
 fn describe(received: Option<&Bytes>) -> String {
-    match received.map(|bytes| control::decode::<ServerMessage>(bytes)) {
-        Some(Ok(message)) => format!("{:.600}", format!("{message:?}")),
-        _ => format!("{received:?}"),
-    }
+    let Some(bytes) = received else {
+        return "nothing".to_owned();
+    };
+    let text = match (
+        control::decode::<ServerMessage>(bytes),
+        Datagram::decode(bytes),
+    ) {
+        (Ok(message), _) => format!("{message:?}"),
+        (_, Ok(datagram)) => format!("{datagram:?}"),
+        _ => format!("{bytes:?}"),
+    };
+    format!("{text:.600}")
 }

@@ -10,10 +10,12 @@ use synced_events::FeedItem;
 use synced_protocol::{
     id::{ReplicaId, ServerId},
     link::Logic,
-    message::{DeviceKey, JoinKey, SignedToken},
+    message::{ClientMessage, DeviceKey, JoinKey, SignedToken},
     replica,
     room::{Password, RoomCode, RoomRequest},
     time::Micros,
+    view::Observers,
+    voice::VoiceSettings,
 };
 use synced_server_core::{
     ClusterConfig, Server, ServerConfig, Statement,
@@ -22,11 +24,11 @@ use synced_server_core::{
 use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, initial_group};
 
 use super::{
-    client::Client,
+    client::{Client, Move},
     dealer::Dealer,
     game::{ADVERSARY, DEALER, RoleTokens, game, rooms, scene_rules},
-    referee::Referee,
-    requests::{Flood, Requests},
+    referee::{Referee, check_audience},
+    requests::{Flood, Requests, Stream},
 };
 use crate::{
     checker::{Invariant, Violation, ensure},
@@ -44,12 +46,25 @@ const PAUSES_MAX: usize = 200;
 const PAUSE: Micros = Micros::from_millis(50);
 /// A flood lasts this many pauses.
 const FLOOD_PAUSES: usize = 10;
+/// The connections that the adversary adds for a flood of live data.
+const AUDIENCE: usize = 24;
+/// Such a flood has this many datagrams, one per millisecond.
+const FLOOD_DATAGRAMS: usize = 300;
+
+/// The flood with which a play ends.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Finale {
+    Requests(Flood),
+    Live(Stream),
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Conduct {
     Dealer,
     Honest,
     Hostile,
+    /// The adversary's connection that stays long enough to get feedback on its streams.
+    Spy,
 }
 
 /// A place for one player at a time.
@@ -106,14 +121,10 @@ impl<'a> Play<'a> {
             (Conduct::Hostile, plan.connections.into()),
             (Conduct::Honest, config.plan.players.count.into()),
             (Conduct::Dealer, rooms().len()),
+            (Conduct::Spy, rooms().len()),
         ] {
             for room in rooms().into_iter().cycle().take(count) {
-                play.seats.push(Seat {
-                    conduct,
-                    room,
-                    client: 0,
-                });
-                play.connect(play.seats.len() - 1);
+                play.add_seat(conduct, room);
             }
         }
         Ok(play)
@@ -122,7 +133,7 @@ impl<'a> Play<'a> {
     /// Plays to the end, and returns everything that the adversary has received before the flood.
     pub(super) fn run(
         mut self,
-        flood: Option<Flood>,
+        finale: Option<Finale>,
         report: &mut RunReport,
     ) -> Result<Vec<Bytes>, Violation> {
         let result = self.take_turns(report);
@@ -132,11 +143,18 @@ impl<'a> Play<'a> {
                 report.count(format!("{conduct:?} requests: {answer}").to_lowercase());
                 report.resolved += 1;
             }
-            if conduct == Conduct::Hostile {
+            if matches!(conduct, Conduct::Hostile | Conduct::Spy) {
+                for kind in client.coverage().kinds() {
+                    report.count(format!("hostile {kind}"));
+                }
                 received.extend_from_slice(client.received());
             }
         }
-        let result = result.and_then(|()| flood.map_or(Ok(()), |it| self.flood(it, report)));
+        let result = result.and_then(|()| match finale {
+            None => Ok(()),
+            Some(Finale::Requests(flood)) => self.flood(flood, report),
+            Some(Finale::Live(stream)) => self.flood_audience(stream, report),
+        });
         let at = self.net.now();
         report.time = at;
         result
@@ -173,18 +191,14 @@ impl<'a> Play<'a> {
 
     /// Lets all connections of the adversary send one kind of request as fast as they can.
     fn flood(&mut self, flood: Flood, report: &mut RunReport) -> Result<(), Violation> {
-        for seat in self
-            .seats
-            .iter()
-            .filter(|it| it.conduct == Conduct::Hostile)
-        {
-            self.net.act_as_client(seat.client, |client, now| {
-                if let Some((view, next)) = client.view() {
-                    let request =
-                        Requests::new(view, seat.room, next, &mut self.random).costly(flood);
-                    (0..flood.requests()).for_each(|_| client.propose(now, request.clone()));
-                }
-            });
+        for seat in self.seats.clone() {
+            if seat.conduct == Conduct::Hostile {
+                self.act(seat, |requests, _| {
+                    (0..flood.requests())
+                        .map(|_| Move::Propose(requests.costly(flood)))
+                        .collect()
+                });
+            }
         }
         let mut was_in_debt = false;
         for _ in 0..FLOOD_PAUSES {
@@ -201,43 +215,120 @@ impl<'a> Play<'a> {
         self.referee.close_period(now, statement)
     }
 
-    fn take_turn(&mut self, seat: usize) {
-        let Seat {
-            conduct,
-            room,
-            client,
-        } = self.seats[seat];
-        let die = self.random.below(100);
-        // The adversary gets a head start, in which it can declare the level.
-        if conduct == Conduct::Dealer && self.net.now() < self.dealers_start {
-            return;
+    /// Lets one new connection of the adversary stream to many others.
+    fn flood_audience(&mut self, stream: Stream, report: &mut RunReport) -> Result<(), Violation> {
+        let crowd = [(); AUDIENCE].map(|()| self.add_seat(Conduct::Hostile, rooms()[0]));
+        self.advance(PAUSE + PAUSE, report)?;
+        for seat in crowd {
+            self.act(seat, |_, _| {
+                vec![Move::Frame(Box::new(ClientMessage::Voice(
+                    VoiceSettings::default(),
+                )))]
+            });
         }
-        let (random, dealer) = (&mut self.random, &mut self.dealer);
-        self.net.act_as_client(client, |client, now| {
-            let Some((view, next)) = client.view() else {
-                return;
-            };
-            let mut requests = Requests::new(view, room, next, random);
-            let proposals = match (conduct, die) {
-                (Conduct::Dealer, _) => vec![dealer.request(view, next, random)],
-                (Conduct::Honest, _) => vec![requests.honest()],
-                (_, 0..2) => vec![requests.tight_transfer()],
-                (_, 4) => return client.command(now, SessionCommand::Leave),
-                (_, 5..10) => return client.command(now, SessionCommand::SetAway(die < 7)),
-                (_, 10..25) => {
-                    let command = requests.live_value(now);
-                    return client.command(now, command);
-                }
-                (_, 25..30) => requests.filling(),
-                (_, 30..35) => vec![requests.kick().into()],
-                _ => vec![requests.arbitrary()],
-            };
-            proposals.into_iter().for_each(|it| client.propose(now, it));
-        });
+        self.act(crowd[0], |requests, _| requests.broadcast(stream));
+        self.advance(PAUSE, report)?;
+        let (before, skipped) = (
+            self.statement(),
+            crowd.map(|seat| self.net.client(seat.client).received().len()),
+        );
+        for _ in 0..FLOOD_DATAGRAMS {
+            self.act(crowd[0], |requests, _| requests.broadcast(stream));
+            self.advance(Micros::from_millis(1), report)?;
+        }
+        let received = crowd
+            .iter()
+            .zip(skipped)
+            .map(|(seat, skipped)| &self.net.client(seat.client).received()[skipped..]);
+        let reached = check_audience(stream, received, before, self.statement())?;
+        if reached > AUDIENCE / 2 {
+            report.count(format!("floods of {stream:?}").to_lowercase());
+        }
+        Ok(())
+    }
+
+    fn take_turn(&mut self, index: usize) {
+        let (seat, die) = (self.seats[index], self.random.below(140));
+        match (seat.conduct, die) {
+            // The adversary gets a head start, in which it can declare the level.
+            (Conduct::Dealer, _) if self.net.now() < self.dealers_start => return,
+            (Conduct::Dealer, _) => self.deal(seat),
+            (Conduct::Honest, _) => {
+                self.act(seat, |requests, _| vec![Move::Propose(requests.honest())])
+            }
+            (Conduct::Spy, _) => self.act(seat, |requests, _| requests.spy()),
+            (Conduct::Hostile, 138..) => self.call(index),
+            (Conduct::Hostile, _) => self.act(seat, |requests, now| match die {
+                0..2 => vec![Move::Propose(requests.tight_transfer())],
+                4 => vec![Move::Command(SessionCommand::Leave)],
+                5..10 => vec![Move::Command(SessionCommand::SetAway(die < 7))],
+                10..25 => vec![Move::Command(requests.live_value(now))],
+                25..30 => requests.filling().into_iter().map(Move::Propose).collect(),
+                30..35 => vec![Move::Propose(requests.kick().into())],
+                35..45 => vec![requests.frame()],
+                45..55 => vec![requests.datagram()],
+                55..63 => requests.broadcast(Stream::ALL[die as usize % 4]),
+                _ => vec![Move::Propose(requests.arbitrary())],
+            }),
+        }
         // A connection with the same device key returns as the same player, unless that has left.
         // The return races with the request above.
-        if self.net.client(client).is_finished() || conduct == Conduct::Hostile && die < 4 {
-            self.connect(seat);
+        if self.net.client(seat.client).is_finished() || seat.conduct == Conduct::Hostile && die < 4
+        {
+            self.seats[index].client = self.connect(index, None);
+        }
+    }
+
+    /// Makes the moves that `choose` returns for a local time, if the player has joined.
+    fn act(&mut self, seat: Seat, choose: impl FnOnce(&mut Requests<'_>, Micros) -> Vec<Move>) {
+        self.net.act_as_client(seat.client, |client, now| {
+            if let Some((view, next)) = client.view() {
+                let mut requests = Requests::new(
+                    view,
+                    seat.room,
+                    next,
+                    client.session_time(now),
+                    &mut self.random,
+                );
+                for chosen in choose(&mut requests, now) {
+                    client.make(now, chosen);
+                }
+            }
+        });
+    }
+
+    fn deal(&mut self, seat: Seat) {
+        self.net.act_as_client(seat.client, |client, now| {
+            if let Some((view, next)) = client.view() {
+                let mut moves = self.dealer.stream(
+                    view,
+                    next.spawner().unwrap_or_default(),
+                    client.session_time(now),
+                );
+                moves.push(Move::Propose(self.dealer.request(
+                    view,
+                    next,
+                    &mut self.random,
+                )));
+                for chosen in moves {
+                    client.make(now, chosen);
+                }
+            }
+        });
+    }
+
+    /// Opens a further connection, which does not begin with a hello.
+    fn call(&mut self, index: usize) {
+        let clients = self.net.clients().zip(&self.conducts);
+        let own = clients.filter(|(_, conduct)| **conduct == Conduct::Hostile);
+        let tokens = Vec::from_iter(own.filter_map(|(client, _)| client.token()));
+        let (token, mut opening) = (self.random.choose(&tokens).copied(), None);
+        self.act(self.seats[index], |requests, _| {
+            opening = token.map(|token| requests.opening(token));
+            Vec::new()
+        });
+        if opening.is_some() {
+            self.connect(index, opening);
         }
     }
 
@@ -268,10 +359,22 @@ impl<'a> Play<'a> {
         )
     }
 
-    fn connect(&mut self, seat: usize) {
+    fn add_seat(&mut self, conduct: Conduct, room: RoomCode) -> Seat {
+        let seat = Seat {
+            conduct,
+            room,
+            client: self.conducts.len(),
+        };
+        self.seats.push(seat);
+        self.connect(self.seats.len() - 1, None);
+        seat
+    }
+
+    /// Returns the index of the new client.
+    fn connect(&mut self, seat: usize, opening: Option<ClientMessage>) -> usize {
         let Seat { conduct, room, .. } = self.seats[seat];
         let (address, role) = match conduct {
-            Conduct::Hostile => (ADVERSARY_ADDRESS, ADVERSARY),
+            Conduct::Hostile | Conduct::Spy => (ADVERSARY_ADDRESS, ADVERSARY),
             Conduct::Honest => ([198, 51, 100, seat as u8], "guest"),
             Conduct::Dealer => ([198, 51, 100, seat as u8], DEALER),
         };
@@ -282,14 +385,17 @@ impl<'a> Play<'a> {
                 password: Password::default(),
             },
             device: Some(DeviceKey([seat as u8; 16])),
+            observers: match conduct {
+                Conduct::Dealer => self.dealer.observers(),
+                _ => Observers::default(),
+            },
             ..SessionConfig::new(game(), role)
         };
         let seed = self.random.next_u64();
         let session = Session::new(config, JoinKey(u128::from(seed).to_le_bytes()), seed);
-        self.seats[seat].client = self
-            .net
-            .add_client(Client::new(session), address, Micros::ZERO);
         self.conducts.push(conduct);
+        self.net
+            .add_client(Client::new(session, opening), address, Micros::ZERO)
     }
 
     fn start_servers(&mut self) -> Result<(), Violation> {

@@ -5,20 +5,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use synced_protocol::{
     id::{LogIndex, PlayerId},
     identity::PlayerIdentity,
     intent::{Record, RoomRole},
+    limits::MAX_PROPERTIES,
+    live::Datagram,
     message::{Change, LogEntry},
-    mutation::{Access, Mutation, Origin},
+    mutation::{Access, Mutation, Origin, Transfer},
     room::RoomCode,
     time::Micros,
     value::Value,
 };
-use synced_server_core::{Statement, config::NETWORK_WORK};
+use synced_server_core::{
+    Statement,
+    config::{NETWORK_DATA_WORK, NETWORK_PRESENCE_WORK, NETWORK_WORK},
+};
 use synced_world::{Effect, Node, Player, Property, World};
 
-use super::game::{ADVERSARY, COINS, DEALER, FIRST_COINS, Kind, SERIAL, declaration, rules_of};
+use super::{
+    game::{ADVERSARY, COINS, DEALER, FIRST_COINS, Kind, SERIAL, declaration, has_role, rules_of},
+    requests::Stream,
+};
 use crate::checker::{Invariant, Violation, ensure};
 
 /// No server decodes, logs and applies more than this in the time of one unit of work.
@@ -29,6 +38,10 @@ const INTENT_WORK_MIN: usize = 400;
 const NAME_WORK_MIN: usize = 6;
 /// Work is charged afterwards, so the requests that are under way can overdraw this much.
 const DEBT_MAX: u64 = 50_000;
+/// No server passes more values or datagrams on to receivers in the time of one unit of work.
+const DELIVERIES_PER_UNIT_MAX: usize = 4;
+/// The least memory of a value's baseline on one link, in bytes.
+const BASELINE_BYTES_MIN: usize = 128;
 
 /// The state of all rooms after their committed entries.
 #[derive(Debug, Default)]
@@ -40,6 +53,8 @@ pub(super) struct Referee {
     coins: i128,
     /// The id that each banned player had, and the end of its ban.
     bans: BTreeMap<(RoomCode, Option<PlayerIdentity>), (PlayerId, Micros)>,
+    /// The players whom a dealer has muted in each room.
+    silenced: BTreeMap<RoomCode, BTreeSet<Option<PlayerIdentity>>>,
     period: Period,
 }
 
@@ -90,6 +105,12 @@ impl Referee {
         let Some((actor, exported)) = attribute(&before, &entry.change) else {
             return Ok(());
         };
+        check_mutes(
+            self.silenced.entry(room).or_default(),
+            actor,
+            &before,
+            world,
+        )?;
         for id in effects
             .iter()
             .filter_map(Effect::node)
@@ -145,7 +166,7 @@ impl Referee {
             }
             if let Mutation::Kick { player, ban_s, .. } = *step {
                 let roles = world.player(player).map_or(&[][..], Player::roles);
-                let is_dealer = roles.iter().any(|role| role.as_str() == DEALER);
+                let is_dealer = has_role(roles, DEALER);
                 ensure!(
                     actor.has_host_rights && !is_dealer && player != actor.player,
                     Authorization,
@@ -162,11 +183,12 @@ impl Referee {
     pub(super) fn check_ledger(&self, now: Micros, statement: Statement) -> Result<(), Violation> {
         let Statement {
             work,
+            relay,
             memory,
             queues,
             disk,
         } = statement;
-        let is_within_shares = [work, memory, queues, disk]
+        let is_within_shares = [work, relay, memory, queues, disk]
             .iter()
             .all(|it| it.charged <= it.allowed);
         let debt = self.debt(now, statement);
@@ -270,6 +292,14 @@ impl Actor {
             Authorization,
             "{self:?} has changed the owner or the audience of {name}"
         );
+        let is_forced = ![self.player, PlayerId::SERVER].contains(&new.owner())
+            && !new.is_gift()
+            && (old.owner() != new.owner() || old.is_gift());
+        ensure!(
+            !is_forced,
+            Authorization,
+            "{self:?} has accepted {name} for another player"
+        );
         ensure!(
             old.has_shape_of(new),
             Authorization,
@@ -326,6 +356,7 @@ impl Actor {
     /// Each node of the game can be taken while it is free, by whoever may then write it.
     fn may_own(self, node: &Node) -> bool {
         node.owner() == self.player
+            || node.policy().transfer == Transfer::Always
             || node.owner() == PlayerId::SERVER && self.has(node.policy().write)
     }
 
@@ -333,6 +364,87 @@ impl Actor {
         let write = node.policy().write;
         self.has(write) && (write != Access::Owner || self.may_own(node))
     }
+}
+
+/// Checks that a flood of live data was charged for what each connection has `received` between
+/// two statements, and has kept to its rate. Returns the number of connections that it has reached.
+pub(super) fn check_audience<'a>(
+    stream: Stream,
+    received: impl Iterator<Item = &'a [Bytes]>,
+    (start, before): (Micros, Statement),
+    (end, after): (Micros, Statement),
+) -> Result<usize, Violation> {
+    let is_flood = |bytes: &&Bytes| {
+        matches!(
+            (stream, Datagram::decode(bytes)),
+            (Stream::Values, Ok(Datagram::Values(_)))
+                | (
+                    Stream::Trackers,
+                    Ok(Datagram::Down { .. } | Datagram::TrackerBundle(_))
+                )
+                | (Stream::Voice, Ok(Datagram::Voice(_)))
+                | (Stream::Messages, Ok(Datagram::Forwarded { .. }))
+        )
+    };
+    let counts = received.map(|all| all.iter().filter(is_flood).count());
+    // Repeats of earlier streams reach a connection only a few times.
+    let counts = Vec::from_iter(counts.filter(|count| *count >= 10));
+    let (items, baselines, limit) = match stream {
+        Stream::Values => (
+            MAX_PROPERTIES,
+            MAX_PROPERTIES * counts.len(),
+            NETWORK_DATA_WORK,
+        ),
+        Stream::Messages => (1, 0, NETWORK_DATA_WORK),
+        Stream::Trackers | Stream::Voice => (1, 0, NETWORK_PRESENCE_WORK),
+    };
+    let work = (counts.iter().sum::<usize>() * items / DELIVERIES_PER_UNIT_MAX) as u64;
+    let charged = after.relay.charged - before.relay.charged;
+    let allowed =
+        end.since(start).0 * u64::from(limit.per_second) / 1_000_000 + u64::from(limit.burst);
+    ensure!(
+        (work..=allowed).contains(&charged),
+        Budget,
+        "a flood of {stream:?} has caused at least {work} units of work, and was charged \
+         {charged} of the allowed {allowed}"
+    );
+    ensure!(
+        after.queues.charged >= (baselines * BASELINE_BYTES_MIN) as u64,
+        Budget,
+        "{baselines} baselines are charged as {:?}",
+        after.queues
+    );
+    Ok(counts.len())
+}
+
+/// Checks that only a higher rank mutes, and that only a dealer undoes the mute of a dealer.
+fn check_mutes(
+    silenced: &mut BTreeSet<Option<PlayerIdentity>>,
+    actor: Actor,
+    before: &World,
+    after: &World,
+) -> Result<(), Violation> {
+    for (id, player) in after.players() {
+        if before
+            .player(id)
+            .is_some_and(|old| old.is_muted() != player.is_muted())
+        {
+            let outranks =
+                actor.is_dealer || actor.has_host_rights && !has_role(player.roles(), DEALER);
+            ensure!(
+                outranks,
+                Authorization,
+                "{actor:?} has changed the mute of {id}"
+            );
+            silenced.extend(actor.is_dealer.then_some(player.identity()));
+        }
+        ensure!(
+            player.is_muted() || !silenced.contains(&player.identity()),
+            Authorization,
+            "{id} has shed a dealer's mute"
+        );
+    }
+    Ok(())
 }
 
 /// Returns the least work of a change that `world` has just applied, if it is the adversary's.
@@ -363,8 +475,7 @@ fn hostile_work(change: &Change, world: &World) -> usize {
         _ => return 0,
     };
     let rights = world.rights(player);
-    let is_hostile =
-        rights.is_some_and(|it| it.roles.iter().any(|role| role.as_str() == ADVERSARY));
+    let is_hostile = rights.is_some_and(|it| has_role(&it.roles, ADVERSARY));
     if is_hostile { work } else { 0 }
 }
 
@@ -385,7 +496,7 @@ fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
     };
     let actor = Actor {
         player: rights.player,
-        is_dealer: rights.roles.iter().any(|role| role.as_str() == DEALER),
+        is_dealer: has_role(&rights.roles, DEALER),
         has_host_rights: rights.acts_as_server,
     };
     let nodes = parts

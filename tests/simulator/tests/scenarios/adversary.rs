@@ -2,15 +2,71 @@
 
 use std::collections::BTreeSet;
 
+use serde::de::{
+    DeserializeOwned,
+    value::{Error, StrDeserializer},
+};
+use synced_protocol::{
+    error::DecodeError, live::Datagram, message::ClientMessage, mutation::Mutation,
+    simulation::SimulationClaim,
+};
+
 use crate::run_with;
 
+/// The kinds of datagrams that only servers send. A server disconnects a client that sends one.
+const SERVER_DATAGRAMS: [u8; 7] = [2, 4, 6, 7, 12, 14, 15];
+
+/// Lists the variants of an enum, which serde names in its error for an unknown one.
+fn variants<T: DeserializeOwned>(group: &str) -> Vec<String> {
+    let error = T::deserialize(StrDeserializer::<Error>::new("?"))
+        .err()
+        .unwrap()
+        .to_string();
+    let names = Vec::from_iter(
+        error
+            .split('`')
+            .skip(3)
+            .step_by(2)
+            .map(|name| format!("{group} {name}")),
+    );
+    assert!(names.len() > 2, "{error}");
+    names
+}
+
+/// Lists everything that the protocol lets a client send.
+fn client_kinds() -> Vec<String> {
+    let exists = |kind: &u8| !matches!(Datagram::decode(&[*kind]), Err(DecodeError::BadTag { .. }));
+    let datagrams = (0..=u8::MAX)
+        .filter(exists)
+        .filter(|kind| !SERVER_DATAGRAMS.contains(kind));
+    [
+        variants::<ClientMessage>("message"),
+        variants::<Mutation>("step"),
+        variants::<SimulationClaim>("claim"),
+        datagrams.map(|kind| format!("datagram {kind}")).collect(),
+    ]
+    .concat()
+}
+
 #[test]
-fn the_adversary_reaches_every_check_and_gains_nothing() {
+fn the_adversary_sends_every_message_reaches_every_check_and_gains_nothing() {
     let mut seen = BTreeSet::new();
-    for seed in 1..=4 {
+    for seed in 1..=7 {
         let report = run_with("adversary", seed, 3, None);
         assert_eq!(report.violation, None, "seed {seed}");
         seen.extend(report.counts.into_keys());
+    }
+    for kind in client_kinds() {
+        assert!(
+            seen.contains(&*format!("hostile {kind}")),
+            "the adversary never sends the {kind}"
+        );
+    }
+    for stream in ["values", "trackers", "voice", "messages"] {
+        assert!(
+            seen.contains(&*format!("floods of {stream}")),
+            "no flood of {stream} in {seen:?}"
+        );
     }
     for answer in [
         "confirmed",

@@ -3,6 +3,8 @@
 //! Uniformly random requests would nearly all be rejected by the first check. An arbitrary request
 //! is therefore mostly an honest one with a few fields replaced, or with further steps.
 
+mod outside_log;
+
 use synced_client::{command::SessionCommand, teleport::TeleportMark};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
@@ -14,9 +16,11 @@ use synced_protocol::{
     room::RoomCode,
     room_part::{Action, Comparison, Operation, PartPath, RoomPart, SceneTransfer},
     short_text::Reason,
+    simulation::{SimulationClaim, TouchTime},
     time::Micros,
     value::Value,
     view::{Location, Team, Visibility, VisibilityChange},
+    whereabouts::{Destination, LevelText, SceneKey, Whereabouts},
 };
 use synced_testbed::{
     Random,
@@ -24,7 +28,10 @@ use synced_testbed::{
 };
 use synced_world::{Node, World};
 
-use super::game::{COINS, Kind, LEVEL, LIVE, SEATS, SECRETS, SERIAL, authored, declaration, rooms};
+pub(super) use self::outside_log::{Stream, sequence};
+use super::game::{
+    BODIES, COINS, Kind, LEVEL, LIVE, SEATS, SECRETS, SERIAL, authored, declaration, rooms,
+};
 
 /// Three values of this size leave a crate the space for a long path or for a large live value, but
 /// not for both.
@@ -56,6 +63,8 @@ pub(super) struct Requests<'a> {
     room: RoomCode,
     /// The id of the player's next scene.
     next: NodeId,
+    /// The session time.
+    time: Micros,
     random: &'a mut Random,
 }
 
@@ -64,12 +73,14 @@ impl<'a> Requests<'a> {
         view: &'a World,
         room: RoomCode,
         next: NodeId,
+        time: Micros,
         random: &'a mut Random,
     ) -> Self {
         Self {
             view,
             room,
             next,
+            time,
             random,
         }
     }
@@ -109,9 +120,8 @@ impl<'a> Requests<'a> {
 
     /// Returns a kick of any player. A long ban would leave no honest player to attack.
     pub(super) fn kick(&mut self) -> Mutation {
-        let players = Vec::from_iter(self.view.players().map(|(id, _)| id));
         Mutation::Kick {
-            player: self.random.choose(&players).copied().unwrap_or_default(),
+            player: self.present_or_past_player(),
             reason: Reason::default(),
             ban_s: self.random.chance(0.3).into(),
         }
@@ -209,7 +219,19 @@ impl<'a> Requests<'a> {
 
     fn step(&mut self) -> Vec<Mutation> {
         let node = self.node();
-        vec![match self.random.below(24) {
+        vec![match self.random.below(30) {
+            24..=26 => return self.body_steps(),
+            27 => self.level_report(),
+            28 => Mutation::SetMuted {
+                player: self.present_or_past_player(),
+                is_muted: self.random.chance(0.4),
+            },
+            // The session sends a second such write as an edit.
+            29 => set(
+                self.scene(Kind::Crate),
+                LIVE,
+                Value::String(format!("{:400}", self.time.0)),
+            ),
             0..=2 => {
                 let kind = self.random.pick(&Kind::ALL);
                 let mut steps = self.spawn(kind);
@@ -254,30 +276,74 @@ impl<'a> Requests<'a> {
                     change: self.random.pick(&changes),
                 }
             }
-            16 => match self.random.below(6) {
-                0 => Mutation::EndScene { nodes: vec![node] },
-                1 => Mutation::Reshape(Reshape {
-                    node,
-                    policy: self.policy(),
-                    properties: Vec::new(),
-                }),
-                2 => Mutation::SetTeam {
-                    player: self.player(),
-                    team: Team(1),
-                },
-                3 => Mutation::SetMuted {
-                    player: self.player(),
-                    is_muted: true,
-                },
-                4 if self.random.chance(0.5) => Mutation::Unban { player: None },
-                4 => self.kick(),
-                _ => Mutation::Locate {
-                    nodes: vec![(node, Location::With(self.node()))],
-                },
-            },
+            16 => self.rare_step(node),
             17..=19 => self.transfer(node),
             _ => in_room(self.random.pick(&rooms()), vec![self.operation()]),
         }]
+    }
+
+    fn rare_step(&mut self, node: NodeId) -> Mutation {
+        match self.random.below(6) {
+            0 => Mutation::EndScene { nodes: vec![node] },
+            1 => Mutation::Reshape(Reshape {
+                node,
+                policy: self.policy(),
+                properties: Vec::new(),
+            }),
+            2 => Mutation::SetTeam {
+                player: self.player(),
+                team: Team(1),
+            },
+            3 => Mutation::Unban {
+                player: Some(self.present_or_past_player()).filter(|_| self.random.chance(0.5)),
+            },
+            4 => self.kick(),
+            _ => Mutation::Locate {
+                nodes: vec![(node, Location::With(self.node()))],
+            },
+        }
+    }
+
+    /// Returns some of the steps that take, release, touch and move a body.
+    fn body_steps(&mut self) -> Vec<Mutation> {
+        let (body, since) = (authored(self.random.pick(&BODIES)), self.view.log_index());
+        let time = TouchTime {
+            at: self.time - Micros(self.random.below(500_000)),
+            seen: since,
+        };
+        let claims = [
+            SimulationClaim::Touch { since },
+            SimulationClaim::Contact { since },
+            SimulationClaim::Takeover {
+                from: self.player(),
+            },
+            SimulationClaim::TimedTouch { since, time },
+            SimulationClaim::Grab { time },
+        ];
+        let mut steps = vec![
+            give(body, self.me()),
+            give(body, PlayerId::SERVER),
+            Mutation::Simulate {
+                nodes: vec![body],
+                claim: self.random.pick(&claims),
+            },
+            set(body, PropertyId(0), Value::Vector3([self.place(); 3])),
+        ];
+        steps.retain(|_| self.random.chance(0.6));
+        steps
+    }
+
+    fn level_report(&mut self) -> Mutation {
+        let name = self.random.pick(&["Main", "Cellar"]);
+        Mutation::SetWhereabouts(Box::new(Whereabouts {
+            level: SceneKey::of(name),
+            scenes: vec![SceneKey::of(name)],
+            destination: Destination {
+                number: self.random.below(3) as u32,
+                file: LevelText::new(name),
+            },
+            ..Whereabouts::default()
+        }))
     }
 
     fn growth(&mut self) -> Mutation {
@@ -471,6 +537,17 @@ impl<'a> Requests<'a> {
             .nth(index)
             .map_or(PlayerId::SERVER, |(id, _)| id);
         self.random.pick(&[other, self.me()])
+    }
+
+    fn present_or_past_player(&mut self) -> PlayerId {
+        let players = Vec::from_iter(self.view.players().map(|(id, _)| id));
+        let present = self.random.choose(&players).copied().unwrap_or_default();
+        PlayerId(present.0.saturating_sub(self.random.chance(0.2).into()))
+    }
+
+    /// Returns a place on the x axis, in meters.
+    fn place(&mut self) -> f32 {
+        self.random.below(20) as f32
     }
 
     fn property(&mut self) -> &'static str {
