@@ -1,6 +1,6 @@
 //! The limits in the specification match the constants in the code.
 
-use synced_protocol::{input, limits, live};
+use synced_protocol::{control::PROTOCOL_VERSION, input, limits, live};
 
 const SPECIFICATION: &str = include_str!("../../src/wire.md");
 
@@ -8,6 +8,12 @@ macro_rules! named {
     ($($module:ident::$name:ident),+ $(,)?) => {
         [$((stringify!($name), $module::$name as u64)),+]
     };
+}
+
+#[test]
+fn the_specification_names_the_current_version() {
+    let title = format!("The wire protocol, version {PROTOCOL_VERSION}.");
+    assert!(SPECIFICATION.starts_with(&title));
 }
 
 #[test]
