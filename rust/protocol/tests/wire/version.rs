@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
 /// The protocol version, and the digest of all golden bytes in these tests at that version.
-const RECORDED: (u16, u64) = (16, 3_001_191_596_139_966_321);
+const RECORDED: (u16, u64) = (17, 6_661_924_397_707_456_146);
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.
