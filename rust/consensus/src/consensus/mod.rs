@@ -171,7 +171,8 @@ impl Consensus {
         groups.update_all(|group| act(group, &mut io));
     }
 
-    fn set_now(&mut self, now: Micros) {
+    /// Records the local time without running timers. A batch of proposals is timed from it.
+    pub fn set_now(&mut self, now: Micros) {
         let before = std::mem::replace(&mut self.now, now);
         if now.since(before) < CLOCK_JUMP_MIN {
             return;

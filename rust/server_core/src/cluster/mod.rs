@@ -518,6 +518,7 @@ impl Cluster {
 
     /// Records the local time of an event, to detect a suspended process.
     pub(crate) fn record_time(&mut self, now: Micros) {
+        self.consensus.set_now(now);
         self.clock.record_time(now, self.directory.peer_count() > 0);
     }
 
