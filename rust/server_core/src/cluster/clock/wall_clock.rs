@@ -65,7 +65,7 @@ impl WallClock {
             format!(
                 "the system clock shows {wall}, but the service's time is {session}, and \
                  {reason}. If the clock is wrong, correct it. If it is right, stop all servers \
-                 and run `synced maintenance set-time`"
+                 and run `synced maintenance set-time` with their --world-dir or --directory"
             )
         })
     }
