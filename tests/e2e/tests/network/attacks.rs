@@ -25,7 +25,9 @@ const PROPOSALS_PER_SECOND: u32 = 200;
 const BROKEN_FRAMINGS: usize = 3;
 const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const SEATS: u64 = 64;
+const WRITES_AFTER_ATTACK: u64 = 40;
 
+const VANISHING: &str = "vanishing within a frame";
 const FULL_WORLD: &str = "a full world";
 const EVERY_SEAT: &str = "taking every seat";
 const TOO_OFTEN: &str = "connecting too often";
@@ -62,21 +64,26 @@ fn misbehaving_clients_are_disconnected_and_players_notice_nothing() -> Outcome 
 
 #[test]
 fn all_other_attacks_end_as_expected_and_players_notice_nothing() -> Outcome {
-    let (mut server, target) = start("attacks-others", &server())?;
-    let bystanders = start_bystanders(&server)?;
     let is_other = |attack: &&Attack| {
         !is_cut_off(attack)
             && !ON_QUOTAS.contains(&attack.name)
             && !CHEATS.contains(&attack.name)
             && !WITH_ACCOUNTS.contains(&attack.name)
     };
-    for (host, attack) in (1..).zip(ATTACKS.iter().filter(is_other)) {
-        // Each attack has its own address, so that it finds its quotas unused.
-        attack.run(&Attacker::new(Ipv4Addr::new(127, 0, 1, host), &target)?)?;
+    for attack in ATTACKS.iter().filter(is_other) {
+        // Each attack has its own server. It finds its quotas unused, and on a busy machine it is
+        // not refused for the load of the earlier ones.
+        let (mut server, target) = start("attacks-others", &server())?;
+        let bystanders = start_bystanders(&server)?;
+        attack.run(&Attacker::new(STRANGER, &target)?)?;
+        if attack.name == VANISHING {
+            server.wait_for_log("the connection timed out")?;
+        }
+        bystanders.wait_for_more(WRITES_AFTER_ATTACK)?;
+        bystanders.end()?;
+        server.stop()?;
     }
-    server.wait_for_log("the connection timed out")?;
-    assert_undisturbed(bystanders)?;
-    server.stop()
+    Ok(())
 }
 
 #[test]
