@@ -93,11 +93,13 @@ pub(super) async fn flood(attacker: &Attacker, load: Load) -> Outcome<Ending> {
         Load::Trackers | Load::Messages => (CONNECTIONS, 8, 2),
         Load::Mixed => (8, 2, 2),
     };
+    // The name is part of the join key, which an earlier attack's player may still hold.
+    let name = format!("{load:?}");
     let (mut crowd, mut room) = (Vec::new(), create());
     for number in attacker.rounds(4).take(CONNECTIONS) {
         let place = number as usize % room_size;
         let (intruder, code) =
-            enter(attacker, "all", if place == 0 { create() } else { room }).await?;
+            enter(attacker, &name, if place == 0 { create() } else { room }).await?;
         room = by_code(code);
         crowd.push(Streamer::new(intruder, if place < senders { nodes } else { 0 }).await?);
     }
