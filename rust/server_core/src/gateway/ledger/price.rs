@@ -70,6 +70,11 @@ pub(crate) const fn stored_values(values: usize, memory_bytes: usize) -> usize {
     2 + values * 9 / 4 + copy(memory_bytes as u64)
 }
 
+/// Replacing live values that were still waiting for their turn.
+pub(crate) const fn replaced_values(values: usize) -> usize {
+    values
+}
+
 /// Decoding, checking and reducing a block of one tracker.
 pub(crate) const fn tracker_block(bytes: usize) -> usize {
     2 + bytes / 16

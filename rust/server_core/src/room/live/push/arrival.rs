@@ -80,11 +80,14 @@ impl Deferred {
         self.names.is_empty()
     }
 
-    pub(super) fn add(&mut self, arrival: &Arrival, sources: &mut Sources) {
+    /// Returns whether the value has replaced one that never had its turn.
+    pub(super) fn add(&mut self, arrival: &Arrival, sources: &mut Sources) -> bool {
         let changed = self.names.entry(arrival.name).or_default();
-        if arrival.is_new && changed.replace(arrival.subject).is_some() {
+        let replaces = arrival.is_new && changed.replace(arrival.subject).is_some();
+        if replaces {
             sources.mark_thinned(arrival.name);
         }
+        replaces
     }
 
     /// Returns the next value that is still streamed.

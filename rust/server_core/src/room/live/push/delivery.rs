@@ -14,7 +14,10 @@ use super::{
 use crate::{
     gateway::{
         event::ConnectionState,
-        ledger::{Relay, price::Audience},
+        ledger::{
+            Relay,
+            price::{self, Audience},
+        },
     },
     room::io::{RoomIo, network_of},
 };
@@ -49,9 +52,13 @@ impl ValuePush {
                         .deferred
                         .entry(site)
                         .or_insert_with(|| (resume_at(site, io), Deferred::new(io.now)));
-                    for arrival in slice {
-                        deferred.add(arrival, &mut self.sources);
-                    }
+                    let replaced = slice
+                        .iter()
+                        .filter(|arrival| deferred.add(arrival, &mut self.sources));
+                    let work = price::replaced_values(replaced.count());
+                    io.gateway
+                        .ledger()
+                        .charge_relay(io.now, site, Relay::StoredValues, work);
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use std::{
     cell::{Cell, OnceCell},
-    collections::BTreeMap,
+    collections::{BTreeMap, btree_map::Entry},
 };
 
 use synced_protocol::{
@@ -69,14 +69,7 @@ impl Sources {
             is_thinned,
             packed,
         } = update;
-        let key = (name.node, name.property);
-        if self.renew(now, name, stamp, origin)
-            || self.0.len() >= STREAMED_VALUES_MAX && !self.0.contains_key(&key)
-            || !memory.admits(self.0.len(), SOURCE_BYTES, || self.0.contains_key(&key))
-        {
-            return false;
-        }
-        let source = Source {
+        let source = || Source {
             player: name.player,
             stamp,
             is_thinned,
@@ -87,8 +80,21 @@ impl Sources {
             renewed_at: (origin == Origin::LocalPlayer).then_some(now.local),
             renewed_stamp: stamp,
         };
-        if self.0.insert(key, source).is_none() {
-            memory.take(SOURCE_BYTES);
+        let count = self.0.len();
+        match self.0.entry((name.node, name.property)) {
+            Entry::Occupied(mut stored) => {
+                if stored.get_mut().renew(now, name.player, stamp, origin) {
+                    return false;
+                }
+                stored.insert(source());
+            }
+            Entry::Vacant(place) => {
+                if count >= STREAMED_VALUES_MAX || !memory.admits(count, SOURCE_BYTES, || false) {
+                    return false;
+                }
+                memory.take(SOURCE_BYTES);
+                place.insert(source());
+            }
         }
         true
     }
@@ -119,16 +125,7 @@ impl Sources {
         origin: Origin,
     ) -> bool {
         let source = self.0.get_mut(&(name.node, name.property));
-        let Some(source) = source.filter(|it| it.player == name.player && it.stamp >= stamp) else {
-            return false;
-        };
-        let behind = (now.session - MAX_VALUE_AGE).since(source.renewed_stamp);
-        source.renewed_stamp = source.renewed_stamp + Micros(behind.0 & !TELEPORT_MARK);
-        source.alive_at = now.local;
-        source.renewed_at = source
-            .renewed_at
-            .max((origin == Origin::LocalPlayer).then_some(now.local));
-        true
+        source.is_some_and(|source| source.renew(now, name.player, stamp, origin))
     }
 
     /// Returns a value at a level of precision, if its sender still has the authority.
@@ -213,6 +210,22 @@ impl Sources {
 
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+}
+
+impl Source {
+    /// Returns `false` unless this is the player's value with that stamp, or a newer one.
+    fn renew(&mut self, now: Now, player: PlayerId, stamp: Micros, origin: Origin) -> bool {
+        if self.player != player || self.stamp < stamp {
+            return false;
+        }
+        let behind = (now.session - MAX_VALUE_AGE).since(self.renewed_stamp);
+        self.renewed_stamp = self.renewed_stamp + Micros(behind.0 & !TELEPORT_MARK);
+        self.alive_at = now.local;
+        if origin == Origin::LocalPlayer {
+            self.renewed_at = Some(now.local);
+        }
+        true
     }
 }
 
