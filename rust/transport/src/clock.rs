@@ -8,6 +8,9 @@ use std::{
 
 use synced_protocol::time::Micros;
 
+/// A deadline that never expires.
+pub(crate) const NEVER: Micros = Micros(u64::MAX);
+
 static PROCESS_START: OnceLock<Instant> = OnceLock::new();
 
 thread_local! {
@@ -51,6 +54,22 @@ pub fn unix_now() -> Micros {
 pub(crate) fn instant(at: Micros) -> tokio::time::Instant {
     const SLEEP_MAX: Micros = Micros::from_secs(24 * 60 * 60);
     (origin() + Duration::from_micros(at.min(now() + SLEEP_MAX).0)).into()
+}
+
+/// Returns the current time as QUIC takes it.
+pub(crate) fn quic_now() -> Instant {
+    tokio::time::Instant::now().into_std()
+}
+
+/// Converts a timeout of QUIC to a local time. It is rounded up to a whole millisecond, so that
+/// the timeouts of many connections share a wake-up.
+pub(crate) fn quic_deadline(at: Option<Instant>) -> Micros {
+    at.map_or(NEVER, |at| {
+        let since = at.saturating_duration_since(origin());
+        Micros::from_millis(
+            1_000 * since.as_secs() + u64::from(since.subsec_nanos().div_ceil(1_000_000)),
+        )
+    })
 }
 
 fn origin() -> Instant {

@@ -1,6 +1,9 @@
 //! The interface between the driver and a server's storage.
 
-use std::vec::Drain;
+use std::{
+    task::{Context, Poll},
+    vec::Drain,
+};
 
 use synced_protocol::{
     id::GroupId,
@@ -11,7 +14,7 @@ use tokio::sync::mpsc;
 
 use crate::{
     clock,
-    limits::{DISK_BATCH_BYTES, OUTPUTS_MAX},
+    limits::{DISK_BATCH_BYTES, DISK_BATCH_WRITES},
 };
 
 /// Persistent storage for a server's Raft state.
@@ -49,7 +52,7 @@ pub struct DiskReports(mpsc::UnboundedSender<DiskReport>);
 
 /// The result of pending writes.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum DiskReport {
+enum DiskReport {
     Stored(WriteId),
     Loaded(GroupId, Result<StoredGroup, String>),
     Failed(String),
@@ -106,32 +109,29 @@ impl<D: Disk> DiskWriter<D> {
         }
         self.queued_bytes += write.entry_bytes();
         self.queued.push(write);
-        if self.queued_bytes >= DISK_BATCH_BYTES || self.queued.len() >= OUTPUTS_MAX {
+        if self.queued_bytes >= DISK_BATCH_BYTES || self.queued.len() >= DISK_BATCH_WRITES {
             self.flush(logic);
         }
     }
 
     /// Starts the queued writes, and notifies the logic if they complete or fail immediately.
-    /// Returns `None` if no write is queued.
-    pub(crate) fn flush(&mut self, logic: &mut impl PeerLogic) -> Option<()> {
-        let id = self.queued.last()?.id;
+    /// Returns whether any write was queued.
+    pub(crate) fn flush(&mut self, logic: &mut impl PeerLogic) -> bool {
+        let Some(id) = self.queued.last().map(|write| write.id) else {
+            return false;
+        };
         self.queued_bytes = 0;
         match self.disk.write(self.queued.drain(..)) {
             Ok(WriteOutcome::Already) => self.notify(logic, DiskReport::Stored(id)),
             Ok(WriteOutcome::Later) => {}
             Err(reason) => self.notify(logic, DiskReport::Failed(reason)),
         }
-        Some(())
-    }
-
-    /// Waits for the next report. Returns `None` if no more reports can arrive. Cancel-safe.
-    pub(crate) async fn next_report(&mut self) -> Option<DiskReport> {
-        self.reports.recv().await
+        true
     }
 
     /// Passes all queued reports to the logic.
-    pub(crate) fn notify_pending(&mut self, logic: &mut impl PeerLogic) {
-        while let Ok(report) = self.reports.try_recv() {
+    pub(crate) fn notify_pending(&mut self, cx: &mut Context<'_>, logic: &mut impl PeerLogic) {
+        while let Poll::Ready(Some(report)) = self.reports.poll_recv(cx) {
             self.notify(logic, report);
         }
     }
@@ -141,7 +141,7 @@ impl<D: Disk> DiskWriter<D> {
     }
 
     /// Passes a report to the logic. Only the first failure is reported.
-    pub(crate) fn notify(&mut self, logic: &mut impl PeerLogic, report: DiskReport) {
+    fn notify(&mut self, logic: &mut impl PeerLogic, report: DiskReport) {
         let event = match report {
             DiskReport::Stored(write) => PeerEvent::Stored { write },
             DiskReport::Loaded(group, stored) => PeerEvent::Loaded { group, stored },

@@ -4,18 +4,15 @@
 //! treats all payloads as opaque bytes, and the logic needs no sockets, clocks or threads.
 //!
 //! ```text
-//! ServerEndpoint::bind -+
-//!                       +-> Driver: one task, owns the logic  <-- Waker, StopSignal (any thread)
-//! ClientEndpoint::new --+     ^ |
-//!            events, datagrams| | frames (SendQueue), datagrams
-//!                             | v
-//!                       ConnectionTask: one per connection, over quinn
+//! socket -> ConnectionManager -> events -> logic -> outputs -> ConnectionManager -> socket
+//!           (quinn-proto)                    ^                                      (one batch)
+//!                               Waker, StopSignal (any thread)
 //! ```
 //!
-//! In each iteration of its event loop, the driver passes all events to the logic (datagrams
-//! first), performs all outputs, and sleeps until the logic's deadline or the next event. An
-//! endpoint uses a single thread, because waking another core takes longer than processing a QUIC
-//! packet.
+//! One loop drives the logic and all its connections. In each turn, it reads a batch of packets,
+//! passes their events to the logic (datagrams first), performs all outputs, sends their packets
+//! together, and sleeps until a deadline or the next packet. An endpoint uses a single thread,
+//! because waking another core takes longer than processing a QUIC packet.
 //!
 //! # A server and its client
 //! ```no_run
@@ -138,6 +135,7 @@ mod testing;
 mod timer;
 mod tls;
 mod tunnel;
+mod wake_flag;
 
 pub use address::{
     error::{AddressError, DEFAULT_PORT},

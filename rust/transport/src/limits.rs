@@ -66,20 +66,25 @@ pub const LOAD_INTERVAL: Micros = Micros::from_millis(100);
 /// The requested size of a socket's send buffer and of its receive buffer, in bytes; the system may
 /// grant less.
 pub const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
-/// How long a connection waits before it retries a socket whose send buffer was full.
+/// How long an endpoint waits before it retries a socket whose send buffer was full.
 pub const SOCKET_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The maximum number of frames and connection events that are queued for the logic, over all
-/// connections. When the queue is full, flow control slows the senders down.
-pub const CONNECTION_EVENTS_MAX: usize = 64;
-/// How many frames one connection adds to that queue before the others get their turn.
-pub const FRAMES_PER_TURN: usize = 8;
-/// The maximum number of datagrams that are queued for the logic, over all connections. Further
-/// datagrams wait in their connection's receive buffer.
-pub const DATAGRAMS_MAX: usize = 1024;
-
-/// How many outputs the driver performs before it yields to the connection tasks.
-pub const OUTPUTS_MAX: usize = 1024;
+/// The number of received packets after which an endpoint stops reading for this turn.
+pub const PACKETS_RECEIVED_PER_TURN: usize = 256;
+/// A turn that is this late follows a stall.
+pub const STALL_MIN: Micros = Micros::from_millis(100);
+/// Such a turn reads up to this many packets, because they renew the idle timeouts.
+pub const PACKETS_RECEIVED_AFTER_STALL: usize = 8_192;
+/// The number of sent packets after which a connection waits for the next turn.
+pub const PACKETS_SENT_PER_TURN: usize = 64;
+/// The number of frames per turn that the connections of an endpoint share, with at least one each.
+/// Further frames wait in QUIC, whose flow control slows the senders down.
+pub const FRAMES_PER_TURN: usize = 64;
+/// The number of datagrams per turn that the connections of an endpoint share. Further datagrams
+/// wait in their connection's receive buffer.
+pub const DATAGRAMS_PER_TURN: usize = 1024;
+/// The number of writes at which the driver ends a batch.
+pub const DISK_BATCH_WRITES: usize = 1024;
 /// The size of log entries at which the driver ends a batch of writes, in bytes.
 pub const DISK_BATCH_BYTES: usize = 128 * 1024;
 
@@ -216,9 +221,8 @@ pub const PEER_QUEUE_BYTES_MAX: usize = 32 * 1024 * 1024;
 pub const PEER_STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a closing connection between servers may take to deliver its queued data.
 pub const PEER_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
-/// The maximum number of bulk frames that are queued for the logic, over all peers. Further frames
-/// wait in their connection's receive buffer.
-pub const PEER_BULK_FRAMES_MAX: usize = 8;
+/// The number of bulk frames per turn that all peers share.
+pub const PEER_BULK_FRAMES_PER_TURN: usize = 8;
 /// The maximum number of distinct reasons that are logged per minute for one unreachable peer.
 pub const PEER_FAILURES_LOGGED_MAX: usize = 8;
 
@@ -226,6 +230,10 @@ pub const PEER_FAILURES_LOGGED_MAX: usize = 8;
 pub const REQUESTS_QUEUED_MAX: usize = 16;
 /// The maximum number of concurrent requests on a connection for HTTP/3.
 pub const HTTP_REQUESTS_MAX: u32 = 16;
+/// The maximum number of packets that a port keeps of a handshake until it knows the protocol.
+pub const HELLO_PACKETS_MAX: usize = 16;
+/// The maximum number of received packets that wait for HTTP/3, per port.
+pub const HTTP_PACKETS_MAX: usize = 512;
 /// The number of unidirectional streams that HTTP/3 needs (RFC 9114 section 6.2).
 pub const HTTP_CONTROL_STREAMS: u32 = 3;
 /// The idle timeout of HTTP/3 on the port for players. Browsers send a keep-alive packet every 15
@@ -258,7 +266,7 @@ const _: () = assert!(DATAGRAM_SEND_BUFFER_BYTES < DATAGRAM_RECEIVE_BUFFER_BYTES
 const _: () = assert!(HANDSHAKES_UNVALIDATED_MAX < HANDSHAKES_MAX);
 const _: () = assert!(HANDSHAKES_MAX <= CONNECTIONS_MAX);
 const _: () = assert!(NETWORK_CONNECTIONS_MIN <= PEER_CONNECTIONS_MAX);
-const _: () = assert!(CONNECTION_EVENTS_MAX * MAX_FRAME_BYTES <= SEND_QUEUE_BYTES_MAX);
+const _: () = assert!(FRAMES_PER_TURN * MAX_FRAME_BYTES <= SEND_QUEUE_BYTES_MAX);
 const _: () = assert!(3 * KEEP_ALIVE_INTERVAL.as_millis() < IDLE_TIMEOUT.as_millis());
 const _: () = assert!(2 * KEEP_ALIVE_INTERVAL.as_millis() <= PATH_SILENCE_MAX.as_millis());
 const _: () = assert!(2 * PATH_SILENCE_MAX.as_millis() < IDLE_TIMEOUT.as_millis());

@@ -2,13 +2,12 @@
 
 use std::{
     mem,
-    pin::pin,
     sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
+    time::Instant,
 };
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{link::PathStats, live::Loss, time::Micros};
-use tokio::time::{self, Instant};
 
 use crate::limits::{PATH_STATS_INTERVAL, STATS_INTERVAL};
 
@@ -104,8 +103,12 @@ impl TransportStats {
         self.tunnels.store(open as u64, Relaxed);
     }
 
-    pub(crate) fn set_connections(&self, open: usize) {
-        self.connections.store(open as u64, Relaxed);
+    pub(crate) fn count_opened(&self) {
+        self.connections.fetch_add(1, Relaxed);
+    }
+
+    pub(crate) fn count_closed(&self, connections: usize) {
+        self.connections.fetch_sub(connections as u64, Relaxed);
     }
 
     pub(crate) fn count_refused(&self) {
@@ -117,42 +120,27 @@ impl TransportStats {
     }
 }
 
-/// Runs `task`, and adds the connection's counters to `totals` periodically and when the task ends.
-/// Calls `on_path` every [`PATH_STATS_INTERVAL`].
-pub(crate) async fn sample_while<R>(
-    connection: &quinn::Connection,
-    totals: &TransportStats,
-    on_path: impl Fn(PathStats),
-    task: impl Future<Output = R>,
-) -> R {
-    let mut sampler = StatsSampler::default();
-    let mut path = PathMeter::new(Instant::now());
-    let mut ticks = time::interval(STATS_INTERVAL);
-    let mut task = pin!(task);
-    let result = loop {
-        tokio::select! {
-            biased;
-            result = &mut task => break result,
-            _ = ticks.tick() => {
-                sampler.sample(connection, totals);
-                if let Some(stats) = path.poll(Instant::now(), &sampler.before) {
-                    on_path(stats);
-                }
-            }
-        }
-    };
-    sampler.sample(connection, totals);
-    result
-}
-
 /// Accumulates the changes in a connection's counters since the previous sample.
-#[derive(Debug, Default)]
-struct StatsSampler {
+#[derive(Debug)]
+pub(crate) struct StatsSampler {
     before: quinn::ConnectionStats,
+    path: PathMeter,
 }
 
 impl StatsSampler {
-    fn sample(&mut self, connection: &quinn::Connection, totals: &TransportStats) {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self {
+            before: quinn::ConnectionStats::default(),
+            path: PathMeter::new(now),
+        }
+    }
+
+    /// Returns the path's statistics up to the last sample, once per [`PATH_STATS_INTERVAL`].
+    pub(crate) fn poll_path(&mut self, now: Instant) -> Option<PathStats> {
+        self.path.poll(now, &self.before)
+    }
+
+    pub(crate) fn sample(&mut self, connection: &quinn_proto::Connection, totals: &TransportStats) {
         let (now, before) = (connection.stats(), &self.before);
         for (total, now, before) in [
             (&totals.bytes_sent, now.udp_tx.bytes, before.udp_tx.bytes),

@@ -1,52 +1,69 @@
 //! A timer with a resolution of tens of microseconds on systems that support it. Tokio's timers
 //! have a resolution of one millisecond.
 
+use std::{
+    future::poll_fn,
+    pin::Pin,
+    task::{Context, Poll, ready},
+};
+
 use synced_protocol::time::Micros;
+use tokio::time::{self, Sleep};
 
 use crate::{clock, error::TransportError};
 
 /// Sleeps until a local time.
 #[derive(Debug)]
-pub(crate) struct PreciseTimer(imp::SystemTimer);
+pub(crate) struct PreciseTimer {
+    system: imp::SystemTimer,
+    /// Serves simulations, and systems without a precise timer.
+    coarse: Pin<Box<Sleep>>,
+}
 
 impl PreciseTimer {
     /// Must be called within a runtime.
     pub(crate) fn new() -> Result<Self, TransportError> {
-        imp::SystemTimer::new()
-            .map(Self)
-            .map_err(|error| TransportError::system("a timer", error))
+        Ok(Self {
+            system: imp::SystemTimer::new()
+                .map_err(|error| TransportError::system("a timer", error))?,
+            coarse: Box::pin(time::sleep_until(clock::instant(clock::NEVER))),
+        })
     }
 
     /// Waits until the local time `at`, and never returns before it. Cancel-safe.
     pub(crate) async fn until(&mut self, at: Micros) {
-        while clock::now() < at {
-            if clock::is_simulated() {
-                tokio::time::sleep_until(clock::instant(at)).await;
-            } else {
-                self.0.sleep(at).await;
+        poll_fn(|cx| self.poll_until(cx, at)).await;
+    }
+
+    pub(crate) fn poll_until(&mut self, cx: &mut Context<'_>, at: Micros) -> Poll<()> {
+        loop {
+            let now = clock::now();
+            if at <= now {
+                return Poll::Ready(());
             }
+            if !clock::is_simulated() && self.system.wake_at(cx, now, at).is_ok() {
+                return Poll::Pending;
+            }
+            self.coarse.as_mut().reset(clock::instant(at));
+            ready!(self.coarse.as_mut().poll(cx));
         }
     }
 }
 
 #[cfg(any(target_os = "linux", target_os = "android"))]
 mod imp {
-    use std::{io, os::fd::OwnedFd};
+    use std::{
+        io,
+        os::fd::OwnedFd,
+        task::{Context, Poll},
+    };
 
-    use rustix::{
-        io::read,
-        time::{
-            Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
-            timerfd_settime,
-        },
+    use rustix::time::{
+        Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+        timerfd_settime,
     };
     use synced_protocol::time::Micros;
-    use tokio::{
-        io::{Interest, unix::AsyncFd},
-        time::Instant,
-    };
-
-    use crate::clock;
+    use tokio::io::{Interest, unix::AsyncFd};
 
     const NEVER: Timespec = Timespec {
         tv_sec: 0,
@@ -74,32 +91,31 @@ mod imp {
             })
         }
 
-        /// Waits until `at`; may return earlier.
-        pub(super) async fn sleep(&mut self, at: Micros) {
-            if self.armed != Some(at) && self.arm(at).is_err() {
-                // The system timer failed, so fall back to tokio's less precise timer.
-                return tokio::time::sleep_until(clock::instant(at)).await;
-            }
-            if let Ok(mut ready) = self.expiry.readable().await {
+        /// Wakes `cx` at a time after `now`.
+        pub(super) fn wake_at(
+            &mut self,
+            cx: &mut Context<'_>,
+            now: Micros,
+            at: Micros,
+        ) -> io::Result<()> {
+            // Setting the timer also resets its count of expirations, which saves reading it.
+            while let Poll::Ready(mut readiness) = self.expiry.poll_read_ready(cx)? {
+                readiness.clear_ready();
                 self.armed = None;
-                let _ = read(self.expiry.get_ref(), &mut [0_u8; 8]);
-                ready.clear_ready();
             }
-        }
-
-        fn arm(&mut self, at: Micros) -> io::Result<()> {
-            let left = clock::instant(at).saturating_duration_since(Instant::now());
-            // Zero would disarm the timer.
-            let left = left.max(std::time::Duration::from_nanos(1));
-            let times = Itimerspec {
-                it_interval: NEVER,
-                it_value: Timespec {
-                    tv_sec: left.as_secs().cast_signed(),
-                    tv_nsec: left.subsec_nanos().into(),
-                },
-            };
-            timerfd_settime(self.expiry.get_ref(), TimerfdTimerFlags::empty(), &times)?;
-            self.armed = Some(at);
+            if self.armed != Some(at) {
+                let left = at.since(now).0;
+                let it_value = Timespec {
+                    tv_sec: (left / 1_000_000).min(i32::MAX as u64).cast_signed(),
+                    tv_nsec: (left % 1_000_000 * 1_000) as _,
+                };
+                let times = Itimerspec {
+                    it_interval: NEVER,
+                    it_value,
+                };
+                timerfd_settime(self.expiry.get_ref(), TimerfdTimerFlags::empty(), &times)?;
+                self.armed = Some(at);
+            }
             Ok(())
         }
     }
@@ -107,11 +123,9 @@ mod imp {
 
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
 mod imp {
-    use std::io;
+    use std::{io, task::Context};
 
     use synced_protocol::time::Micros;
-
-    use crate::clock;
 
     #[derive(Debug)]
     pub(super) struct SystemTimer;
@@ -121,8 +135,13 @@ mod imp {
             Ok(Self)
         }
 
-        pub(super) async fn sleep(&mut self, at: Micros) {
-            tokio::time::sleep_until(clock::instant(at)).await;
+        pub(super) fn wake_at(
+            &mut self,
+            _: &mut Context<'_>,
+            _: Micros,
+            _: Micros,
+        ) -> io::Result<()> {
+            Err(io::ErrorKind::Unsupported.into())
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::{
     io::{self, IoSliceMut},
     net::SocketAddr,
-    pin::Pin,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -11,15 +10,17 @@ use std::{
     task::{Context, Poll, Waker},
 };
 
-use quinn::{
-    AsyncUdpSocket, UdpPoller,
-    udp::{RecvMeta, Transmit},
-};
+use quinn::udp::{RecvMeta, Transmit};
 use synced_protocol::time::Micros;
 use tokio::sync::Notify;
 
 use super::{control::NetworkConditioner, link::Link};
-use crate::{clock, limits::CONDITIONER_READS_MAX, timer::PreciseTimer};
+use crate::{
+    clock::{self, NEVER},
+    limits::CONDITIONER_READS_MAX,
+    socket::udp::{Socket, packets, transmit},
+    timer::PreciseTimer,
+};
 
 /// Passes packets straight through while the conditioner is inactive.
 #[derive(Debug)]
@@ -34,7 +35,7 @@ pub(crate) struct ConditionedSocket {
 /// The state that the socket shares with its delivery task.
 #[derive(Debug)]
 struct Shared {
-    socket: Arc<dyn AsyncUdpSocket>,
+    socket: Arc<dyn Socket>,
     queues: Mutex<Queues>,
     changed: Notify,
 }
@@ -43,14 +44,14 @@ struct Shared {
 struct Queues {
     outgoing: Link<SocketAddr>,
     incoming: Link<RecvMeta>,
-    /// The waker of quinn's task while that task waits for an incoming packet.
+    /// The waker of the driver while it waits for an incoming packet.
     receiver: Option<Waker>,
     has_delivery_task: bool,
     is_closed: bool,
 }
 
 impl ConditionedSocket {
-    pub(crate) fn new(socket: Arc<dyn AsyncUdpSocket>, conditioner: NetworkConditioner) -> Self {
+    pub(crate) fn new(socket: Arc<dyn Socket>, conditioner: NetworkConditioner) -> Self {
         let queues = Queues {
             outgoing: Link::new(conditioner.next_seed()),
             incoming: Link::new(conditioner.next_seed()),
@@ -81,7 +82,7 @@ impl ConditionedSocket {
         Ok(())
     }
 
-    /// Moves received packets from the system's socket into `incoming`, using quinn's buffers as
+    /// Moves received packets from the system's socket into `incoming`, using `buffers` as
     /// scratch space.
     fn read_into(
         &self,
@@ -123,17 +124,10 @@ impl Shared {
 
     /// Returns the time of the next delivery, or `None` if the task is done.
     fn deliver_arrived(&self) -> Option<Micros> {
-        const NEVER: Micros = Micros(u64::MAX);
         let (mut queues, now) = (self.queues(), clock::now());
         while let Some((destination, packet)) = queues.outgoing.pop(now) {
             // A packet that cannot be sent is lost, as on any network.
-            let _ = self.socket.try_send(&Transmit {
-                destination,
-                ecn: None,
-                contents: &packet,
-                segment_size: None,
-                src_ip: None,
-            });
+            self.socket.send(&[transmit(destination, &packet)]);
         }
         let outgoing = queues.outgoing.next_arrival();
         if queues.is_closed {
@@ -162,23 +156,24 @@ impl Drop for ConditionedSocket {
     }
 }
 
-impl AsyncUdpSocket for ConditionedSocket {
-    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        self.shared.socket.clone().create_io_poller()
-    }
-
-    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+impl Socket for ConditionedSocket {
+    fn send(&self, transmits: &[Transmit<'_>]) -> usize {
         if !self.conditioner.is_active() {
-            return self.shared.socket.try_send(transmit);
+            return self.shared.socket.send(transmits);
         }
         let (mut queues, now) = (self.shared.queues(), clock::now());
         let conditions = self.conditioner.conditions_at(now);
-        let size = transmit.segment_size.unwrap_or(transmit.contents.len());
-        for packet in transmit.contents.chunks(size.max(1)) {
-            let outgoing = &mut queues.outgoing;
-            outgoing.push(now, &conditions, transmit.destination, packet);
+        for transmit in transmits {
+            for packet in packets(transmit) {
+                queues
+                    .outgoing
+                    .push(now, &conditions, transmit.destination, packet);
+            }
         }
-        self.notify_delivery(&mut queues)
+        if let Err(error) = self.notify_delivery(&mut queues) {
+            tracing::debug!("cannot delay packets: {error}");
+        }
+        transmits.len()
     }
 
     fn poll_recv(
@@ -231,23 +226,18 @@ impl AsyncUdpSocket for ConditionedSocket {
     fn max_receive_segments(&self) -> usize {
         self.shared.socket.max_receive_segments()
     }
-
-    fn may_fragment(&self) -> bool {
-        self.shared.socket.may_fragment()
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use std::future::poll_fn;
 
-    use quinn::TokioRuntime;
     use tokio::net::UdpSocket;
 
     use super::*;
     use crate::{
         NetworkConditions,
-        socket::{bound::bind, plain},
+        socket::{bound::bind, portable},
     };
 
     /// A conditioned socket and a plain peer.
@@ -260,12 +250,9 @@ mod tests {
     impl Pair {
         async fn new() -> Self {
             let system = bind("127.0.0.1:0".parse().unwrap()).unwrap();
-            let system = plain::wrap(system, &TokioRuntime).unwrap();
+            let system = portable::wrap(system, None).unwrap();
             let conditioner = NetworkConditioner::new(1);
             let socket = Arc::new(ConditionedSocket::new(system, conditioner.clone()));
-            let mut poller = socket.clone().create_io_poller();
-            let writable = poll_fn(|cx| poller.as_mut().poll_writable(cx));
-            writable.await.unwrap();
             let peer = UdpSocket::bind("127.0.0.1:0").await.unwrap();
             peer.connect(socket.local_addr().unwrap()).await.unwrap();
             Self {
@@ -284,7 +271,7 @@ mod tests {
                 segment_size: (packets.len() > 1).then_some(1),
                 src_ip: None,
             };
-            self.socket.try_send(&transmit).unwrap();
+            assert_eq!(self.socket.send(&[transmit]), 1);
         }
 
         async fn receive(&self) -> u8 {

@@ -3,17 +3,18 @@
 use std::{
     any::Any,
     mem,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc,
+        atomic::{AtomicU32, AtomicUsize, Ordering::Relaxed},
+    },
     time::{Duration, Instant},
 };
 
-use quinn::{
-    Connection,
+use quinn_proto::{
+    Connection, RttEstimator,
     congestion::{Controller, ControllerFactory},
 };
-use quinn_proto::RttEstimator;
 use synced_protocol::{limits::MAX_DATAGRAM_BYTES, time::Micros};
-use tokio::sync::Notify;
 
 use super::estimator::Estimator;
 use crate::limits::{INITIAL_WINDOW_BYTES, URGENT_DATAGRAM_BYTES_MAX};
@@ -30,46 +31,34 @@ pub(crate) enum CongestionControl {
 impl ControllerFactory for CongestionControl {
     fn build(self: Arc<Self>, now: Instant, _: u16) -> Box<dyn Controller> {
         match *self {
-            Self::Adaptive => Box::new(Adaptive {
-                path: Arc::default(),
-                origin: now,
-                smoothed: None,
-                is_in_batch: false,
-            }),
+            Self::Adaptive => Box::new(Adaptive::new(now)),
             Self::FixedWindow(bytes) => Box::new(FixedWindow(bytes)),
         }
     }
 }
 
-/// The congestion state of a connection's network path.
+/// What a path's controller shares with its connection. quinn owns the controller, and lends it
+/// only as a trait object.
 #[derive(Debug, Default)]
 pub(crate) struct PathCongestion {
-    state: Mutex<PathState>,
-    changed: Notify,
-}
-
-#[derive(Debug, Default)]
-struct PathState {
-    estimator: Estimator,
-    /// Until the next acknowledgement, this includes packets that quinn does not count.
-    in_flight: u64,
+    /// The unused part of the window, in bytes.
+    free_bytes: AtomicUsize,
+    /// Zero stands for no limit.
+    datagram_rate: AtomicU32,
+    /// The size of the admitted datagrams that the controller has not counted yet.
+    datagram_bytes: AtomicUsize,
 }
 
 impl PathCongestion {
     /// Returns the state of the current path, or `None` if the connection has a fixed window.
     pub(crate) fn of(connection: &Connection) -> Option<Arc<Self>> {
-        let controller = connection.congestion_state().into_any();
+        let controller = connection.congestion_state().clone_box().into_any();
         Some(controller.downcast_ref::<Adaptive>()?.path.clone())
     }
 
     /// Returns the rate for the contents of datagrams in bytes per second, if it is limited.
     pub(crate) fn datagram_rate(&self) -> Option<u32> {
-        self.state().estimator.datagram_rate()
-    }
-
-    /// Waits until the rate may have changed, or the connection may have moved to another path.
-    pub(crate) async fn changed(&self) {
-        self.changed.notified().await;
+        Some(self.datagram_rate.load(Relaxed)).filter(|rate| *rate > 0)
     }
 
     /// Returns whether a datagram may join the `queued` bytes in quinn's buffer, and records it.
@@ -77,24 +66,22 @@ impl PathCongestion {
     /// quinn sends all datagrams before any frame, so those that waited for the window would keep
     /// frames waiting too. Two may wait nevertheless, or a long transfer would silence them.
     pub(crate) fn admit_datagram(&self, bytes: usize, queued: usize) -> bool {
-        let mut state = self.state();
-        let free = state.estimator.window().saturating_sub(state.in_flight) as usize;
+        let free = self.free_bytes.load(Relaxed);
         let is_admitted = bytes <= URGENT_DATAGRAM_BYTES_MAX
             || queued + bytes <= free.max(2 * MAX_DATAGRAM_BYTES);
         if is_admitted {
-            state.estimator.on_datagram(bytes);
+            self.datagram_bytes.fetch_add(bytes, Relaxed);
         }
         is_admitted
-    }
-
-    fn state(&self) -> MutexGuard<'_, PathState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 #[derive(Debug, Clone)]
 struct Adaptive {
     path: Arc<PathCongestion>,
+    estimator: Estimator,
+    /// Until the next acknowledgement, this includes packets that quinn does not count.
+    in_flight: u64,
     origin: Instant,
     /// quinn's smoothed round-trip time at the previous acknowledgement.
     smoothed: Option<Duration>,
@@ -102,6 +89,27 @@ struct Adaptive {
 }
 
 impl Adaptive {
+    fn new(origin: Instant) -> Self {
+        let controller = Self {
+            path: Arc::default(),
+            estimator: Estimator::default(),
+            in_flight: 0,
+            origin,
+            smoothed: None,
+            is_in_batch: false,
+        };
+        controller.publish();
+        controller
+    }
+
+    fn publish(&self) {
+        let free = self.estimator.window().saturating_sub(self.in_flight);
+        self.path.free_bytes.store(free as usize, Relaxed);
+        self.path
+            .datagram_rate
+            .store(self.estimator.datagram_rate().unwrap_or(0), Relaxed);
+    }
+
     fn time(&self, at: Instant) -> Micros {
         Micros(at.saturating_duration_since(self.origin).as_micros() as u64)
     }
@@ -109,13 +117,13 @@ impl Adaptive {
 
 impl Controller for Adaptive {
     fn on_sent(&mut self, _: Instant, bytes: u64, _: u64) {
-        let mut state = self.path.state();
-        state.in_flight += bytes;
-        state.estimator.on_sent(bytes);
+        self.in_flight += bytes;
+        self.estimator.on_sent(bytes);
+        self.publish();
     }
 
     fn on_ack(&mut self, _: Instant, _: Instant, bytes: u64, _: bool, rtt: &RttEstimator) {
-        let estimator = &mut self.path.state().estimator;
+        let estimator = &mut self.estimator;
         estimator.on_acked(bytes);
         if !mem::replace(&mut self.is_in_batch, true)
             && let Some(before) = self.smoothed.replace(rtt.get())
@@ -129,25 +137,23 @@ impl Controller for Adaptive {
     }
 
     fn on_end_acks(&mut self, now: Instant, in_flight: u64, _: bool, _: Option<u64>) {
-        let mut state = self.path.state();
-        let before = state.estimator.datagram_rate();
-        (state.in_flight, self.is_in_batch) = (in_flight, false);
-        state.estimator.on_batch_end(self.time(now), in_flight);
-        if state.estimator.datagram_rate() != before {
-            self.path.changed.notify_one();
-        }
+        self.estimator
+            .on_datagram(self.path.datagram_bytes.swap(0, Relaxed));
+        (self.in_flight, self.is_in_batch) = (in_flight, false);
+        self.estimator.on_batch_end(self.time(now), in_flight);
+        self.publish();
     }
 
     fn on_congestion_event(&mut self, _: Instant, sent: Instant, _: bool, lost_bytes: u64) {
-        let mut state = self.path.state();
-        state.in_flight = state.in_flight.saturating_sub(lost_bytes);
-        state.estimator.on_lost(self.time(sent), lost_bytes);
+        self.in_flight = self.in_flight.saturating_sub(lost_bytes);
+        self.estimator.on_lost(self.time(sent), lost_bytes);
+        self.publish();
     }
 
     fn on_mtu_update(&mut self, _: u16) {}
 
     fn window(&self) -> u64 {
-        self.path.state().estimator.window()
+        self.estimator.window()
     }
 
     fn clone_box(&self) -> Box<dyn Controller> {
@@ -160,13 +166,6 @@ impl Controller for Adaptive {
 
     fn into_any(self: Box<Self>) -> Box<dyn Any> {
         self
-    }
-}
-
-/// quinn drops a controller when it has abandoned its path.
-impl Drop for Adaptive {
-    fn drop(&mut self) {
-        self.path.changed.notify_one();
     }
 }
 

@@ -8,7 +8,7 @@ const JITTER_FACTOR: f32 = 6.0;
 const JITTER_GAIN: f32 = 1.0 / 16.0;
 
 /// The round-trip time of a path without a queue, and its jitter. All times are in seconds.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct PathDelay {
     base: Option<f32>,
     jitter: f32,

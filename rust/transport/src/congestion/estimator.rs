@@ -55,7 +55,7 @@ const LIFT_FACTOR: f32 = 4.0;
 const DATAGRAM_SHARE_MIN: f32 = 0.125;
 
 /// The congestion state of one direction of one path.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct Estimator {
     delay: PathDelay,
     loss: PathLoss,
@@ -72,7 +72,7 @@ pub(super) struct Estimator {
     limit: Option<Limit>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 struct Round {
     began_at: Micros,
     acked_bytes: f32,

@@ -10,7 +10,7 @@ const EXCESS_LOSS: f32 = 0.15;
 const USUAL_GAIN: f32 = 0.125;
 
 /// The loss on a path, as a fraction of the bytes sent.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct PathLoss {
     packets: u32,
     acked_bytes: f32,

@@ -1,59 +1,66 @@
-//! The events that connection tasks send to the driver.
+//! The events that a connection manager reports to its owner.
 
-use std::sync::{Arc, atomic::AtomicBool};
+use std::net::SocketAddr;
 
 use bytes::Bytes;
-use quinn::{Connection, ConnectionError, Endpoint, RecvStream, SendStream};
+use quinn_proto::{ConnectionError, ConnectionHandle};
 use synced_protocol::link::{CloseCode, PathStats};
 
-use super::slots::ConnectionSlot;
-
-/// An event on a connection whose id has type `I`. `C` is the type of the events that are specific
-/// to players or to peers.
+/// An event of a connection. Until the owner gives the connection an id of type `I`, a handle
+/// names it.
 #[derive(Debug)]
-pub(crate) enum ConnectionEvent<I, C> {
-    /// Boxed to keep the frequent variants small.
-    Established(I, Box<EstablishedConnection>),
-    Datagram(ConnectionKey<I>, Bytes),
-    Frame(ConnectionKey<I>, Bytes),
-    Bulk(ConnectionKey<I>, Bytes),
+pub(crate) enum ConnectionEvent<I> {
+    Handshake(ConnectionHandle, HandshakeEvent),
+    /// An incoming connection has failed with its first packet.
+    Rejected(Box<Failure>),
+    Served(I, ServedEvent),
+}
+
+impl<I> ConnectionEvent<I> {
+    pub(super) const fn handle(&self) -> Option<ConnectionHandle> {
+        match self {
+            Self::Handshake(handle, _) => Some(*handle),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) enum HandshakeEvent {
+    /// The server has answered an outgoing connection.
+    Responded,
+    /// TLS is complete, and the remote side accepts datagrams.
+    Secured,
+    /// Both sides have accepted the streams of a peer connection.
+    Opened,
+    Failed(Box<Failure>),
+}
+
+/// An event of a connection that the logic knows.
+#[derive(Debug)]
+pub(crate) enum ServedEvent {
+    Datagram(Bytes),
+    Frame(Bytes),
+    Bulk(Bytes),
     /// The rate for datagrams has changed, in bytes per second.
-    Bandwidth(ConnectionKey<I>, Option<u32>),
+    Bandwidth(Option<u32>),
     /// The recent statistics of an accepted connection.
-    Path(ConnectionKey<I>, PathStats),
+    Path(PathStats),
     /// The size of the frames that wait on an accepted connection has changed, in bytes.
-    Unsent(ConnectionKey<I>, usize),
+    Unsent(usize),
     /// The connection has ended. This event follows all of the connection's frames.
-    Closed(ConnectionKey<I>, ConnectionEnd),
-    Custom(C),
+    Closed(Box<ConnectionEnd>),
 }
 
-/// Identifies one connection, even if a later connection has the same id.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct ConnectionKey<I> {
-    pub(crate) id: I,
-    pub(crate) serial: u64,
-}
-
-/// A connection that has completed its handshake.
+/// A connection that has ended before it was served.
 #[derive(Debug)]
-pub(crate) struct EstablishedConnection {
-    pub(crate) connection: Connection,
-    /// The ordered and the bulk stream, if the handshake opened them. Otherwise the connection's
-    /// task opens a single stream.
-    pub(crate) streams: Option<[BidiStream; 2]>,
-    /// The endpoint, if no other connection uses it.
-    pub(crate) endpoint: Option<Endpoint>,
-    /// Counts an incoming connection against the server's connection limit.
-    pub(crate) slot: Option<ConnectionSlot>,
-    /// Set while a client's connection runs over TCP. `None` if it never can.
-    pub(crate) is_tunneled: Option<Arc<AtomicBool>>,
+pub(crate) struct Failure {
+    pub(crate) remote: SocketAddr,
+    pub(crate) end: ConnectionEnd,
 }
 
-pub(crate) type BidiStream = (SendStream, RecvStream);
-
-/// The reason why an established connection ended.
-#[derive(Debug)]
+/// The reason why a connection ended.
+#[derive(Debug, Clone)]
 pub(crate) enum ConnectionEnd {
     /// This side closed the connection.
     Local(CloseCode),

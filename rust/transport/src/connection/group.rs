@@ -1,58 +1,60 @@
 //! The driver's interface to a source of events.
 
-use std::convert::Infallible;
+use std::task::Context;
 
-use crate::limits::OUTPUTS_MAX;
+use synced_protocol::time::Micros;
+
+use crate::clock::NEVER;
+
+/// What a group of connections still has to do, in ascending order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Activity {
+    Idle,
+    /// Closed connections still answer late packets.
+    Draining,
+    /// The logic knows an open connection.
+    Serving,
+}
 
 /// The player connections or the peer connections of a logic `L`.
 pub(crate) trait ConnectionGroup<L> {
-    type Event: Send;
+    /// Passes a bounded number of events to the logic. Later ones wake `cx`. `now` is the local
+    /// time at which the turn began.
+    fn receive(&mut self, cx: &mut Context<'_>, now: Micros, logic: &mut L);
 
-    /// Waits for the next event. Returns `None` if the event need not be passed to the logic.
-    /// Cancel-safe.
-    fn next_event(&mut self) -> impl Future<Output = Option<Self::Event>> + Send;
+    /// Performs the logic's outputs for this group, and returns whether there were any.
+    fn perform_outputs(&mut self, logic: &mut L) -> bool;
 
-    /// Passes an event to the logic.
-    fn handle_event(&mut self, logic: &mut L, event: Self::Event);
-
-    /// Passes a bounded number of queued events to the logic.
-    fn handle_pending(&mut self, logic: &mut L);
-
-    /// Performs the logic's next output for this group. Returns `None` if there is no output.
-    fn perform_output(&mut self, logic: &mut L) -> Option<()>;
-
-    /// Performs at most [`OUTPUTS_MAX`] outputs, and returns their number.
-    fn perform_outputs(&mut self, logic: &mut L) -> usize {
-        (0..OUTPUTS_MAX)
-            .map_while(|_| self.perform_output(logic))
-            .count()
-    }
+    /// Sends the packets that are due, and returns the local time of the next turn.
+    fn transmit(&mut self) -> Micros;
 
     /// Stops accepting connections, and closes each connection once its frames are delivered.
-    fn begin_shutdown(&mut self, _: &mut L) {}
+    fn begin_shutdown(&mut self, logic: &mut L);
 
-    /// Waits for the connections to close, notifies the logic, and releases all resources.
-    fn finish_shutdown(&mut self, logic: &mut L) -> impl Future<Output = ()> + Send;
+    /// Releases the remaining resources, after the last connection has closed.
+    fn finish_shutdown(&mut self) {}
+
+    fn activity(&self) -> Activity;
 }
 
 /// An empty group, for clients and for servers that are embedded in a game.
 #[derive(Debug)]
 pub(crate) struct NoPeers;
 
-impl<L: Send> ConnectionGroup<L> for NoPeers {
-    type Event = Infallible;
+impl<L> ConnectionGroup<L> for NoPeers {
+    fn receive(&mut self, _: &mut Context<'_>, _: Micros, _: &mut L) {}
 
-    async fn next_event(&mut self) -> Option<Infallible> {
-        std::future::pending().await
+    fn perform_outputs(&mut self, _: &mut L) -> bool {
+        false
     }
 
-    fn handle_event(&mut self, _: &mut L, _: Infallible) {}
-
-    fn handle_pending(&mut self, _: &mut L) {}
-
-    fn perform_output(&mut self, _: &mut L) -> Option<()> {
-        None
+    fn transmit(&mut self) -> Micros {
+        NEVER
     }
 
-    async fn finish_shutdown(&mut self, _: &mut L) {}
+    fn begin_shutdown(&mut self, _: &mut L) {}
+
+    fn activity(&self) -> Activity {
+        Activity::Idle
+    }
 }

@@ -1,15 +1,25 @@
 //! A server port that is bound but does not accept connections yet.
 
-use std::{io, net::SocketAddr, sync::Arc};
+use std::{fmt::Display, io, net::SocketAddr, sync::Arc};
 
-use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, ServerConfig};
+use quinn::{EndpointConfig, Side};
 
+use super::{
+    accept::Acceptor,
+    http_endpoint::{HttpEndpoint, HttpHandler},
+    manager::ConnectionManager,
+    policy::ConnectionPolicy,
+    quic_config::{PortConfig, endpoint_config},
+};
 use crate::{
     error::TransportError,
     socket::{
         bound::{BoundSocket, bind_or_ipv4},
         simulated::PacketNetwork,
     },
+    stats::TransportStats,
+    tls::identity::ServerIdentity,
+    tunnel::server::{listener::TcpPort, registry::Tunnels, socket::DualSocket},
 };
 
 /// A bound socket with its QUIC configuration. Binding needs no runtime.
@@ -17,16 +27,19 @@ use crate::{
 pub(crate) struct Listener {
     socket: BoundSocket,
     local_addr: SocketAddr,
-    endpoint_config: EndpointConfig,
-    server_config: ServerConfig,
+    endpoint: EndpointConfig,
+    http_endpoint: (EndpointConfig, u64),
+    config: PortConfig,
 }
 
 impl Listener {
+    /// `purpose` distinguishes the ports of one server.
     pub(crate) fn bind(
         listen: SocketAddr,
         network: Option<&Arc<dyn PacketNetwork>>,
-        endpoint_config: EndpointConfig,
-        server_config: ServerConfig,
+        identity: &ServerIdentity,
+        purpose: &str,
+        config: PortConfig,
     ) -> Result<Self, TransportError> {
         let bind_error = |source| TransportError::Bind { listen, source };
         let socket = bind_or_ipv4(listen, |address| BoundSocket::at(address, network));
@@ -34,8 +47,9 @@ impl Listener {
         Ok(Self {
             local_addr: socket.local_addr().map_err(bind_error)?,
             socket,
-            endpoint_config,
-            server_config,
+            endpoint: endpoint_config(identity, purpose).0,
+            http_endpoint: endpoint_config(identity, &format!("{purpose} http")),
+            config,
         })
     }
 
@@ -43,20 +57,38 @@ impl Listener {
         self.local_addr
     }
 
-    /// Must be called within a runtime.
-    pub(crate) fn into_endpoint(self) -> Result<Endpoint, TransportError> {
-        self.into_endpoint_over(Ok)
-    }
-
-    /// Like [`into_endpoint`](Self::into_endpoint), with a `layer` between a system's socket and
-    /// QUIC.
-    pub(crate) fn into_endpoint_over(
-        self,
-        layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> io::Result<Arc<dyn AsyncUdpSocket>>,
-    ) -> Result<Endpoint, TransportError> {
-        let endpoint = self
+    /// Starts to accept connections, also through tunnels to `tcp`. Must be called within a
+    /// runtime.
+    pub(crate) fn start<I: Copy + Ord + Display>(
+        mut self,
+        policy: &'static ConnectionPolicy,
+        connections_max: usize,
+        tcp: Option<(TcpPort, Arc<Tunnels>)>,
+        handler: Arc<dyn HttpHandler>,
+        stats: Arc<TransportStats>,
+    ) -> Result<ConnectionManager<I>, TransportError> {
+        let failed = |error: io::Error| TransportError::system("a socket poller", error);
+        let mut socket = self
             .socket
-            .server_endpoint(self.endpoint_config, self.server_config, layer);
-        endpoint.map_err(|error| TransportError::system("a socket poller", error))
+            .register(Side::Server, &mut self.endpoint)
+            .map_err(failed)?;
+        let tunnels = tcp.as_ref().map(|(_, tunnels)| tunnels.clone());
+        if let Some((port, tunnels)) = tcp {
+            socket = DualSocket::new(socket, port, tunnels, stats.clone()).map_err(failed)?;
+        }
+        let http = self.config.http.map(|config| {
+            let acceptor = Acceptor::new(policy, connections_max, tunnels.clone(), stats.clone());
+            HttpEndpoint::start(
+                socket.clone(),
+                self.http_endpoint,
+                config,
+                acceptor,
+                handler,
+            )
+        });
+        let acceptor = Acceptor::new(policy, connections_max, tunnels, stats.clone());
+        let mut manager = ConnectionManager::new(policy, socket, self.endpoint, stats);
+        manager.listen(self.config.own, acceptor, http.transpose().map_err(failed)?);
+        Ok(manager)
     }
 }

@@ -32,6 +32,7 @@ pub(crate) struct ConnectionPolicy {
     pub(crate) server_keeps_alive: bool,
     /// Whether the connecting side may change its address.
     pub(crate) allows_migration: bool,
+    pub(crate) handshake_timeout: Duration,
     pub(crate) handshakes_unvalidated_max: usize,
     pub(crate) loopback_handshakes_max: Option<usize>,
     /// Whether [`limits::SITE_HANDSHAKES`] applies. Peers reconnect every few milliseconds.
@@ -67,6 +68,7 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
     server_keeps_alive: false,
     allows_migration: true,
+    handshake_timeout: limits::HANDSHAKE_TIMEOUT,
     handshakes_unvalidated_max: limits::HANDSHAKES_UNVALIDATED_MAX,
     loopback_handshakes_max: None,
     limits_handshake_rate: true,
@@ -96,6 +98,7 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     keep_alive_interval: limits::PEER_KEEP_ALIVE_INTERVAL,
     server_keeps_alive: true,
     allows_migration: false,
+    handshake_timeout: limits::PEER_HANDSHAKE_TIMEOUT,
     handshakes_unvalidated_max: limits::PEER_HANDSHAKES_UNVALIDATED_MAX,
     loopback_handshakes_max: Some(limits::PEER_LOOPBACK_HANDSHAKES_MAX),
     limits_handshake_rate: false,
@@ -110,24 +113,17 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     max_ack_delay: Duration::from_millis(5),
 };
 
-/// What the port for players announces if it also accepts HTTP/3. The shorter of two idle timeouts
-/// applies, so players keep theirs. Some HTTP clients give up unless the handshake allows their
-/// control streams; a player's would never be read, and only use up its own receive window.
-pub(crate) const PLAYER_AND_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
+/// The policy for HTTP/3 on the port for players.
+pub(crate) const PUBLIC_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
     idle_timeout: limits::HTTP_IDLE_TIMEOUT,
     uni_streams_max: limits::HTTP_CONTROL_STREAMS,
     ..PLAYER_POLICY
 };
 
-/// What the peer port announces. The shorter of two idle timeouts applies, so peers keep theirs.
-pub(crate) const PEER_AND_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
+/// The policy for HTTP/3 on the peer port, on both sides.
+pub(crate) const PEER_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
     idle_timeout: limits::PEER_HTTP_IDLE_TIMEOUT,
-    ..PEER_POLICY
-};
-
-/// The policy of a client of HTTP/3 on the peer port.
-pub(crate) const HTTP_CLIENT_POLICY: ConnectionPolicy = ConnectionPolicy {
     uni_streams_max: limits::HTTP_CONTROL_STREAMS,
     keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
-    ..PEER_AND_HTTP_POLICY
+    ..PEER_POLICY
 };

@@ -16,7 +16,10 @@ use rustls::{
 };
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 
-use super::policy::ConnectionPolicy;
+use super::{
+    http_endpoint::{ExceptHttp, H3},
+    policy::ConnectionPolicy,
+};
 use crate::{
     error::TransportError,
     limits,
@@ -38,12 +41,12 @@ pub(crate) fn client_endpoint_config() -> EndpointConfig {
     with_payload_limit(config)
 }
 
-/// Returns the configuration of a server's endpoint. `purpose` distinguishes the ports of one
-/// server.
+/// Returns the configuration of a server's endpoint, and the key of its connection IDs. `purpose`
+/// distinguishes the endpoints of one server.
 ///
 /// The keys for connection IDs and stateless resets (RFC 9000 section 10.3) are derived from the
 /// private key, so that a restarted server can reset the connections of its previous process.
-pub(crate) fn endpoint_config(identity: &ServerIdentity, purpose: &str) -> EndpointConfig {
+pub(crate) fn endpoint_config(identity: &ServerIdentity, purpose: &str) -> (EndpointConfig, u64) {
     let secret = |what| {
         identity
             .key_derivation()
@@ -54,7 +57,7 @@ pub(crate) fn endpoint_config(identity: &ServerIdentity, purpose: &str) -> Endpo
     let key = bytes.fold(0, |key, byte| key << 8 | u64::from(byte));
     let mut config = EndpointConfig::new(Arc::new(reset_key));
     config.cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(key)));
-    with_payload_limit(config)
+    (with_payload_limit(config), key)
 }
 
 fn with_payload_limit(mut config: EndpointConfig) -> EndpointConfig {
@@ -64,9 +67,51 @@ fn with_payload_limit(mut config: EndpointConfig) -> EndpointConfig {
     config
 }
 
+/// The configurations for the incoming connections of one port.
+#[derive(Debug)]
+pub(crate) struct PortConfig {
+    pub(crate) own: quinn::ServerConfig,
+    pub(crate) http: Option<quinn::ServerConfig>,
+}
+
+/// Returns the configurations for `protocols`, and for HTTP/3 if it has a policy.
+pub(crate) fn port_config(
+    policy: &ConnectionPolicy,
+    http_policy: Option<&ConnectionPolicy>,
+    verifier: Arc<dyn ClientCertVerifier>,
+    certificate: Arc<dyn ResolvesServerCert>,
+    protocols: Vec<Vec<u8>>,
+    segmentation_offload: bool,
+) -> Result<PortConfig, TransportError> {
+    let config = |policy, certificate, protocols| {
+        server_config(
+            policy,
+            verifier.clone(),
+            certificate,
+            protocols,
+            segmentation_offload,
+        )
+    };
+    let Some(http_policy) = http_policy else {
+        return Ok(PortConfig {
+            own: config(policy, certificate, protocols)?,
+            http: None,
+        });
+    };
+    let own = config(policy, Arc::new(ExceptHttp(certificate.clone())), protocols)?;
+    let for_http = config(http_policy, certificate, vec![H3.to_vec()])?;
+    // A clone accepts the tokens with which the other endpoint has validated an address.
+    let mut http = own.clone();
+    (http.crypto, http.transport) = (for_http.crypto, for_http.transport);
+    Ok(PortConfig {
+        own,
+        http: Some(http),
+    })
+}
+
 /// Returns the configuration for incoming connections. Resumption is disabled, because a resumed
 /// session does not present its certificate again, and 0-RTT data can be replayed.
-pub(crate) fn server_config(
+fn server_config(
     policy: &ConnectionPolicy,
     verifier: Arc<dyn ClientCertVerifier>,
     certificate: Arc<dyn ResolvesServerCert>,

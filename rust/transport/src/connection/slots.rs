@@ -22,7 +22,6 @@ struct TakenSlots {
     count: usize,
     by_network: HashMap<Network, usize>,
     by_site: HashMap<Network, usize>,
-    is_closed: bool,
 }
 
 /// A permit for one connection. The slot is released on drop.
@@ -43,7 +42,7 @@ impl ConnectionSlots {
     pub(crate) fn take(self: &Arc<Self>, client: IpAddr) -> Option<ConnectionSlot> {
         let network = Network::of(client);
         let mut taken = self.taken();
-        if taken.is_closed || taken.count >= self.max {
+        if taken.count >= self.max {
             return None;
         }
         if let Some(network) = network {
@@ -61,11 +60,6 @@ impl ConnectionSlots {
         taken.count += 1;
         let slots = self.clone();
         Some(ConnectionSlot { slots, client })
-    }
-
-    /// Makes all later calls to [`take`](Self::take) return `None`.
-    pub(crate) fn close(&self) {
-        self.taken().is_closed = true;
     }
 
     fn taken(&self) -> MutexGuard<'_, TakenSlots> {
@@ -144,12 +138,5 @@ mod tests {
         assert_eq!(take_all(&slots, [127, 0, 0, 1]).len(), MAX);
         let few = ConnectionSlots::new(8);
         assert_eq!(take_all(&few, [192, 0, 2, 1]).len(), 8);
-    }
-
-    #[test]
-    fn no_slots_are_available_after_close() {
-        let slots = ConnectionSlots::new(MAX);
-        slots.close();
-        assert!(slots.take([127, 0, 0, 1].into()).is_none());
     }
 }

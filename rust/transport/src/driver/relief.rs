@@ -2,7 +2,7 @@
 //!
 //! The logic shares its thread with QUIC, and a slow device may need longer than the idle timeout
 //! to load, hash or compare a large world. The driver is therefore polled outside of the runtime's
-//! scheduler, which a second thread can then take over until the poll has ended.
+//! scheduler. A second thread can then take over the scheduler and the sockets until the poll ends.
 
 use std::{
     pin::pin,
@@ -20,7 +20,7 @@ use tokio::{runtime::Runtime, sync::Notify, task, time};
 
 /// The second thread takes over when it finds the same poll in two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// How soon after the end of a long poll the second thread gives the scheduler back.
+/// How often the second thread serves the sockets, and checks whether the poll has ended.
 const RETURN_INTERVAL: Duration = Duration::from_millis(5);
 
 #[derive(Debug, Default)]
@@ -44,23 +44,31 @@ impl Wakeup {
 }
 
 /// Like [`Runtime::block_on`], but the tasks keep running for up to `busy_time_max` while `future`
-/// blocks this thread.
+/// blocks this thread. During that time, `keep_alive` is called regularly.
 pub(super) fn block_on<F: Future>(
     runtime: &Runtime,
     busy_time_max: Duration,
+    keep_alive: impl Fn(&Context<'_>) + Send,
     future: F,
 ) -> F::Output {
     // Counts the beginnings and the ends of polls, so it is odd during a poll.
     let progress = &AtomicU64::new(0);
+    let wakeup = Arc::<Wakeup>::default();
+    let waker = Waker::from(wakeup.clone());
+    let keep_alive = move || {
+        keep_alive(&Context::from_waker(&waker));
+        // The future must look at what has arrived, even if its own poll has found nothing.
+        waker.wake_by_ref();
+    };
     thread::scope(|scope| {
         let (running, ended) = mpsc::channel();
         let relief = thread::Builder::new()
             .name("synced-relief".to_owned())
             .spawn_scoped(scope, move || {
-                relieve(runtime, busy_time_max, progress, &ended)
+                relieve(runtime, busy_time_max, keep_alive, progress, &ended)
             })
             .inspect_err(|error| tracing::warn!("cannot start a second network thread: {error}"));
-        let output = drive(runtime, progress, future);
+        let output = drive(runtime, progress, &wakeup, future);
         drop(running);
         // The scope alone does not wait until the thread has left this library's code.
         _ = relief.map(thread::ScopedJoinHandle::join);
@@ -68,9 +76,13 @@ pub(super) fn block_on<F: Future>(
     })
 }
 
-fn drive<F: Future>(runtime: &Runtime, progress: &AtomicU64, future: F) -> F::Output {
+fn drive<F: Future>(
+    runtime: &Runtime,
+    progress: &AtomicU64,
+    wakeup: &Arc<Wakeup>,
+    future: F,
+) -> F::Output {
     let _within = runtime.enter();
-    let wakeup = Arc::<Wakeup>::default();
     let (waker, mut future) = (Waker::from(wakeup.clone()), pin!(future));
     loop {
         progress.fetch_add(1, Relaxed);
@@ -83,7 +95,13 @@ fn drive<F: Future>(runtime: &Runtime, progress: &AtomicU64, future: F) -> F::Ou
     }
 }
 
-fn relieve(runtime: &Runtime, busy_time_max: Duration, progress: &AtomicU64, ended: &Receiver<()>) {
+fn relieve(
+    runtime: &Runtime,
+    busy_time_max: Duration,
+    keep_alive: impl Fn(),
+    progress: &AtomicU64,
+    ended: &Receiver<()>,
+) {
     let is_running_after = |wait| ended.recv_timeout(wait) == Err(RecvTimeoutError::Timeout);
     let (mut previous, mut relieved) = (0, 0);
     while is_running_after(CHECK_INTERVAL) {
@@ -92,6 +110,7 @@ fn relieve(runtime: &Runtime, busy_time_max: Duration, progress: &AtomicU64, end
             relieved = current;
             let poll_ended = async {
                 while progress.load(Relaxed) == current && is_running_after(Duration::ZERO) {
+                    keep_alive();
                     time::sleep(RETURN_INTERVAL).await;
                 }
             };
@@ -111,7 +130,7 @@ mod tests {
 
     fn run<F: Future>(busy_time_max: Duration, future: F) -> F::Output {
         let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-        block_on(&runtime, busy_time_max, future)
+        block_on(&runtime, busy_time_max, |_| {}, future)
     }
 
     /// Blocks until a new task has slept several times, or for `wait`.

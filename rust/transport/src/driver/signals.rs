@@ -1,8 +1,10 @@
 //! Signals that wake or stop a driver from another thread.
 
-use std::sync::Arc;
+use std::{sync::Arc, task::Context};
 
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
+
+use crate::wake_flag::WakeFlag;
 
 /// Wakes a driver, so that its logic receives
 /// [`Event::Woken`](synced_protocol::link::Event::Woken).
@@ -11,7 +13,7 @@ use tokio::sync::{Notify, watch};
 /// [`wake`](Self::wake) neither allocates nor blocks, so any thread may call it, including the
 /// game's main thread. Consecutive calls may be merged into one event.
 #[derive(Debug, Clone, Default)]
-pub struct Waker(Arc<Notify>);
+pub struct Waker(Arc<WakeFlag>);
 
 impl Waker {
     /// Creates a waker. A wake-up before the driver starts is not lost.
@@ -22,11 +24,12 @@ impl Waker {
 
     /// Causes an [`Event::Woken`](synced_protocol::link::Event::Woken).
     pub fn wake(&self) {
-        self.0.notify_one();
+        self.0.raise();
     }
 
-    pub(crate) async fn woken(&self) {
-        self.0.notified().await;
+    /// Returns whether there was a wake-up since the last call. The next one wakes `cx`.
+    pub(crate) fn take(&self, cx: &Context<'_>) -> bool {
+        self.0.take(cx)
     }
 }
 
@@ -63,17 +66,14 @@ impl Default for StopSignal {
 mod tests {
     use super::*;
 
-    #[tokio::test]
-    async fn early_wakeups_are_kept_and_coalesced() {
+    #[test]
+    fn early_wakeups_are_kept_and_coalesced() {
         let waker = Waker::new();
         waker.wake();
         waker.wake();
-        waker.woken().await;
-        tokio::select! {
-            biased;
-            () = waker.woken() => panic!("the second wake was not merged into the first"),
-            () = std::future::ready(()) => {}
-        }
+        let cx = Context::from_waker(std::task::Waker::noop());
+        assert!(waker.take(&cx));
+        assert!(!waker.take(&cx));
     }
 
     #[tokio::test]

@@ -5,20 +5,13 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-use synced_protocol::link::Logic;
 use tokio::{
     runtime::{self, Builder, Runtime},
     task,
 };
 
-use super::{
-    event_loop::Driver,
-    relief,
-    signals::{StopSignal, Waker},
-};
-use crate::{
-    connection::group::ConnectionGroup, error::TransportError, limits, stats::TransportStats,
-};
+use super::{relief, signals::StopSignal};
+use crate::{error::TransportError, limits, players::client::ClientSockets, stats::TransportStats};
 
 /// A handle to a driver in another thread. Dropping it signals the driver to stop, without waiting.
 #[derive(Debug)]
@@ -101,39 +94,39 @@ pub(crate) fn runtime() -> Result<Runtime, TransportError> {
         .map_err(|error| TransportError::system("a runtime", error))
 }
 
-/// Creates a driver within a new runtime, and runs it in a new thread called `name`.
-pub(crate) fn spawn<L, S>(
+/// Creates a driver's future within a new runtime, and runs it in a new thread called `name`.
+///
+/// The sockets of a `client` stay alive while its logic is busy. A stalled server must fall silent
+/// instead, so that another one takes over.
+pub(crate) fn spawn<L, F>(
     name: &str,
-    waker: Waker,
-    create: impl FnOnce() -> Result<Driver<L, S>, TransportError>,
+    stats: Arc<TransportStats>,
+    client: Option<ClientSockets>,
+    create: impl FnOnce(StopSignal) -> Result<F, TransportError>,
 ) -> Result<DriverHandle<L>, TransportError>
 where
-    L: Logic + Send + 'static,
-    S: ConnectionGroup<L> + Send + 'static,
+    L: Send + 'static,
+    F: Future<Output = L> + Send + 'static,
 {
-    let runtime = runtime()?;
-    let driver = {
+    let (runtime, stop) = (runtime()?, StopSignal::new());
+    let running = {
         let _within = runtime.enter();
-        create()?
+        Box::pin(create(stop.clone())?)
     };
-    let stop = StopSignal::new();
-    let stats = driver.stats();
-    let body = {
-        let stop = stop.clone();
-        move || {
-            // A stalled server must fall silent, so that another one takes over.
-            let is_server = driver.is_server();
-            let running = Box::pin(driver.run(waker, stop));
-            let logic = if is_server {
-                runtime.block_on(running)
-            } else {
-                relief::block_on(&runtime, limits::CLIENT_BUSY_TIME_MAX, running)
-            };
-            // A game may unload this library after joining this thread, so the runtime's other
-            // threads must end first.
-            runtime.shutdown_timeout(limits::BLOCKING_TIMEOUT);
-            logic
-        }
+    let body = move || {
+        let logic = match client {
+            None => runtime.block_on(running),
+            Some(sockets) => relief::block_on(
+                &runtime,
+                limits::CLIENT_BUSY_TIME_MAX,
+                |cx| sockets.keep_alive(cx),
+                running,
+            ),
+        };
+        // A game may unload this library after joining this thread, so the runtime's other
+        // threads must end first.
+        runtime.shutdown_timeout(limits::BLOCKING_TIMEOUT);
+        logic
     };
     let thread = thread::Builder::new()
         .name(name.to_owned())
@@ -180,16 +173,13 @@ impl ClientThread {
         &self.0.runtime
     }
 
-    /// Runs `driver`, which must have been created within this thread's runtime. The driver keeps
-    /// the thread alive.
-    pub(crate) fn spawn<L, S>(&self, driver: Driver<L, S>, waker: Waker) -> DriverHandle<L>
-    where
-        L: Logic + Send + 'static,
-        S: ConnectionGroup<L> + Send + 'static,
-    {
-        let stop = StopSignal::new();
-        let stats = driver.stats();
-        let running = driver.run(waker, stop.clone());
+    /// Runs a driver that was created within this thread's runtime. It keeps the thread alive.
+    pub(crate) fn spawn<L: Send + 'static>(
+        &self,
+        stop: StopSignal,
+        stats: Arc<TransportStats>,
+        running: impl Future<Output = L> + Send + 'static,
+    ) -> DriverHandle<L> {
         let thread = self.clone();
         let task = self.0.runtime.spawn(async move {
             let logic = running.await;
@@ -211,12 +201,12 @@ mod tests {
     use std::{sync::mpsc, time::Duration};
 
     use synced_protocol::{
-        link::{Event, Output},
+        link::{Event, Logic, Output},
         time::Micros,
     };
 
     use super::*;
-    use crate::{ClientEndpoint, ClientEndpointConfig};
+    use crate::{ClientEndpoint, ClientEndpointConfig, Waker};
 
     /// A logic that finishes while another thread of its runtime is still running.
     struct BlockingLogic(Option<mpsc::Sender<()>>);

@@ -13,7 +13,9 @@ use crate::{
     },
     error::TransportError,
     players::{
-        client_config::ClientEndpointConfig, connect::Connector, connections::PlayerConnections,
+        client::{ClientConnections, ClientSockets},
+        client_config::ClientEndpointConfig,
+        connect::Connector,
     },
     stats::TransportStats,
 };
@@ -22,7 +24,7 @@ use crate::{
 #[derive(Debug)]
 pub struct ClientEndpoint {
     connector: Connector,
-    stats: Arc<TransportStats>,
+    sockets: ClientSockets,
 }
 
 impl ClientEndpoint {
@@ -33,14 +35,14 @@ impl ClientEndpoint {
     pub fn new(config: ClientEndpointConfig) -> Result<Self, TransportError> {
         Ok(Self {
             connector: Connector::new(config)?,
-            stats: Arc::default(),
+            sockets: ClientSockets::default(),
         })
     }
 
     /// The endpoint's counters.
     #[must_use]
     pub fn stats(&self) -> Arc<TransportStats> {
-        self.stats.clone()
+        self.connector.stats()
     }
 
     /// Returns the settings with which this client would connect to a server, for a load generator
@@ -77,7 +79,12 @@ impl ClientEndpoint {
         logic: L,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
-        thread::spawn("synced-client", waker, || self.into_driver(logic))
+        thread::spawn(
+            "synced-client",
+            self.stats(),
+            Some(self.sockets.clone()),
+            |stop| Ok(self.into_driver(logic)?.run(waker, stop)),
+        )
     }
 
     /// Like [`run`](Self::run), but on a thread that many clients can share.
@@ -90,15 +97,19 @@ impl ClientEndpoint {
         logic: L,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
+        let (stop, stats) = (StopSignal::new(), self.stats());
         let driver = {
             let _within = thread.runtime().enter();
             self.into_driver(logic)?
         };
-        Ok(thread.spawn(driver, waker))
+        Ok(thread.spawn(stop.clone(), stats, driver.run(waker, stop)))
     }
 
-    fn into_driver<L: Logic + Send>(self, logic: L) -> Result<Driver<L, NoPeers>, TransportError> {
-        let players = PlayerConnections::client(self.connector, self.stats);
+    fn into_driver<L: Logic + Send>(
+        self,
+        logic: L,
+    ) -> Result<Driver<L, ClientConnections, NoPeers>, TransportError> {
+        let players = ClientConnections::new(self.connector, self.sockets);
         Driver::new(logic, players, NoPeers)
     }
 }

@@ -7,7 +7,7 @@ use synced_protocol::{id::ServerId, peer::PeerLogic};
 use super::server::{ServerEndpoint, ServerEndpointConfig};
 use crate::{
     cluster::Subject,
-    connection::{listener::Listener, quic_config::endpoint_config},
+    connection::listener::Listener,
     disk::Disk,
     driver::{
         event_loop::Driver,
@@ -21,6 +21,7 @@ use crate::{
         quic_config,
         requests::{RequestSender, Requests},
     },
+    players::server::ServerConnections,
     stats::TransportStats,
 };
 
@@ -50,7 +51,7 @@ impl ClusterEndpoint {
             return Err(TransportError::NotAServer);
         };
         let credentials = &peers.credentials;
-        let endpoint = endpoint_config(credentials.identity(), "peers");
+
         let server = quic_config::server_config(
             credentials,
             &peers.versions,
@@ -60,7 +61,13 @@ impl ClusterEndpoint {
         let network = players.network.clone();
         Ok(Self {
             players: ServerEndpoint::bind(players)?,
-            listener: Listener::bind(peers.listen, network.as_ref(), endpoint, server)?,
+            listener: Listener::bind(
+                peers.listen,
+                network.as_ref(),
+                credentials.identity(),
+                "peers",
+                server,
+            )?,
             me,
             config: peers,
             requests: Requests::new(),
@@ -124,23 +131,24 @@ impl ClusterEndpoint {
         L: PeerLogic + Send + 'static,
         D: Disk + Send + 'static,
     {
-        thread::spawn("synced-server", waker, || self.into_driver(logic, disk))
+        thread::spawn("synced-server", self.players.stats(), None, |stop| {
+            Ok(self.into_driver(logic, disk)?.run(waker, stop))
+        })
     }
 
     fn into_driver<L: PeerLogic + Send, D: Disk + Send>(
         self,
         logic: L,
         disk: D,
-    ) -> Result<Driver<L, PeerConnections<D>>, TransportError> {
-        let endpoint = self.listener.into_endpoint()?;
+    ) -> Result<Driver<L, ServerConnections, PeerConnections<D>>, TransportError> {
         let peers = PeerConnections::start(
             self.me,
             self.config,
-            endpoint,
+            self.listener,
             self.stats,
             self.requests.1,
             disk,
-        );
+        )?;
         self.players.into_driver(logic, peers)
     }
 }

@@ -9,7 +9,6 @@ use crate::{
         group::{ConnectionGroup, NoPeers},
         listener::Listener,
         policy::{ConnectionPolicy, PLAYER_POLICY},
-        quic_config::endpoint_config,
     },
     driver::{
         event_loop::Driver,
@@ -19,13 +18,13 @@ use crate::{
     error::TransportError,
     http::handover::HttpSender,
     limits,
-    players::{connections::PlayerConnections, quic_config},
+    players::{quic_config, server::ServerConnections},
     socket::simulated::PacketNetwork,
     stats::TransportStats,
     tls::{
         fingerprint::Fingerprint, identity::ServerIdentity, served_certificate::ServedCertificate,
     },
-    tunnel::server::{config::TcpConfig, listener::TcpPort, socket::DualSocket},
+    tunnel::server::{config::TcpConfig, listener::TcpPort},
 };
 
 /// The configuration of a server's port for players.
@@ -93,13 +92,19 @@ impl ServerEndpoint {
     /// bound.
     pub fn bind(config: ServerEndpointConfig) -> Result<Self, TransportError> {
         let certificate = ServedCertificate::new(&config.identity);
-        let endpoint = endpoint_config(&config.identity, "players");
+
         let server = quic_config::server_config(
             certificate.clone(),
             config.segmentation_offload,
             config.http.is_some(),
         )?;
-        let listener = Listener::bind(config.listen, config.network.as_ref(), endpoint, server)?;
+        let listener = Listener::bind(
+            config.listen,
+            config.network.as_ref(),
+            &config.identity,
+            "players",
+            server,
+        )?;
         let tcp = match config.tcp.filter(|_| config.network.is_none()) {
             Some(tcp) => TcpPort::bind(
                 tcp,
@@ -179,31 +184,26 @@ impl ServerEndpoint {
         logic: L,
         waker: Waker,
     ) -> Result<DriverHandle<L>, TransportError> {
-        thread::spawn("synced-server", waker, || self.into_driver(logic, NoPeers))
+        thread::spawn("synced-server", self.stats(), None, |stop| {
+            Ok(self.into_driver(logic, NoPeers)?.run(waker, stop))
+        })
     }
 
     pub(crate) fn into_driver<L: Logic + Send, P: ConnectionGroup<L>>(
         self,
         logic: L,
         peers: P,
-    ) -> Result<Driver<L, P>, TransportError> {
-        let mut tunnels = None;
-        let endpoint = self.listener.into_endpoint_over(|udp| {
-            let Some(tcp) = self.tcp else { return Ok(udp) };
-            let socket = DualSocket::new(udp, tcp, self.stats.clone())?;
-            tunnels = Some(socket.tunnels());
-            Ok(socket)
-        })?;
-        let players = PlayerConnections::server(
-            endpoint,
-            tunnels,
+    ) -> Result<Driver<L, ServerConnections, P>, TransportError> {
+        let players = ServerConnections::start(
+            self.listener,
+            self.tcp,
             self.http,
             self.policy,
             self.connections_max,
             self.close_code,
             self.stats,
-        );
-        Driver::new(logic, players, peers)
+        )?;
+        Ok(Driver::new(logic, players, peers)?.with_load_meter())
     }
 }
 
@@ -214,7 +214,12 @@ mod tests {
     use synced_protocol::link::{ConnectionId, Event, Output, Target};
 
     use super::*;
-    use crate::{ClientEndpoint, ClientEndpointConfig, testing::EventRecorder};
+    use crate::{
+        ClientEndpoint, ClientEndpointConfig,
+        connection::{http_endpoint::H3, quic_config::client_config},
+        testing::EventRecorder,
+        tls::trust::TrustPolicy,
+    };
 
     #[test]
     fn a_client_can_connect_with_address_validation() {
@@ -238,6 +243,43 @@ mod tests {
         for _ in 0..2 {
             assert!(matches!(seen.recv().unwrap(), Event::Connected { .. }));
         }
+    }
+
+    #[tokio::test]
+    async fn http_is_handed_over_after_address_validation_and_a_hello_of_several_packets() {
+        let (listen, (sender, mut accepted)) = (
+            "127.0.0.1:0".parse().unwrap(),
+            tokio::sync::mpsc::channel(1),
+        );
+        let config = ServerEndpointConfig::new(listen, ServerIdentity::self_signed().unwrap());
+        let mut server = ServerEndpoint::bind(ServerEndpointConfig {
+            http: Some(sender),
+            ..config
+        })
+        .unwrap();
+        server.policy = &ConnectionPolicy {
+            handshakes_unvalidated_max: 0,
+            ..PLAYER_POLICY
+        };
+        let (address, (events, seen)) = (server.local_addr(), mpsc::channel());
+        let _server = server
+            .spawn(EventRecorder::new(None, events), Waker::new())
+            .unwrap();
+
+        for other_protocols in [0, 12] {
+            let protocols = [vec![vec![b'x'; 250]; other_protocols], vec![H3.to_vec()]].concat();
+            let verifier = TrustPolicy::LoopbackOrSystem
+                .verifier(address.ip())
+                .unwrap();
+            let config = client_config(&PLAYER_POLICY, verifier, None, protocols, true).unwrap();
+            let connecting =
+                quinn::Endpoint::client(listen)
+                    .unwrap()
+                    .connect_with(config, address, "localhost");
+            let _connection = connecting.unwrap().await.unwrap();
+            assert!(accepted.recv().await.is_some());
+        }
+        assert!(seen.try_recv().is_err(), "the logic knows only players");
     }
 
     #[test]

@@ -2,15 +2,15 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use quinn::Connection;
+use quinn::{Connection, Side};
 use tokio::time;
 
-use super::handover::H3;
 use crate::{
     address::host_port::HostPort,
     cluster::{Credentials, cluster_verifier},
     connection::{
-        policy::HTTP_CLIENT_POLICY,
+        http_endpoint::{H3, client_endpoint},
+        policy::PEER_HTTP_POLICY,
         quic_config::{client_config, client_endpoint_config},
     },
     limits,
@@ -54,14 +54,16 @@ async fn handshake(address: SocketAddr, credentials: &Credentials) -> Result<Con
     let (identity, protocols) = (Some(credentials.identity()), vec![H3.to_vec()]);
     let segmentation_offload = true;
     let config = client_config(
-        &HTTP_CLIENT_POLICY,
+        &PEER_HTTP_POLICY,
         verifier.clone(),
         identity,
         protocols,
         segmentation_offload,
     );
+    let mut endpoint_config = client_endpoint_config();
     let endpoint = BoundSocket::to_reach(address.ip(), None)
-        .and_then(|socket| socket.client_endpoint(client_endpoint_config()))
+        .and_then(|socket| socket.register(Side::Client, &mut endpoint_config))
+        .and_then(|socket| client_endpoint(socket, endpoint_config))
         .map_err(sanitize)?;
     let name = credentials.cluster().as_str();
     let connecting = endpoint.connect_with(config.map_err(sanitize)?, address, name);

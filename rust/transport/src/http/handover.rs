@@ -2,13 +2,10 @@
 
 use std::{fmt, net::IpAddr};
 
-use quinn::{Connection, VarInt, crypto::rustls::HandshakeData};
+use quinn::{Connection, VarInt};
 use tokio::sync::mpsc;
 
 use crate::{cluster::Subject, limits, tunnel::stream::ByteStream};
-
-/// The ALPN protocol of HTTP/3.
-pub(crate) const H3: &[u8] = b"h3";
 
 /// Receives the connections for HTTP. A connection is closed if the channel is full.
 ///
@@ -45,21 +42,13 @@ impl fmt::Debug for HttpConnection {
     }
 }
 
-pub(crate) fn is_http(connection: &Connection) -> bool {
-    let data = connection.handshake_data();
-    let data = data.and_then(|data| data.downcast::<HandshakeData>().ok());
-    data.is_some_and(|data| data.protocol.as_deref() == Some(H3))
-}
-
-/// Allows the streams of HTTP/3, and hands the connection over. Stream limits are announced before
-/// the protocol is known, so a connection starts with those of players or peers.
+/// Allows concurrent requests, which share the receive window, and hands the connection over.
 pub(crate) fn hand_over(
     sender: &HttpSender,
     connection: Connection,
     client: IpAddr,
     certificate: Option<Subject>,
 ) {
-    connection.set_max_concurrent_uni_streams(VarInt::from_u32(limits::HTTP_CONTROL_STREAMS));
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(limits::HTTP_REQUESTS_MAX));
     let _ = sender.try_send(HttpConnection::Quic {
         connection,

@@ -1,41 +1,38 @@
 //! Accepts connections from peers and operators, and refuses all others.
 
-use std::{collections::BTreeSet, fmt, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    fmt,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
-use quinn::{Connection, Incoming, VarInt};
+use quinn::{Connection, VarInt};
 use rustls::pki_types::CertificateDer;
 use synced_protocol::{id::ServerId, link::CloseCode};
-use tokio::{
-    sync::{mpsc, watch},
-    time,
-};
+use tokio::sync::watch;
 
-use super::{
-    event::PeerConnectionEvent,
-    refusals::{PeerRefusal, RefusalLog, RefusalReason},
-    streams,
-};
+use super::refusals::{PeerRefusal, RefusalLog, RefusalReason};
 use crate::{
     cluster::{ClusterId, Subject},
     connection::{
-        event::{ConnectionEvent, EstablishedConnection},
+        event::{ConnectionEnd, Failure},
+        http_endpoint::HttpHandler,
         quic,
-        slots::ConnectionSlot,
     },
     http::handover::{self, HttpSender},
-    limits,
     sanitize::sanitize,
     stats::TransportStats,
 };
 
-/// Completes handshakes at the peer port, and authorizes each connection by its certificate.
+/// Authorizes each connection at the peer port by its certificate.
 #[derive(Debug)]
 pub(super) struct PeerAcceptor {
     me: ServerId,
     cluster: ClusterId,
     /// The servers in the logic's peer list.
     known: watch::Receiver<BTreeSet<ServerId>>,
-    events: mpsc::Sender<PeerConnectionEvent>,
+
     http: Option<HttpSender>,
     refusal_log: RefusalLog,
 }
@@ -45,7 +42,7 @@ impl PeerAcceptor {
         me: ServerId,
         cluster: ClusterId,
         known: watch::Receiver<BTreeSet<ServerId>>,
-        events: mpsc::Sender<PeerConnectionEvent>,
+
         http: Option<HttpSender>,
         stats: Arc<TransportStats>,
     ) -> Arc<Self> {
@@ -54,42 +51,37 @@ impl PeerAcceptor {
             me,
             cluster,
             known,
-            events,
             http,
             refusal_log,
         })
     }
 
-    pub(super) async fn accept(self: Arc<Self>, incoming: Incoming, slot: ConnectionSlot) {
-        let remote = incoming.remote_address();
-        let refused = match time::timeout(limits::PEER_HANDSHAKE_TIMEOUT, incoming).await {
-            Ok(Ok(connection)) => match self.authorize(&connection) {
-                Ok(subject) => self.admit(subject, &connection, slot).await.err(),
-                Err(refused) => Some(refused),
-            }
-            .inspect(|refused| close_refused(&connection, refused)),
-            Ok(Err(error)) => {
-                RefusalReason::of(&error).map(|reason| unidentified_refusal(reason, &error))
-            }
-            Err(_) => Some(unidentified_refusal(
-                RefusalReason::ProtocolViolation,
-                &"handshake timed out",
-            )),
-        };
-        if let Some(refusal) = refused {
+    /// Returns who has connected, or the reason to send with the refusal.
+    pub(super) fn admit(
+        &self,
+        remote: SocketAddr,
+        chain: &[CertificateDer<'static>],
+        is_http: bool,
+    ) -> Result<Subject, String> {
+        self.authorize(chain, is_http).map_err(|refusal| {
             self.refusal_log.record(remote, &refusal);
-        }
+            format!("refused: {}: {}", refusal.reason, refusal.detail)
+        })
     }
 
-    fn authorize(&self, connection: &Connection) -> Result<Subject, PeerRefusal> {
+    fn authorize(
+        &self,
+        chain: &[CertificateDer<'static>],
+        is_http: bool,
+    ) -> Result<Subject, PeerRefusal> {
         let unidentified = |reason, detail: &str| unidentified_refusal(reason, &detail);
-        let certificate = leaf(connection).ok_or_else(|| {
+        let certificate = chain.first().ok_or_else(|| {
             unidentified(
                 RefusalReason::NoCertificate,
                 "the handshake did not include one",
             )
         })?;
-        let (subject, cluster) = Subject::from_certificate(&certificate).ok_or_else(|| {
+        let (subject, cluster) = Subject::from_certificate(certificate).ok_or_else(|| {
             unidentified(RefusalReason::OtherCluster, "not a cluster certificate")
         })?;
         let refused = |reason, detail: &str| PeerRefusal {
@@ -102,7 +94,7 @@ impl PeerAcceptor {
             return Err(refused(RefusalReason::OtherCluster, &detail));
         }
         let violation = |detail| Err(refused(RefusalReason::ProtocolViolation, detail));
-        let is_http = handover::is_http(connection);
+
         match subject {
             Subject::Operator if is_http => Ok(subject),
             Subject::Operator => violation("an operator used the peer protocol"),
@@ -116,47 +108,39 @@ impl PeerAcceptor {
             Subject::Server(_) => Ok(subject),
         }
     }
+}
 
-    async fn admit(
-        &self,
-        subject: Subject,
-        connection: &Connection,
-        slot: ConnectionSlot,
-    ) -> Result<(), PeerRefusal> {
-        let server = match subject {
-            Subject::Server(server) if !handover::is_http(connection) => server,
-            _ => {
-                if let Some(http) = &self.http {
-                    handover::hand_over(http, connection.clone(), slot.client(), Some(subject));
-                }
-                return Ok(());
+impl HttpHandler for PeerAcceptor {
+    fn on_connected(&self, connection: Connection, client: IpAddr) {
+        let chain = quic::certificates(connection.peer_identity());
+        match (
+            self.admit(connection.remote_address(), &chain, true),
+            &self.http,
+        ) {
+            (Ok(subject), Some(http)) => {
+                handover::hand_over(http, connection, client, Some(subject))
+            }
+            (Ok(_), None) => {}
+            (Err(reason), _) => connection.close(
+                VarInt::from_u32(CloseCode::Refused.code()),
+                reason.as_bytes(),
+            ),
+        }
+    }
+
+    fn on_failed(&self, failure: &Failure) {
+        let refusal = match &failure.end {
+            ConnectionEnd::Local(_) => None,
+            ConnectionEnd::Violation(text) => {
+                Some(unidentified_refusal(RefusalReason::ProtocolViolation, text))
+            }
+            ConnectionEnd::Lost(error) => {
+                RefusalReason::of(error).map(|reason| unidentified_refusal(reason, error))
             }
         };
-        let broken = |detail: String| PeerRefusal {
-            who: subject.to_string(),
-            reason: RefusalReason::ProtocolViolation,
-            detail,
-        };
-        quic::require_datagrams(connection).map_err(|error| broken(error.to_string()))?;
-        let streams = match (streams::open(connection).await, connection.close_reason()) {
-            (Ok(streams), _) => streams,
-            // The peer closed this connection, because it has a newer connection or has removed
-            // this server from its list.
-            (Err(_), Some(end)) if RefusalReason::of(&end).is_none() => return Ok(()),
-            (Err(error), _) => return Err(broken(error)),
-        };
-        let established = Box::new(EstablishedConnection {
-            connection: connection.clone(),
-            streams: Some(streams),
-            endpoint: None,
-            slot: Some(slot),
-            is_tunneled: None,
-        });
-        let _ = self
-            .events
-            .send(ConnectionEvent::Established(server, established))
-            .await;
-        Ok(())
+        if let Some(refusal) = refusal {
+            self.refusal_log.record(failure.remote, &refusal);
+        }
     }
 }
 
@@ -167,18 +151,4 @@ fn unidentified_refusal(reason: RefusalReason, detail: &dyn fmt::Display) -> Pee
         reason,
         detail: sanitize(detail),
     }
-}
-
-/// Closes the connection with the reason for the refusal.
-fn close_refused(connection: &Connection, refused: &PeerRefusal) {
-    let code = VarInt::from_u32(CloseCode::Refused.code());
-    let reason = format!("refused: {}: {}", refused.reason, refused.detail);
-    connection.close(code, reason.as_bytes());
-}
-
-fn leaf(connection: &Connection) -> Option<CertificateDer<'static>> {
-    let shown = connection
-        .peer_identity()?
-        .downcast::<Vec<CertificateDer<'static>>>();
-    shown.ok()?.first().cloned()
 }

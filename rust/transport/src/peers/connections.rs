@@ -1,29 +1,35 @@
 //! Connects a [`PeerLogic`] to the other servers of its cluster, to operators and to the disk.
 
-use std::{convert::Infallible, sync::Arc};
+use std::{
+    sync::Arc,
+    task::{Context, Poll},
+};
 
-use quinn::{ConnectionError, Endpoint};
+use quinn_proto::ConnectionHandle;
 use synced_protocol::{
     id::ServerId,
     link::CloseCode,
     peer::{PeerEvent, PeerLogic, PeerOutput},
+    time::Micros,
 };
 
 use super::{
-    acceptor::PeerAcceptor, config::PeerEndpointConfig, connect::ConnectContext,
-    event::PeerConnectionEvent, peer_set::PeerSet, refusals, requests::Requests,
+    acceptor::PeerAcceptor, config::PeerEndpointConfig, peer_set::PeerSet, reconnect::PeerManager,
+    refusals, requests::Requests,
 };
 use crate::{
     clock,
+    cluster::Subject,
     connection::{
-        event::{ConnectionEnd, ConnectionEvent, EstablishedConnection},
-        group::ConnectionGroup,
-        handle::Stream,
-        manager::ConnectionManager,
+        event::{ConnectionEnd, ConnectionEvent, HandshakeEvent, ServedEvent},
+        group::{Activity, ConnectionGroup},
+        http_endpoint::HttpHandler,
+        listener::Listener,
         policy::PEER_POLICY,
-        quic,
+        stream::Stream,
     },
-    disk::{Disk, DiskReport, DiskWriter},
+    disk::{Disk, DiskWriter},
+    error::TransportError,
     limits,
     stats::TransportStats,
 };
@@ -31,17 +37,13 @@ use crate::{
 /// A server's peer connections, operator requests and disk.
 #[derive(Debug)]
 pub(crate) struct PeerConnections<D> {
-    manager: ConnectionManager<ServerId, Infallible>,
+    manager: PeerManager,
+    acceptor: Arc<PeerAcceptor>,
     peers: PeerSet,
     requests: Requests,
     disk: DiskWriter<D>,
-}
-
-#[derive(Debug)]
-pub(crate) enum PeerIoEvent {
-    Connection(PeerConnectionEvent),
-    Disk(DiskReport),
-    Request(PeerEvent),
+    /// Whether the logic receives nothing but the ends of its connections.
+    is_stopping: bool,
 }
 
 impl<D: Disk> PeerConnections<D> {
@@ -49,152 +51,186 @@ impl<D: Disk> PeerConnections<D> {
     pub(crate) fn start(
         me: ServerId,
         config: PeerEndpointConfig,
-        endpoint: Endpoint,
+        listener: Listener,
         stats: Arc<TransportStats>,
         requests: Requests,
         disk: D,
-    ) -> Self {
-        let mut manager =
-            ConnectionManager::new(&PEER_POLICY, CloseCode::ServerStopping, stats.clone());
+    ) -> Result<Self, TransportError> {
         let (cluster, http) = (config.credentials.cluster().clone(), config.http.clone());
-        let context = ConnectContext {
-            endpoint: endpoint.clone(),
-            config: Arc::new(config),
-            events: manager.sender(),
-        };
-        let peers = PeerSet::new(me, context);
-        let acceptor = PeerAcceptor::new(me, cluster, peers.known(), manager.sender(), http, stats);
-        let accept = move |incoming, slot| acceptor.clone().accept(incoming, slot);
-        manager.listen(
-            endpoint,
-            limits::PEER_CONNECTIONS_MAX,
-            |remote| remote.ip(),
-            accept,
-        );
-        Self {
-            manager,
+        let peers = PeerSet::new(me, Arc::new(config));
+        let acceptor = PeerAcceptor::new(me, cluster, peers.known(), http, stats.clone());
+        Ok(Self {
+            manager: listener.start(
+                &PEER_POLICY,
+                limits::PEER_CONNECTIONS_MAX,
+                None,
+                acceptor.clone(),
+                stats,
+            )?,
+            acceptor,
             peers,
             requests,
             disk: DiskWriter::new(disk),
-        }
+            is_stopping: false,
+        })
     }
 
-    fn on_connection_event(&mut self, logic: &mut impl PeerLogic, event: PeerConnectionEvent) {
+    fn on_served(&mut self, logic: &mut impl PeerLogic, server: ServerId, event: ServedEvent) {
         let event = match event {
-            ConnectionEvent::Established(server, established) => {
-                return self.on_established(logic, server, *established);
+            ServedEvent::Closed(end) => {
+                if let Some((_, reconnector)) =
+                    self.peers.reconnectors().find(|(peer, _)| *peer == server)
+                {
+                    reconnector.on_closed(&end);
+                }
+                down(server, &end)
             }
-            ConnectionEvent::Datagram(key, bytes) => PeerEvent::Datagram {
-                server: key.id,
-                bytes,
-            },
-            ConnectionEvent::Frame(key, bytes) => PeerEvent::Frame {
-                server: key.id,
-                bytes,
-            },
-            ConnectionEvent::Bulk(key, bytes) => PeerEvent::Bulk {
-                server: key.id,
-                bytes,
-            },
-            ConnectionEvent::Bandwidth(..)
-            | ConnectionEvent::Path(..)
-            | ConnectionEvent::Unsent(..) => return,
-            ConnectionEvent::Closed(key, end) => down(key.id, end),
-            ConnectionEvent::Custom(never) => match never {},
+            _ if self.is_stopping => return,
+            ServedEvent::Datagram(bytes) => PeerEvent::Datagram { server, bytes },
+            ServedEvent::Frame(bytes) => PeerEvent::Frame { server, bytes },
+            ServedEvent::Bulk(bytes) => PeerEvent::Bulk { server, bytes },
+            ServedEvent::Bandwidth(_) | ServedEvent::Path(_) | ServedEvent::Unsent(_) => return,
         };
         logic.handle_peer(clock::now(), event);
     }
 
-    fn on_established(
+    /// Returns the peer once its connection is ready.
+    fn on_handshake(
         &mut self,
-        logic: &mut impl PeerLogic,
-        server: ServerId,
-        established: EstablishedConnection,
-    ) {
-        if !self.peers.contains(server) {
-            // The logic removed the server during the handshake.
-            return quic::close(&established.connection, CloseCode::Done);
+        handle: ConnectionHandle,
+        event: HandshakeEvent,
+    ) -> Option<ServerId> {
+        let manager = &mut self.manager;
+        let outgoing = self
+            .peers
+            .reconnectors()
+            .find(|(_, reconnector)| reconnector.owns(handle));
+        match (outgoing, event) {
+            (Some((_, reconnector)), HandshakeEvent::Responded) => {
+                reconnector.on_responded(handle, manager)
+            }
+            (Some(_), HandshakeEvent::Secured) => manager.open_streams(handle),
+            (Some((server, reconnector)), HandshakeEvent::Opened) => {
+                reconnector.on_connected(manager.remote(handle));
+                return Some(server);
+            }
+            (Some((_, reconnector)), HandshakeEvent::Failed(failure)) => {
+                reconnector.on_failed(handle, &failure.end, manager)
+            }
+            (None, HandshakeEvent::Failed(failure)) => self.acceptor.on_failed(&failure),
+            // Each step is authorized, because the logic may remove a server between them.
+            (None, step) => match (
+                self.acceptor.admit(
+                    manager.remote(handle)?,
+                    &manager.certificates(handle),
+                    false,
+                ),
+                step,
+            ) {
+                (Ok(Subject::Server(server)), HandshakeEvent::Opened) => return Some(server),
+                (Ok(_), _) => manager.open_streams(handle),
+                (Err(reason), _) => manager.abort_handshake(handle, CloseCode::Refused, reason),
+            },
         }
+        None
+    }
+
+    fn serve(&mut self, logic: &mut impl PeerLogic, handle: ConnectionHandle, server: ServerId) {
         if self.manager.abort(server, CloseCode::Superseded) {
             let end = ConnectionEnd::Local(CloseCode::Superseded);
-            logic.handle_peer(clock::now(), down(server, end));
+            logic.handle_peer(clock::now(), down(server, &end));
         }
-        let remote = quic::canonical(established.connection.remote_address());
-        tracing::info!(%remote, "connected with {server}");
-        self.manager.insert(server, established);
+        let remote = self.manager.remote(handle).map(tracing::field::display);
+        tracing::info!(remote, "connected with {server}");
+        self.manager.serve(handle, server);
         logic.handle_peer(clock::now(), PeerEvent::Up { server });
     }
 }
 
-impl<L: PeerLogic + Send, D: Disk + Send> ConnectionGroup<L> for PeerConnections<D> {
-    type Event = PeerIoEvent;
-
-    async fn next_event(&mut self) -> Option<PeerIoEvent> {
-        tokio::select! {
-            biased;
-            Some(report) = self.disk.next_report() => Some(PeerIoEvent::Disk(report)),
-            event = self.manager.next() => event.map(PeerIoEvent::Connection),
-            // One request per iteration, so that a burst of them cannot hold up players or peers.
-            Some(request) = self.requests.next() => Some(PeerIoEvent::Request(request)),
+impl<L: PeerLogic, D: Disk> ConnectionGroup<L> for PeerConnections<D> {
+    fn receive(&mut self, cx: &mut Context<'_>, now: Micros, logic: &mut L) {
+        self.manager.receive(cx, now);
+        if !self.is_stopping {
+            self.disk.notify_pending(cx, logic);
         }
-    }
-
-    fn handle_event(&mut self, logic: &mut L, event: PeerIoEvent) {
-        match event {
-            PeerIoEvent::Connection(event) => self.on_connection_event(logic, event),
-            PeerIoEvent::Disk(report) => self.disk.notify(logic, report),
-            PeerIoEvent::Request(request) => logic.handle_peer(clock::now(), request),
-        }
-    }
-
-    fn handle_pending(&mut self, logic: &mut L) {
-        self.disk.notify_pending(logic);
-        let mut budget = self.manager.budget();
-        while let Some(event) = self.manager.try_next(&mut budget) {
-            self.on_connection_event(logic, event);
-        }
-    }
-
-    fn perform_output(&mut self, logic: &mut L) -> Option<()> {
-        let manager = &mut self.manager;
-        let Some(output) = logic.poll_peer_output() else {
-            // The writes of all rooms share their system calls, and their replies share frames.
-            return self.disk.flush(logic);
-        };
-        match output {
-            PeerOutput::Connect { peers } => self.peers.replace(peers, manager),
-            PeerOutput::Frame { server, bytes } => {
-                manager.send_frame(server, Stream::Ordered, bytes)
+        while let Some(event) = self.manager.next_event() {
+            match event {
+                ConnectionEvent::Served(server, event) => self.on_served(logic, server, event),
+                ConnectionEvent::Handshake(handle, event) => {
+                    if let Some(server) = self.on_handshake(handle, event) {
+                        self.serve(logic, handle, server);
+                    }
+                }
+                ConnectionEvent::Rejected(failure) => self.acceptor.on_failed(&failure),
             }
-            PeerOutput::Bulk { server, bytes } => manager.send_frame(server, Stream::Bulk, bytes),
-            PeerOutput::Datagram { server, bytes } => manager.send_datagram(server, bytes),
-            PeerOutput::Respond { request, bytes } => self.requests.respond(request, bytes),
-            PeerOutput::Store(write) => self.disk.queue(logic, write),
         }
-        Some(())
+        for (_, reconnector) in self.peers.reconnectors() {
+            reconnector.poll(cx, &mut self.manager);
+        }
+        // One request per turn, so that a burst of them cannot hold up players or peers.
+        if !self.is_stopping
+            && let Poll::Ready(Some(request)) = self.requests.poll_next(cx)
+        {
+            logic.handle_peer(clock::now(), request);
+            cx.waker().wake_by_ref();
+        }
+    }
+
+    fn perform_outputs(&mut self, logic: &mut L) -> bool {
+        let (manager, mut has_any) = (&mut self.manager, false);
+        loop {
+            match logic.poll_peer_output() {
+                Some(PeerOutput::Connect { peers }) => self.peers.replace(peers, manager),
+                Some(PeerOutput::Frame { server, bytes }) => {
+                    manager.send_frame(server, Stream::Ordered, bytes)
+                }
+                Some(PeerOutput::Bulk { server, bytes }) => {
+                    manager.send_frame(server, Stream::Bulk, bytes)
+                }
+                Some(PeerOutput::Datagram { server, bytes }) => {
+                    manager.send_datagram(server, bytes)
+                }
+                Some(PeerOutput::Respond { request, bytes }) => {
+                    self.requests.respond(request, bytes)
+                }
+                Some(PeerOutput::Store(write)) => self.disk.queue(logic, write),
+                // The writes of all rooms share their system calls, and their replies share frames.
+                None if self.disk.flush(logic) => {}
+                None => return has_any,
+            }
+            has_any = true;
+        }
+    }
+
+    fn transmit(&mut self) -> Micros {
+        let attempt_at = self
+            .peers
+            .reconnectors()
+            .filter_map(|(_, reconnector)| reconnector.deadline())
+            .min();
+        self.manager
+            .transmit()
+            .min(clock::quic_deadline(attempt_at))
     }
 
     fn begin_shutdown(&mut self, _: &mut L) {
-        self.manager.begin_shutdown();
+        self.is_stopping = true;
+        self.manager.begin_shutdown(CloseCode::ServerStopping);
         self.peers.replace(Vec::new(), &mut self.manager);
     }
 
-    async fn finish_shutdown(&mut self, logic: &mut L) {
-        let on_closed = |server, end| logic.handle_peer(clock::now(), down(server, end));
-        self.manager.wait_until_closed(on_closed).await;
+    fn finish_shutdown(&mut self) {
         self.disk.end();
-        self.manager.close_endpoint().await;
+        self.manager.close_http(CloseCode::ServerStopping);
+    }
+
+    fn activity(&self) -> Activity {
+        self.manager.activity()
     }
 }
 
-fn down(server: ServerId, end: ConnectionEnd) -> PeerEvent {
-    let why = match end {
-        ConnectionEnd::Local(code) => format!("closed locally: {code}"),
-        ConnectionEnd::Violation(text) => format!("the peer {text}"),
-        ConnectionEnd::Lost(ConnectionError::TimedOut) => "the connection timed out".to_owned(),
-        ConnectionEnd::Lost(ConnectionError::Reset) => "the peer was restarted".to_owned(),
-        ConnectionEnd::Lost(error) => refusals::describe(&error),
-    };
+fn down(server: ServerId, end: &ConnectionEnd) -> PeerEvent {
+    let why = refusals::describe_end(end);
     tracing::info!("the connection with {server} ended: {why}");
     PeerEvent::Down { server }
 }

@@ -18,12 +18,11 @@
 
 mod acceptor;
 pub(crate) mod config;
-mod connect;
+
 pub(crate) mod connections;
-mod event;
+
 mod peer_set;
 pub(crate) mod quic_config;
 mod reconnect;
 pub(crate) mod refusals;
 pub(crate) mod requests;
-mod streams;

@@ -2,22 +2,22 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    convert::Infallible,
+    sync::Arc,
 };
 
 use synced_protocol::{id::ServerId, limits::MAX_SERVERS, link::CloseCode, peer::PeerAddress};
-use tokio::{sync::watch, task::AbortHandle};
+use tokio::sync::watch;
 
-use super::{connect::ConnectContext, reconnect::Reconnector};
-use crate::connection::manager::ConnectionManager;
+use super::{
+    config::PeerEndpointConfig,
+    reconnect::{PeerManager, Reconnector},
+};
 
-type PeerManager = ConnectionManager<ServerId, Infallible>;
-
-/// The logic's peer list, and the tasks that connect to these peers.
+/// The logic's peer list, and the attempts to connect to these peers.
 #[derive(Debug)]
 pub(super) struct PeerSet {
     me: ServerId,
-    context: ConnectContext,
+    config: Arc<PeerEndpointConfig>,
     wanted: BTreeMap<ServerId, WantedPeer>,
     /// Publishes the peers' ids to the acceptor.
     known: watch::Sender<BTreeSet<ServerId>>,
@@ -26,15 +26,15 @@ pub(super) struct PeerSet {
 #[derive(Debug)]
 struct WantedPeer {
     address: String,
-    /// The task that connects to the peer. `None` if the peer opens the connection.
-    reconnector: Option<AbortHandle>,
+    /// `None` if the peer opens the connection.
+    reconnector: Option<Reconnector>,
 }
 
 impl PeerSet {
-    pub(super) fn new(me: ServerId, context: ConnectContext) -> Self {
+    pub(super) fn new(me: ServerId, config: Arc<PeerEndpointConfig>) -> Self {
         Self {
             me,
-            context,
+            config,
             wanted: BTreeMap::new(),
             known: watch::Sender::new(BTreeSet::new()),
         }
@@ -45,8 +45,10 @@ impl PeerSet {
         self.known.subscribe()
     }
 
-    pub(super) fn contains(&self, server: ServerId) -> bool {
-        self.wanted.contains_key(&server)
+    pub(super) fn reconnectors(&mut self) -> impl Iterator<Item = (ServerId, &mut Reconnector)> {
+        self.wanted
+            .iter_mut()
+            .filter_map(|(server, wanted)| Some((*server, wanted.reconnector.as_mut()?)))
     }
 
     /// Replaces the peers, and closes the connections of removed peers. If the address of a peer
@@ -64,26 +66,24 @@ impl PeerSet {
             .map(|peer| (peer.server, peer))
             .collect();
         self.wanted.retain(|server, wanted| {
-            let Some(peer) = peers.get(server) else {
+            let address = peers.get(server).map(|peer| &peer.address);
+            if address.is_none() {
                 manager.close(*server, CloseCode::Done);
-                return false;
-            };
-            peer.address == wanted.address
+            }
+            let is_kept = address == Some(&wanted.address);
+            if !is_kept && let Some(reconnector) = &mut wanted.reconnector {
+                reconnector.end_round(manager);
+            }
+            is_kept
         });
         for (server, peer) in peers {
             self.wanted.entry(server).or_insert_with(|| WantedPeer {
                 address: peer.address.clone(),
                 reconnector: (self.me < server)
-                    .then(|| manager.spawn(Reconnector::new(self.context.clone(), peer).run())),
+                    .then(|| Reconnector::new(self.config.clone(), peer)),
             });
         }
         self.known
             .send_replace(self.wanted.keys().copied().collect());
-    }
-}
-
-impl Drop for WantedPeer {
-    fn drop(&mut self) {
-        self.reconnector.iter().for_each(AbortHandle::abort);
     }
 }

@@ -7,11 +7,10 @@ use rustls::{RootCertStore, server::WebPkiClientVerifier, sign::SingleCertAndKey
 use crate::{
     cluster::{ClusterVerifier, Credentials},
     connection::{
-        policy::{PEER_AND_HTTP_POLICY, PEER_POLICY},
-        quic_config::{self, tls_error},
+        policy::{PEER_HTTP_POLICY, PEER_POLICY},
+        quic_config::{self, PortConfig, tls_error},
     },
     error::TransportError,
-    http::handover::H3,
     tls::crypto::crypto_provider,
 };
 
@@ -27,7 +26,7 @@ pub(crate) fn server_config(
     versions: &RangeInclusive<u16>,
     accepts_http: bool,
     segmentation_offload: bool,
-) -> Result<quinn::ServerConfig, TransportError> {
+) -> Result<PortConfig, TransportError> {
     let mut roots = RootCertStore::empty();
     roots
         .add(credentials.authority().clone())
@@ -36,10 +35,10 @@ pub(crate) fn server_config(
         .build()
         .map_err(tls_error)?;
     let certificate = SingleCertAndKey::from(credentials.identity().certified_key());
-    let mut protocols = peer_protocols(versions);
-    protocols.extend(accepts_http.then(|| H3.to_vec()));
-    quic_config::server_config(
-        &PEER_AND_HTTP_POLICY,
+    let protocols = peer_protocols(versions);
+    quic_config::port_config(
+        &PEER_POLICY,
+        accepts_http.then_some(&PEER_HTTP_POLICY),
         verifier,
         Arc::new(certificate),
         protocols,

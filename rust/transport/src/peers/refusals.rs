@@ -6,12 +6,15 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use quinn::{Connection, ConnectionError, TransportErrorCode};
+use quinn::{ConnectionError, TransportErrorCode};
 use synced_protocol::log_throttle::LogThrottle;
 
 use crate::{
     clock,
-    connection::quic::{self, NO_APPLICATION_PROTOCOL},
+    connection::{
+        event::ConnectionEnd,
+        quic::{self, NO_APPLICATION_PROTOCOL},
+    },
     sanitize::sanitize,
     stats::TransportStats,
 };
@@ -103,10 +106,15 @@ pub(crate) fn describe(error: &ConnectionError) -> String {
     }
 }
 
-/// Describes a stream error. If the connection has ended, its close reason is more informative.
-pub(crate) fn describe_stream_error(connection: &Connection, error: &dyn fmt::Display) -> String {
-    let reason = connection.close_reason();
-    reason.map_or_else(|| error.to_string(), |reason| describe(&reason))
+/// Describes why a connection with another server has ended.
+pub(crate) fn describe_end(end: &ConnectionEnd) -> String {
+    match end {
+        ConnectionEnd::Local(code) => format!("closed locally: {code}"),
+        ConnectionEnd::Violation(text) => format!("the peer {text}"),
+        ConnectionEnd::Lost(ConnectionError::TimedOut) => "the connection timed out".to_owned(),
+        ConnectionEnd::Lost(ConnectionError::Reset) => "the peer was restarted".to_owned(),
+        ConnectionEnd::Lost(error) => describe(error),
+    }
 }
 
 /// A refused connection, for the log.

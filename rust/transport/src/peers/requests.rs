@@ -1,6 +1,9 @@
 //! Passes the operator's requests from other threads to the logic, and its responses back.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    task::{Context, Poll, ready},
+};
 
 use bytes::Bytes;
 use synced_protocol::peer::{PeerEvent, RequestId};
@@ -43,18 +46,18 @@ impl Requests {
         (RequestSender(sender), requests)
     }
 
-    /// Waits for a request. Returns `None` if no sender is left. Is safe to cancel.
-    pub(super) async fn next(&mut self) -> Option<PeerEvent> {
-        loop {
-            let (bytes, sender) = self.queue.recv().await?;
+    /// Polls for a request. Returns `None` if no sender is left.
+    pub(super) fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Option<PeerEvent>> {
+        while let Some((bytes, sender)) = ready!(self.queue.poll_recv(cx)) {
             if !sender.is_closed() {
                 self.waiting.retain(|_, waiting| !waiting.is_closed());
                 self.last += 1;
                 let request = RequestId(self.last);
                 self.waiting.insert(request, sender);
-                return Some(PeerEvent::Request { request, bytes });
+                return Poll::Ready(Some(PeerEvent::Request { request, bytes }));
             }
         }
+        Poll::Ready(None)
     }
 
     pub(super) fn respond(&mut self, request: RequestId, response: Bytes) {
@@ -76,7 +79,9 @@ mod tests {
         let (sender, mut requests) = Requests::new();
         assert_eq!(sender.ask("abandoned".into()).now_or_never(), None);
         let echo = async {
-            if let Some(PeerEvent::Request { request, bytes }) = requests.next().await {
+            if let Some(PeerEvent::Request { request, bytes }) =
+                std::future::poll_fn(|cx| requests.poll_next(cx)).await
+            {
                 requests.respond(request, bytes);
             }
             drop(requests);

@@ -3,31 +3,36 @@
 
 use std::{
     fmt,
-    future::pending,
+    future::{pending, poll_fn},
     net::{IpAddr, SocketAddr},
+    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
+    task::{Poll, ready},
 };
 
-use quinn::{Connection, ConnectionError, Endpoint};
+use quinn_proto::{ConnectionError, ConnectionHandle, Side};
 use rustls::pki_types::CertificateDer;
 use synced_protocol::{
     internal_error,
-    link::{CloseReason, Target},
+    link::{CloseReason, ConnectionId, Target},
 };
 use tokio::{
     task::{JoinSet, spawn_blocking},
     time,
 };
 
-use super::{client_config::ClientEndpointConfig, quic_config};
+use super::{client_config::ClientEndpointConfig, event::close_reason, quic_config};
 use crate::{
     address::{host_port::HostPort, tcp_route::TcpRoute},
+    clock,
     conditioner::socket::ConditionedSocket,
     connection::{
-        event::EstablishedConnection,
+        event::{ConnectionEnd, ConnectionEvent, HandshakeEvent},
+        manager::ConnectionManager,
+        policy::PLAYER_POLICY,
         quic::{self, NO_APPLICATION_PROTOCOL},
         quic_config::client_endpoint_config,
     },
@@ -35,6 +40,7 @@ use crate::{
     limits,
     sanitize::sanitize,
     socket::bound::BoundSocket,
+    stats::TransportStats,
     tls::trust::{TrustPolicy, TrustVerifier},
     tunnel::client::{
         dialer::{Dialer, OpenTunnel},
@@ -49,6 +55,19 @@ pub(crate) struct Connector {
     policy: TrustPolicy,
     /// How many connections to the configured servers have been attempted.
     attempt_count: AtomicUsize,
+    stats: Arc<TransportStats>,
+}
+
+type Manager = ConnectionManager<ConnectionId>;
+
+/// A connection that has completed its handshake, with its socket.
+#[derive(Debug)]
+pub(super) struct EstablishedConnection {
+    pub(super) manager: Box<Manager>,
+    pub(super) handle: ConnectionHandle,
+    pub(super) remote: SocketAddr,
+    /// `None` if the connection cannot run over TCP.
+    pub(super) fallback: Option<Arc<FallbackSocket>>,
 }
 
 /// The reason why connecting to one address failed. Variants are ordered from least to most
@@ -69,7 +88,12 @@ impl Connector {
             policy: TrustPolicy::new(&config.trust, config.server.fingerprint())?,
             config,
             attempt_count: AtomicUsize::new(0),
+            stats: Arc::default(),
         })
+    }
+
+    pub(crate) fn stats(&self) -> Arc<TransportStats> {
+        self.stats.clone()
     }
 
     /// Returns the configuration of one attempt, and its verifier. May block to read the system's
@@ -86,7 +110,7 @@ impl Connector {
     }
 
     /// Connects within the configured timeout, or returns the reason for the failure.
-    pub(crate) async fn connect(
+    pub(super) async fn connect(
         self: Arc<Self>,
         to: Target,
     ) -> Result<EstablishedConnection, CloseReason> {
@@ -187,25 +211,21 @@ impl Connector {
             .await
             .map_err(|error| impossible(&error))?
             .map_err(|error| impossible(&error))?;
-        let (endpoint, socket) = self
-            .endpoint_for(address, fallback)
+        let (mut manager, fallback) = self
+            .manager_for(address, fallback)
             .map_err(|error| impossible(&error))?;
-        let connecting = endpoint
-            .connect_with(config, address, host)
+        let handle = manager
+            .connect(config, address, host, self.config.connect_timeout)
             .map_err(|error| impossible(&error))?;
-        let connection = connecting
+        secure(&mut manager)
             .await
-            .map_err(|error| connect_failure(address, error, &verifier))?;
-        quic::require_datagrams(&connection)
-            .map_err(|reason| ConnectFailure::Unreachable(format!("{address}: {reason}")))?;
-        self.check_contact(&connection, address)?;
-        let is_tunneled = socket.map(|socket| socket.allow_migration(connection.clone()));
+            .map_err(|end| connect_failure(address, end, &verifier))?;
+        self.check_contact(&manager.certificates(handle), address)?;
         Ok(EstablishedConnection {
-            connection,
-            streams: None,
-            endpoint: Some(endpoint),
-            slot: None,
-            is_tunneled,
+            manager,
+            handle,
+            remote: quic::canonical(address),
+            fallback,
         })
     }
 
@@ -213,14 +233,10 @@ impl Connector {
     /// a referral, a standby or a tunnel.
     fn check_contact(
         &self,
-        connection: &Connection,
+        chain: &[CertificateDer<'static>],
         address: SocketAddr,
     ) -> Result<(), ConnectFailure> {
-        let is_first = connection
-            .peer_identity()
-            .and_then(|chain| chain.downcast::<Vec<CertificateDer<'static>>>().ok())
-            .is_some_and(|chain| self.config.contact.meet(&chain));
-        if is_first || !matches!(self.policy, TrustPolicy::FirstUse(_)) {
+        if self.config.contact.meet(chain) || !matches!(self.policy, TrustPolicy::FirstUse(_)) {
             return Ok(());
         }
         Err(ConnectFailure::Untrusted(format!(
@@ -230,25 +246,28 @@ impl Connector {
     }
 
     /// Each attempt uses a new socket, because the machine's network may have changed.
-    fn endpoint_for(
+    fn manager_for(
         &self,
         remote: SocketAddr,
         fallback: Option<(Dialer, Option<OpenTunnel>)>,
-    ) -> std::io::Result<(Endpoint, Option<Arc<FallbackSocket>>)> {
+    ) -> std::io::Result<(Box<Manager>, Option<Arc<FallbackSocket>>)> {
         let bound = BoundSocket::to_reach(remote.ip(), self.config.network.as_ref())?;
-        let mut fallback_socket = None;
-        let endpoint = bound.client_endpoint_over(client_endpoint_config(), |mut socket| {
-            if let Some((dialer, tunnel)) = fallback {
-                let both = FallbackSocket::new(socket, dialer, tunnel);
-                fallback_socket = Some(both.clone());
-                socket = both;
-            }
-            if let Some(conditioner) = self.config.conditioner.clone() {
-                socket = Arc::new(ConditionedSocket::new(socket, conditioner));
-            }
-            socket
-        })?;
-        Ok((endpoint, fallback_socket))
+        let mut config = client_endpoint_config();
+        let mut socket = bound.register(Side::Client, &mut config)?;
+        let fallback =
+            fallback.map(|(dialer, tunnel)| FallbackSocket::new(socket.clone(), dialer, tunnel));
+        if let Some(both) = &fallback {
+            socket = both.clone();
+        }
+        if let Some(conditioner) = self.config.conditioner.clone()
+            && self.config.network.is_none()
+        {
+            socket = Arc::new(ConditionedSocket::new(socket, conditioner));
+        }
+        Ok((
+            Box::new(Manager::new(&PLAYER_POLICY, socket, config, self.stats())),
+            fallback,
+        ))
     }
 
     fn timeout_reason(&self, targets: &[HostPort]) -> CloseReason {
@@ -264,6 +283,26 @@ impl Connector {
             self.config.connect_timeout,
         ))
     }
+}
+
+/// Runs the handshake of a manager's only connection.
+async fn secure(manager: &mut Manager) -> Result<(), ConnectionEnd> {
+    let mut timer = pin!(time::sleep_until(clock::instant(clock::NEVER)));
+    poll_fn(|cx| {
+        loop {
+            manager.receive(cx, clock::now());
+            timer.as_mut().reset(clock::instant(manager.transmit()));
+            while let Some(ConnectionEvent::Handshake(_, event)) = manager.next_event() {
+                match event {
+                    HandshakeEvent::Secured => return Poll::Ready(Ok(())),
+                    HandshakeEvent::Failed(failure) => return Poll::Ready(Err(failure.end)),
+                    HandshakeEvent::Responded | HandshakeEvent::Opened => {}
+                }
+            }
+            ready!(timer.as_mut().poll(cx));
+        }
+    })
+    .await
 }
 
 /// Happy Eyeballs (RFC 8305): starts each attempt without waiting for the previous attempt to fail,
@@ -302,12 +341,15 @@ where
 
 fn connect_failure(
     address: SocketAddr,
-    error: ConnectionError,
+    end: ConnectionEnd,
     verifier: &TrustVerifier,
 ) -> ConnectFailure {
     if let Some(rejection) = verifier.rejection() {
         return ConnectFailure::Untrusted(format!("{address}: {rejection}"));
     }
+    let ConnectionEnd::Lost(error) = end else {
+        return ConnectFailure::Unreachable(format!("{address}: {}", close_reason(end)));
+    };
     let text = match error {
         ConnectionError::TimedOut => return ConnectFailure::TimedOut,
         ConnectionError::ConnectionClosed(close)
@@ -361,7 +403,7 @@ mod tests {
         let recorder = EventRecorder::new(None, mpsc::channel().0);
         let _server = server.spawn(recorder, Waker::new()).unwrap();
         let established = race(&[silent.local_addr().unwrap(), impossible, live]).unwrap();
-        assert_eq!(established.connection.remote_address(), live);
+        assert_eq!(established.remote, live);
     }
 
     #[test]

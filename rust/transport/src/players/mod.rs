@@ -1,7 +1,8 @@
 //! Connections between clients and their server, on either side.
 
-mod acceptor;
+pub(crate) mod client;
 pub(crate) mod client_config;
 pub(crate) mod connect;
-pub(crate) mod connections;
+mod event;
 pub(crate) mod quic_config;
+pub(crate) mod server;

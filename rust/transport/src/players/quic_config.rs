@@ -6,11 +6,10 @@ use rustls::{client::danger::ServerCertVerifier, server::WebPkiClientVerifier};
 
 use crate::{
     connection::{
-        policy::{PLAYER_AND_HTTP_POLICY, PLAYER_POLICY},
-        quic_config,
+        policy::{PLAYER_POLICY, PUBLIC_HTTP_POLICY},
+        quic_config::{self, PortConfig},
     },
     error::TransportError,
-    http::handover::H3,
     tls::served_certificate::ServedCertificate,
 };
 
@@ -21,17 +20,13 @@ pub(crate) fn server_config(
     certificate: ServedCertificate,
     segmentation_offload: bool,
     accepts_http: bool,
-) -> Result<quinn::ServerConfig, TransportError> {
-    let (policy, protocols) = if accepts_http {
-        (&PLAYER_AND_HTTP_POLICY, vec![ALPN.to_vec(), H3.to_vec()])
-    } else {
-        (&PLAYER_POLICY, vec![ALPN.to_vec()])
-    };
-    quic_config::server_config(
-        policy,
+) -> Result<PortConfig, TransportError> {
+    quic_config::port_config(
+        &PLAYER_POLICY,
+        accepts_http.then_some(&PUBLIC_HTTP_POLICY),
         WebPkiClientVerifier::no_client_auth(),
         Arc::new(certificate),
-        protocols,
+        vec![ALPN.to_vec()],
         segmentation_offload,
     )
 }

@@ -6,12 +6,15 @@ use std::{
     sync::Arc,
 };
 
-use quinn::{AsyncUdpSocket, Endpoint, EndpointConfig, Side, TokioRuntime};
-use socket2::{Domain, Protocol, Socket, Type};
+use quinn::{EndpointConfig, Side};
+use socket2::{Domain, Protocol, Type};
 
 #[cfg(target_os = "linux")]
 use super::linux::wrap;
-use super::simulated::{PacketNetwork, PacketSocket, QuicPacketSocket};
+use super::{
+    simulated::{PacketNetwork, PacketSocket, QuicPacketSocket},
+    udp::Socket,
+};
 use crate::limits::SOCKET_BUFFER_BYTES;
 
 /// A bound UDP socket of the system or of a simulated network.
@@ -53,60 +56,32 @@ impl BoundSocket {
         }
     }
 
-    /// Creates a server's endpoint, with a `layer` between a system's socket and QUIC. Must be
-    /// called within a runtime.
-    pub(crate) fn server_endpoint(
+    /// Registers the socket with the current runtime. A simulated socket seeds `config`.
+    pub(crate) fn register(
         self,
-        config: EndpointConfig,
-        server: quinn::ServerConfig,
-        layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> io::Result<Arc<dyn AsyncUdpSocket>>,
-    ) -> io::Result<Endpoint> {
-        self.endpoint(config, Some(server), |socket| {
-            layer(wrap(socket, Side::Server)?)
-        })
-    }
-
-    /// Creates a client's endpoint on this socket. Must be called within a runtime.
-    pub(crate) fn client_endpoint(self, config: EndpointConfig) -> io::Result<Endpoint> {
-        self.client_endpoint_over(config, |socket| socket)
-    }
-
-    /// Like [`client_endpoint`](Self::client_endpoint), with a `layer` between a system's socket
-    /// and QUIC.
-    pub(crate) fn client_endpoint_over(
-        self,
-        config: EndpointConfig,
-        layer: impl FnOnce(Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket>,
-    ) -> io::Result<Endpoint> {
-        self.endpoint(config, None, |socket| wrap(socket, Side::Client).map(layer))
-    }
-
-    fn endpoint(
-        self,
-        mut config: EndpointConfig,
-        server: Option<quinn::ServerConfig>,
-        wrap: impl FnOnce(UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>>,
-    ) -> io::Result<Endpoint> {
-        let socket = match self {
-            Self::System(socket) => wrap(socket)?,
+        side: Side,
+        config: &mut EndpointConfig,
+    ) -> io::Result<Arc<dyn Socket>> {
+        match self {
+            Self::System(socket) => wrap(socket, side),
             Self::Simulated(simulated, seed) => {
                 config.rng_seed(Some(seed));
-                Arc::new(QuicPacketSocket::new(simulated))
+                Ok(Arc::new(QuicPacketSocket::new(simulated)))
             }
-        };
-        Endpoint::new_with_abstract_socket(config, server, socket, Arc::new(TokioRuntime))
+        }
     }
 }
 
 #[cfg(not(target_os = "linux"))]
-fn wrap(socket: UdpSocket, _: Side) -> io::Result<Arc<dyn AsyncUdpSocket>> {
-    super::plain::wrap(socket, &TokioRuntime)
+fn wrap(socket: UdpSocket, _: Side) -> io::Result<Arc<dyn Socket>> {
+    let state = super::portable::configure(&socket);
+    super::portable::wrap(socket, state)
 }
 
 /// Binds a socket to `address`. The unspecified IPv6 address receives IPv4 as well, if the system
 /// supports it.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
-    let socket = Socket::new(
+    let socket = socket2::Socket::new(
         Domain::for_address(address),
         Type::DGRAM,
         Some(Protocol::UDP),
@@ -136,7 +111,7 @@ pub(crate) fn bind_or_ipv4<T>(
 
 /// Enlarges the socket's buffers. Packets from many clients can arrive before the thread wakes up,
 /// and packets that overflow the buffer are lost.
-fn enlarge_buffers(socket: &Socket) {
+fn enlarge_buffers(socket: &socket2::Socket) {
     // A failure is logged below.
     let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);

@@ -2,77 +2,83 @@
 //!
 //! quinn's socket watches for space in the send buffer, so each sent packet causes another event.
 //! It also reads until it gets an error. This socket watches only for received packets, and stops
-//! reading after a batch that is not full.
+//! reading after a batch that is not full. It sends a batch with one call.
 
 use std::{
     io::{self, IoSliceMut},
     net::{SocketAddr, UdpSocket},
-    pin::Pin,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::Arc,
     task::{Context, Poll, ready},
 };
 
 use nix::sys::socket::{setsockopt, sockopt::UdpGroSegment};
-use quinn::{
-    AsyncUdpSocket, Side, UdpPoller,
-    udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSocketState},
-};
-use tokio::{
-    io::{Interest, unix::AsyncFd},
-    time::{self, Sleep},
-};
+use quinn::Side;
+use quinn::udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSocketState};
+use tokio::io::{Interest, unix::AsyncFd};
 
-use super::plain;
-use crate::limits::SOCKET_RETRY_INTERVAL;
+use super::{
+    portable,
+    sendmmsg::sendmmsg,
+    udp::{Socket, packets},
+};
 
 #[derive(Debug)]
 struct LinuxSocket {
     socket: AsyncFd<UdpSocket>,
     state: UdpSocketState,
     receive_segments: usize,
-    /// Whether a packet did not fit into the send buffer. Its connection polls next, and waits.
-    was_full: AtomicBool,
 }
 
 /// Registers a socket with the runtime.
 ///
 /// With generic receive offload (GRO), the system coalesces up to 64 packets from one sender, and
-/// quinn allocates 2.4 MB of buffers. That pays off for a server's single socket. A client receives
+/// the receive buffers take 2.4 MB. That pays off for a server's single socket. A client receives
 /// few packets and has one socket per server, so it disables GRO.
 #[expect(
     deprecated,
     reason = "the replacement is unsafe only for types that may close their descriptor, which \
         UdpSocket does not"
 )]
-pub(crate) fn wrap(socket: UdpSocket, side: Side) -> io::Result<Arc<dyn AsyncUdpSocket>> {
-    let state = match UdpSocketState::new((&socket).into()) {
-        Ok(state) => state,
-        Err(error) => return plain::fall_back(socket, &error),
+pub(crate) fn wrap(socket: UdpSocket, side: Side) -> io::Result<Arc<dyn Socket>> {
+    let Some(state) = portable::configure(&socket) else {
+        return portable::wrap(socket, None);
     };
     let has_gro = side.is_server() || setsockopt(&socket, UdpGroSegment, &false).is_err();
     Ok(Arc::new(LinuxSocket {
         socket: AsyncFd::with_interest(socket, Interest::READABLE)?,
         receive_segments: if has_gro { state.gro_segments() } else { 1 },
         state,
-        was_full: AtomicBool::new(false),
     }))
 }
 
-impl AsyncUdpSocket for LinuxSocket {
-    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        Box::pin(RetryPoller {
-            socket: self,
-            pause: None,
-        })
+impl LinuxSocket {
+    /// Whether a packet fails even without options. One player with port 0 or behind a blackhole
+    /// route would otherwise make quinn turn off segmentation offload for all.
+    fn has_invalid_destination(&self, transmit: &Transmit<'_>) -> bool {
+        let packet = packets(transmit).next().unwrap_or_default();
+        self.state.max_gso_segments() > 1
+            && self
+                .socket
+                .get_ref()
+                .send_to(packet, transmit.destination)
+                .is_err()
     }
+}
 
-    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        let sent = self.state.send(self.socket.get_ref().into(), transmit);
-        // quinn treats all other errors as packet loss.
-        sent.inspect_err(|_| self.was_full.store(true, Relaxed))
+impl Socket for LinuxSocket {
+    fn send(&self, transmits: &[Transmit<'_>]) -> usize {
+        let (socket, first) = (self.socket.get_ref(), &transmits[0]);
+        match sendmmsg(socket, transmits) {
+            Ok(sent) => sent,
+            Err(error)
+                if error.kind() == io::ErrorKind::InvalidInput
+                    && self.has_invalid_destination(first) =>
+            {
+                1
+            }
+            // After an error, quinn turns off the options that the system does not support.
+            Err(_) => usize::from(self.state.send(socket.into(), first).is_ok()),
+        }
     }
 
     fn poll_recv(
@@ -108,103 +114,77 @@ impl AsyncUdpSocket for LinuxSocket {
     fn max_receive_segments(&self) -> usize {
         self.receive_segments
     }
-
-    fn may_fragment(&self) -> bool {
-        self.state.may_fragment()
-    }
-}
-
-/// Reports the socket as writable, except for a moment after its send buffer was full.
-#[derive(Debug)]
-struct RetryPoller {
-    socket: Arc<LinuxSocket>,
-    pause: Option<Pin<Box<Sleep>>>,
-}
-
-impl UdpPoller for RetryPoller {
-    fn poll_writable(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.socket.was_full.swap(false, Relaxed) {
-            self.pause = Some(Box::pin(time::sleep(SOCKET_RETRY_INTERVAL)));
-        }
-        if let Some(pause) = &mut self.pause {
-            ready!(pause.as_mut().poll(cx));
-            self.pause = None;
-        }
-        Poll::Ready(Ok(()))
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::future::poll_fn;
+    use std::net::IpAddr;
 
-    use quinn::{Runtime as _, TokioRuntime};
+    use quinn::udp::EcnCodepoint;
 
     use super::*;
-    use crate::socket::bound::bind;
+    use crate::socket::{
+        bound::bind,
+        testing::{loopback_socket, receive_packets},
+        udp::transmit,
+    };
 
     const PACKET_BYTES: usize = 100;
 
-    /// Sends three packets at once and returns the sizes in which the system delivers them.
-    async fn received(receiver: Arc<dyn AsyncUdpSocket>) -> Vec<usize> {
-        let sender = TokioRuntime.wrap_udp_socket(socket()).unwrap();
-        let transmit = Transmit {
-            destination: receiver.local_addr().unwrap(),
-            ecn: None,
-            contents: &[7; 3 * PACKET_BYTES],
-            segment_size: Some(PACKET_BYTES),
-            src_ip: None,
-        };
-        let mut poller = sender.clone().create_io_poller();
-        poll_fn(|cx| poller.as_mut().poll_writable(cx))
-            .await
-            .unwrap();
-        sender.try_send(&transmit).unwrap();
-        receive(&*receiver, 3).await
-    }
+    #[tokio::test]
+    async fn each_transmit_of_a_batch_keeps_its_destination_and_options() {
+        for (local, prefix) in [("0.0.0.0:0", ""), ("[::]:0", "::ffff:")] {
+            let Ok(sender) = bind(local.parse().unwrap()) else {
+                assert_ne!(prefix, "", "only IPv6 may be missing");
+                continue;
+            };
+            let ip = |host: u8| format!("{prefix}127.0.0.{host}").parse::<IpAddr>().unwrap();
+            let [one, other] = [(); 2].map(|()| wrap(loopback_socket(), Side::Client).unwrap());
+            let to = |socket: &dyn Socket| (ip(1), socket.local_addr().unwrap().port()).into();
+            let segmented = Transmit {
+                ecn: Some(EcnCodepoint::Ect0),
+                segment_size: Some(PACKET_BYTES),
+                src_ip: Some(ip(9)),
+                ..transmit(to(&*one), &[7; 3 * PACKET_BYTES])
+            };
+            let whole = transmit(to(&*other), &[7; 3 * PACKET_BYTES]);
+            assert_eq!(sendmmsg(&sender, &[segmented, whole]).unwrap(), 2);
 
-    /// Returns the sizes in which the system delivers this many packets.
-    async fn receive(receiver: &dyn AsyncUdpSocket, packets: usize) -> Vec<usize> {
-        let mut lengths = Vec::new();
-        while lengths.iter().sum::<usize>() < packets * PACKET_BYTES {
-            let mut buffers = [[0; 4 * PACKET_BYTES]; 4];
-            let mut metas = [RecvMeta::default(); 4];
-            let count = poll_fn(|cx| {
-                let mut slices = buffers.each_mut().map(|buffer| IoSliceMut::new(buffer));
-                receiver.poll_recv(cx, &mut slices, &mut metas)
-            });
-            let count = count.await.unwrap();
-            lengths.extend(metas[..count].iter().map(|meta| meta.len));
+            let parts = |meta: &RecvMeta| (meta.len, meta.ecn, meta.addr.ip());
+            let expected = (PACKET_BYTES, Some(EcnCodepoint::Ect0), ip(9).to_canonical());
+            let received = receive_packets(&*one, 3 * PACKET_BYTES).await;
+            assert!(received.iter().map(parts).eq([expected; 3]), "{received:?}");
+            let received = receive_packets(&*other, 3 * PACKET_BYTES).await;
+            assert_eq!(
+                parts(&received[0]),
+                (3 * PACKET_BYTES, None, ip(1).to_canonical())
+            );
         }
-        lengths
-    }
-
-    fn socket() -> UdpSocket {
-        bind("127.0.0.1:0".parse().unwrap()).unwrap()
     }
 
     #[tokio::test]
-    async fn packets_that_were_sent_together_are_received_separately() {
-        let whole = wrap(socket(), Side::Server).unwrap();
-        if whole.max_receive_segments() == 1 {
-            eprintln!("this system does not coalesce packets");
-            return;
-        }
-        assert_eq!(received(whole).await, [3 * PACKET_BYTES]);
-        let apart = wrap(socket(), Side::Client).unwrap();
-        assert_eq!(apart.max_receive_segments(), 1);
-        assert_eq!(received(apart).await, [PACKET_BYTES; 3]);
+    async fn a_transmit_that_fails_counts_as_lost_and_turns_nothing_off() {
+        let socket = wrap(loopback_socket(), Side::Server).unwrap();
+        let to = ["127.0.0.1:0".parse().unwrap(), socket.local_addr().unwrap()];
+        let segments = socket.max_transmit_segments();
+        assert_eq!(socket.send(&to.map(|address| transmit(address, &[7]))), 1);
+        assert_eq!(socket.max_transmit_segments(), segments);
     }
 
     #[tokio::test]
     async fn packets_are_received_after_full_and_after_partial_batches() {
-        let receiver = wrap(socket(), Side::Client).unwrap();
-        let (sender, address) = (socket(), receiver.local_addr().unwrap());
+        let receiver = wrap(loopback_socket(), Side::Client).unwrap();
+        let (sender, address) = (loopback_socket(), receiver.local_addr().unwrap());
         for count in [1, 4, 9, 3] {
             for _ in 0..count {
                 sender.send_to(&[7; PACKET_BYTES], address).unwrap();
             }
-            assert_eq!(receive(&*receiver, count).await.len(), count);
+            assert_eq!(
+                receive_packets(&*receiver, count * PACKET_BYTES)
+                    .await
+                    .len(),
+                count
+            );
         }
     }
 }

@@ -8,15 +8,13 @@ use std::{
     fmt,
     io::{self, IoSliceMut},
     net::SocketAddr,
-    pin::Pin,
     sync::Arc,
     task::{Context, Poll},
 };
 
-use quinn::{
-    AsyncUdpSocket, UdpPoller,
-    udp::{RecvMeta, Transmit},
-};
+use quinn::udp::{RecvMeta, Transmit};
+
+use super::udp::{Socket, packets};
 
 /// One host's view of a simulated network.
 pub trait PacketNetwork: fmt::Debug + Send + Sync {
@@ -43,7 +41,7 @@ pub trait PacketSocket: fmt::Debug + Send + Sync {
     fn poll_receive(&self, cx: &mut Context<'_>) -> Poll<(SocketAddr, Vec<u8>)>;
 }
 
-/// A [`PacketSocket`] with quinn's interface.
+/// A [`PacketSocket`] as a [`Socket`].
 #[derive(Debug)]
 pub(crate) struct QuicPacketSocket(Arc<dyn PacketSocket>);
 
@@ -53,27 +51,12 @@ impl QuicPacketSocket {
     }
 }
 
-/// A simulated socket never blocks.
-#[derive(Debug)]
-struct AlwaysWritable;
-
-impl UdpPoller for AlwaysWritable {
-    fn poll_writable(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncUdpSocket for QuicPacketSocket {
-    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        Box::pin(AlwaysWritable)
-    }
-
-    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        let size = transmit.segment_size.unwrap_or(transmit.contents.len());
-        for packet in transmit.contents.chunks(size.max(1)) {
-            self.0.send(transmit.destination, packet);
+impl Socket for QuicPacketSocket {
+    fn send(&self, transmits: &[Transmit<'_>]) -> usize {
+        for transmit in transmits {
+            packets(transmit).for_each(|packet| self.0.send(transmit.destination, packet));
         }
-        Ok(())
+        transmits.len()
     }
 
     fn poll_recv(
@@ -106,9 +89,5 @@ impl AsyncUdpSocket for QuicPacketSocket {
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.0.local_addr())
-    }
-
-    fn may_fragment(&self) -> bool {
-        false
     }
 }

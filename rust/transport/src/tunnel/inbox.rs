@@ -3,24 +3,24 @@
 use std::{
     io::{self, IoSliceMut},
     net::{IpAddr, SocketAddr},
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
     task::{Context, Poll},
 };
 
 use bytes::Bytes;
-use quinn::{AsyncUdpSocket, udp::RecvMeta};
+use quinn::udp::RecvMeta;
 use tokio::sync::mpsc;
 
-use crate::limits::TUNNEL_INBOX_PACKETS_MAX;
+use crate::{
+    limits::TUNNEL_INBOX_PACKETS_MAX,
+    socket::{queue::PacketQueue, udp::Socket},
+};
 
 /// The packets of all tunnels of one socket. While it is full, the tunnels wait in turn.
 #[derive(Debug)]
 pub(super) struct Inbox {
     sender: mpsc::Sender<(RecvMeta, Bytes)>,
-    receiver: Mutex<mpsc::Receiver<(RecvMeta, Bytes)>>,
+    receiver: PacketQueue,
     /// Alternates, so that neither UDP nor the tunnels can starve the other.
     goes_first: AtomicBool,
 }
@@ -35,10 +35,10 @@ pub(super) struct InboxSender {
 
 impl Inbox {
     pub(super) fn new() -> Self {
-        let (sender, receiver) = mpsc::channel(TUNNEL_INBOX_PACKETS_MAX);
+        let (sender, receiver) = PacketQueue::new(TUNNEL_INBOX_PACKETS_MAX);
         Self {
             sender,
-            receiver: Mutex::new(receiver),
+            receiver,
             goes_first: AtomicBool::new(false),
         }
     }
@@ -52,7 +52,7 @@ impl Inbox {
     /// Receives from the tunnels or from `udp`.
     pub(super) fn poll_with(
         &self,
-        udp: &dyn AsyncUdpSocket,
+        udp: &dyn Socket,
         cx: &mut Context<'_>,
         buffers: &mut [IoSliceMut<'_>],
         metas: &mut [RecvMeta],
@@ -61,32 +61,11 @@ impl Inbox {
         if !goes_first && let Poll::Ready(result) = udp.poll_recv(cx, buffers, metas) {
             return Poll::Ready(result);
         }
-        match self.take(cx, buffers, metas) {
+        match self.receiver.take(cx, buffers, metas) {
             0 if goes_first => udp.poll_recv(cx, buffers, metas),
             0 => Poll::Pending,
             count => Poll::Ready(Ok(count)),
         }
-    }
-
-    fn take(
-        &self,
-        cx: &mut Context<'_>,
-        buffers: &mut [IoSliceMut<'_>],
-        metas: &mut [RecvMeta],
-    ) -> usize {
-        let mut receiver = self.receiver.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut count = 0;
-        for (buffer, meta) in buffers.iter_mut().zip(metas) {
-            let Poll::Ready(Some((received, packet))) = receiver.poll_recv(cx) else {
-                break;
-            };
-            if let Some(buffer) = buffer.get_mut(..packet.len()) {
-                buffer.copy_from_slice(&packet);
-                *meta = received;
-                count += 1;
-            }
-        }
-        count
     }
 }
 

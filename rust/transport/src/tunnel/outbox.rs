@@ -9,7 +9,10 @@ use bytes::Bytes;
 use quinn::udp::Transmit;
 use tokio::{sync::Notify, time::Instant};
 
-use crate::limits::{TUNNEL_PACKET_AGE_MAX, TUNNEL_QUEUE_PACKETS_MAX};
+use crate::{
+    limits::{TUNNEL_PACKET_AGE_MAX, TUNNEL_QUEUE_PACKETS_MAX},
+    socket::udp,
+};
 
 /// A short queue. QUIC sends the reliable data of a dropped packet again, but not its datagrams.
 #[derive(Debug, Default)]
@@ -21,9 +24,8 @@ pub(super) struct Outbox {
 impl Outbox {
     /// Queues the packets of `transmit`. If the queue is full, its oldest packets are dropped.
     pub(super) fn push(&self, transmit: &Transmit<'_>) {
-        let size = transmit.segment_size.unwrap_or(transmit.contents.len());
         let (mut packets, now) = (self.packets(), Instant::now());
-        for packet in transmit.contents.chunks(size.max(1)) {
+        for packet in udp::packets(transmit) {
             if packets.len() == TUNNEL_QUEUE_PACKETS_MAX {
                 packets.pop_front();
             }
@@ -54,20 +56,10 @@ impl Outbox {
     }
 }
 
-/// Returns a single packet for quinn's interface.
-pub(super) const fn transmit(destination: std::net::SocketAddr, contents: &[u8]) -> Transmit<'_> {
-    Transmit {
-        destination,
-        ecn: None,
-        contents,
-        segment_size: None,
-        src_ip: None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::socket::udp::transmit;
 
     #[tokio::test(start_paused = true)]
     async fn a_full_queue_drops_its_oldest_packets() {

@@ -130,7 +130,7 @@ mod tests {
     use tokio_websockets::{ClientBuilder, ServerBuilder};
 
     use super::*;
-    use crate::tunnel::{inbox::Inbox, outbox::transmit};
+    use crate::{socket::udp::transmit, tunnel::inbox::Inbox};
 
     /// Runs a pump behind a buffer that never fills, and returns the other side.
     fn start(outbox: Arc<Outbox>) -> (JoinHandle<TunnelEnd>, WebSocket) {

@@ -11,10 +11,7 @@ use std::{
     time::Duration,
 };
 
-use quinn::{
-    AsyncUdpSocket,
-    udp::{RecvMeta, Transmit},
-};
+use quinn::udp::{RecvMeta, Transmit};
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 use tokio::{sync::Notify, task::JoinSet, time};
 
@@ -22,11 +19,8 @@ use super::dialer::{Dialer, OpenTunnel};
 use crate::{
     clock,
     limits::{PATH_SILENCE_MAX, UDP_PROBE_INTERVAL_MAX, UDP_PROBE_INTERVAL_MIN, UDP_RETURNS_MAX},
-    tunnel::{
-        inbox::Inbox,
-        outbox::{Outbox, transmit},
-        pump,
-    },
+    socket::udp::{Socket, transmit},
+    tunnel::{inbox::Inbox, outbox::Outbox, pump},
 };
 
 /// The start of a QUIC packet with a reserved version and two connection IDs of 8 bytes. A server
@@ -36,46 +30,48 @@ const PROBE_HEADER: &[u8] = b"\xc0\x0a\x0a\x0a\x0a\x08UDPprobe\x08UDPprobe";
 /// The two paths to a server. Packets are sent on one of them, and received on both.
 #[derive(Debug)]
 pub(super) struct Paths {
-    udp: Arc<dyn AsyncUdpSocket>,
+    udp: Arc<dyn Socket>,
     dialer: Dialer,
     inbox: Inbox,
     outbox: Arc<Outbox>,
     /// The task of the tunnel, if there is one.
     tunnel: Mutex<JoinSet<()>>,
-    is_tunneled: Arc<AtomicBool>,
+    is_tunneled: AtomicBool,
     /// When the last packet arrived, in microseconds.
     heard_at: AtomicU64,
     probe_answered: Notify,
 }
 
 impl Paths {
-    pub(super) fn new(udp: Arc<dyn AsyncUdpSocket>, dialer: Dialer) -> Self {
+    pub(super) fn new(udp: Arc<dyn Socket>, dialer: Dialer) -> Self {
         Self {
             udp,
             dialer,
             inbox: Inbox::new(),
             outbox: Arc::default(),
             tunnel: Mutex::default(),
-            is_tunneled: Arc::default(),
+            is_tunneled: AtomicBool::new(false),
             heard_at: AtomicU64::new(clock::now().0),
             probe_answered: Notify::new(),
         }
     }
 
-    pub(super) const fn udp(&self) -> &Arc<dyn AsyncUdpSocket> {
+    pub(super) const fn udp(&self) -> &Arc<dyn Socket> {
         &self.udp
     }
 
-    pub(super) const fn is_tunneled(&self) -> &Arc<AtomicBool> {
-        &self.is_tunneled
+    pub(super) fn is_tunneled(&self) -> bool {
+        self.is_tunneled.load(Relaxed)
     }
 
-    pub(super) fn send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        if !self.is_tunneled.load(Relaxed) {
-            return self.udp.try_send(transmit);
+    pub(super) fn send(&self, transmits: &[Transmit<'_>]) -> usize {
+        if !self.is_tunneled() {
+            return self.udp.send(transmits);
         }
-        self.outbox.push(transmit);
-        Ok(())
+        for transmit in transmits {
+            self.outbox.push(transmit);
+        }
+        transmits.len()
     }
 
     pub(super) fn poll_receive(
@@ -177,7 +173,7 @@ impl Paths {
         let answered = self.probe_answered.notified();
         let probing = async {
             loop {
-                let _ = self.udp.try_send(&transmit(self.dialer.server(), &probe));
+                self.udp.send(&[transmit(self.dialer.server(), &probe)]);
                 time::sleep(interval).await;
                 interval = interval_max.min(2 * interval);
             }

@@ -3,22 +3,18 @@
 use std::{
     io::{self, IoSliceMut},
     net::SocketAddr,
-    pin::Pin,
-    sync::{Arc, OnceLock, atomic::AtomicBool},
+    sync::{Arc, OnceLock},
     task::{Context, Poll},
 };
 
-use quinn::{
-    AsyncUdpSocket, Connection, UdpPoller,
-    udp::{RecvMeta, Transmit},
-};
-use tokio::task::JoinSet;
+use quinn::udp::{RecvMeta, Transmit};
+use tokio::{sync::oneshot, task::JoinSet};
 
 use super::{
     dialer::{Dialer, OpenTunnel},
     paths::Paths,
 };
-use crate::connection::quic;
+use crate::socket::udp::Socket;
 
 /// The socket of one connection. Its tasks end when it is dropped.
 #[derive(Debug)]
@@ -30,7 +26,7 @@ pub(crate) struct FallbackSocket {
 impl FallbackSocket {
     /// Starts on `tunnel` if there is one, and otherwise on `udp`.
     pub(crate) fn new(
-        udp: Arc<dyn AsyncUdpSocket>,
+        udp: Arc<dyn Socket>,
         dialer: Dialer,
         tunnel: Option<OpenTunnel>,
     ) -> Arc<Self> {
@@ -40,33 +36,33 @@ impl FallbackSocket {
         Arc::new(Self { paths, supervisor })
     }
 
-    /// Lets the socket of `connection` change its path. Returns a flag that is set while the path
-    /// is a tunnel.
-    pub(crate) fn allow_migration(&self, connection: Connection) -> Arc<AtomicBool> {
+    pub(crate) fn is_tunneled(&self) -> bool {
+        self.paths.is_tunneled()
+    }
+
+    /// Lets the socket change its path. Drop the result when the handshake is confirmed.
+    pub(crate) fn allow_migration(&self) -> oneshot::Sender<()> {
+        let (unconfirmed, confirmed) = oneshot::channel();
         self.supervisor.get_or_init(|| {
             let (paths, mut task) = (self.paths.clone(), JoinSet::new());
             task.spawn(async move {
                 // Until its own handshake is complete, a server drops packets from a new address
                 // (RFC 9000 section 9). Leaving a silent path loses nothing.
                 tokio::select! {
-                    () = quic::handshake_confirmed(connection) => {}
+                    _ = confirmed => {}
                     () = paths.until_silent() => {}
                 }
                 paths.supervise().await;
             });
             task
         });
-        self.paths.is_tunneled().clone()
+        unconfirmed
     }
 }
 
-impl AsyncUdpSocket for FallbackSocket {
-    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        self.paths.udp().clone().create_io_poller()
-    }
-
-    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        self.paths.send(transmit)
+impl Socket for FallbackSocket {
+    fn send(&self, transmits: &[Transmit<'_>]) -> usize {
+        self.paths.send(transmits)
     }
 
     fn poll_recv(
@@ -88,9 +84,5 @@ impl AsyncUdpSocket for FallbackSocket {
 
     fn max_receive_segments(&self) -> usize {
         self.paths.udp().max_receive_segments()
-    }
-
-    fn may_fragment(&self) -> bool {
-        self.paths.udp().may_fragment()
     }
 }

@@ -29,6 +29,10 @@ use crate::{
 
 const ALIAS_PREFIX: u128 = 0x0100 << 112;
 
+pub(super) const fn is_alias(address: SocketAddr) -> bool {
+    matches!(address.ip(), IpAddr::V6(ip) if ip.to_bits() >> 64 == ALIAS_PREFIX >> 64)
+}
+
 /// The tunnels of one endpoint.
 #[derive(Debug)]
 pub(crate) struct Tunnels {
@@ -48,7 +52,7 @@ struct Tunnel {
 }
 
 impl Tunnels {
-    pub(super) fn new(stats: Arc<TransportStats>) -> Arc<Self> {
+    pub(crate) fn new(stats: Arc<TransportStats>) -> Arc<Self> {
         Arc::new(Self {
             open: Mutex::default(),
             next_alias: AtomicU64::new(RandomState::new().hash_one(0)),
@@ -105,14 +109,11 @@ impl Tunnels {
         end
     }
 
-    /// Returns `false` if the destination is not an alias. Packets for a closed tunnel are lost.
-    pub(super) fn send(&self, transmit: &Transmit<'_>) -> bool {
-        let to = transmit.destination.ip();
-        let is_alias = matches!(to, IpAddr::V6(ip) if ip.to_bits() >> 64 == ALIAS_PREFIX >> 64);
-        if is_alias && let Some(tunnel) = self.open().get(&to) {
+    /// Sends to an alias. Packets for a closed tunnel are lost.
+    pub(super) fn send(&self, transmit: &Transmit<'_>) {
+        if let Some(tunnel) = self.open().get(&transmit.destination.ip()) {
             tunnel.outbox.push(transmit);
         }
-        is_alias
     }
 
     pub(super) const fn inbox(&self) -> &Inbox {
@@ -132,7 +133,7 @@ mod tests {
     use tokio_websockets::{ClientBuilder, Message, ServerBuilder};
 
     use super::*;
-    use crate::tunnel::{outbox::transmit, stream::MeteredStream};
+    use crate::{socket::udp::transmit, tunnel::stream::MeteredStream};
 
     #[tokio::test(start_paused = true)]
     async fn a_tunnel_with_traffic_but_without_a_connection_is_closed() {

@@ -3,25 +3,24 @@
 use std::{
     io::{self, IoSliceMut},
     net::SocketAddr,
-    pin::Pin,
     sync::Arc,
     task::{Context, Poll},
 };
 
-use quinn::{
-    AsyncUdpSocket, UdpPoller,
-    udp::{RecvMeta, Transmit},
-};
+use quinn::udp::{RecvMeta, Transmit};
 use tokio::task::JoinSet;
 
-use super::{listener::TcpPort, registry::Tunnels};
-use crate::stats::TransportStats;
+use super::{
+    listener::TcpPort,
+    registry::{Tunnels, is_alias},
+};
+use crate::{socket::udp::Socket, stats::TransportStats};
 
 /// With one endpoint for both transports, all players share the same limits, and a connection can
 /// move between UDP and a tunnel.
 #[derive(Debug)]
 pub(crate) struct DualSocket {
-    udp: Arc<dyn AsyncUdpSocket>,
+    udp: Arc<dyn Socket>,
     tunnels: Arc<Tunnels>,
     /// Closes the TCP port and all tunnels when it is dropped.
     _listener: JoinSet<()>,
@@ -30,11 +29,11 @@ pub(crate) struct DualSocket {
 impl DualSocket {
     /// Starts to accept tunnels. Must be called within a runtime.
     pub(crate) fn new(
-        udp: Arc<dyn AsyncUdpSocket>,
+        udp: Arc<dyn Socket>,
         port: TcpPort,
+        tunnels: Arc<Tunnels>,
         stats: Arc<TransportStats>,
     ) -> io::Result<Arc<Self>> {
-        let tunnels = Tunnels::new(stats.clone());
         let listener = port.listen(tunnels.clone(), stats)?;
         Ok(Arc::new(Self {
             udp,
@@ -42,22 +41,21 @@ impl DualSocket {
             _listener: listener,
         }))
     }
-
-    pub(crate) fn tunnels(&self) -> Arc<Tunnels> {
-        self.tunnels.clone()
-    }
 }
 
-impl AsyncUdpSocket for DualSocket {
-    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        self.udp.clone().create_io_poller()
-    }
-
-    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        if self.tunnels.send(transmit) {
-            return Ok(());
+impl Socket for DualSocket {
+    fn send(&self, transmits: &[Transmit<'_>]) -> usize {
+        match transmits
+            .iter()
+            .take_while(|transmit| !is_alias(transmit.destination))
+            .count()
+        {
+            0 => {
+                self.tunnels.send(&transmits[0]);
+                1
+            }
+            count => self.udp.send(&transmits[..count]),
         }
-        self.udp.try_send(transmit)
     }
 
     fn poll_recv(
@@ -80,9 +78,5 @@ impl AsyncUdpSocket for DualSocket {
 
     fn max_receive_segments(&self) -> usize {
         self.udp.max_receive_segments()
-    }
-
-    fn may_fragment(&self) -> bool {
-        self.udp.may_fragment()
     }
 }
