@@ -82,10 +82,6 @@ pub const TALLY_INTERVAL: Micros = Micros::from_millis(250);
 /// The maximum number of live values that the players of a room stream at the same time. Further
 /// values are not relayed.
 pub const STREAMED_VALUES_MAX: usize = 1 << 17;
-/// The minimum number of players at which live values are sent in batches.
-pub const PUSH_BATCH_PLAYERS_MIN: usize = 9;
-/// A batch of live values lasts this long times the number of players.
-pub const PUSH_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
 /// How far a datagram's send time may be ahead of session time.
 pub const CLOCK_OFFSET_MAX: Micros = Micros::from_millis(500);
 /// The maximum age of a touch at any latency, and how long the leader remembers one.
@@ -196,14 +192,13 @@ pub const DETAIL_PLAN_INTERVAL: Micros = Micros::from_millis(240);
 /// The maximum number of one player's trackers that are sent at reduced levels of detail. Clients
 /// have no more.
 pub const REDUCED_TRACKERS_MAX: usize = 16;
-/// The minimum number of players at which relayed datagrams are batched.
-pub const RELAY_BATCH_PLAYERS_MIN: usize = 9;
-/// A relay batch lasts this long times the number of players. If a batch fits into one packet per
-/// player, this limits the server to 25,000 packets per second.
-pub const RELAY_BATCH_TIME_PER_PLAYER: Micros = Micros(40);
-/// A batch is sent early when it holds this many bytes: about half of what the transport accepts at
-/// once.
-pub const RELAY_BATCH_BYTES_MAX: usize = 8 * 1024;
+/// The number of players up to which a room's datagrams never wait for others.
+pub const UNPACED_PLAYERS_MAX: usize = 8;
+/// Each further player lengthens the interval between the packets for one player by this time. That
+/// limits a large room to about 25,000 packets per second, unless they are full.
+pub const PACKET_INTERVAL_PER_PLAYER: Micros = Micros(40);
+/// A player's datagrams leave before the end of that interval if they have this many bytes.
+pub const SENDER_QUEUE_BYTES_MAX: usize = 8 * 1024;
 /// The default limit for the data that one player receives, in bytes per second. A headset on home
 /// Wi-Fi carries these 8 Mbit/s like one video stream. Congestion control protects slower links.
 pub const PLAYER_BANDWIDTH: u32 = 1_000_000;

@@ -16,10 +16,9 @@ use synced_protocol::{
 
 use super::{
     backlog::Backlog,
-    budget::Budget,
     connection_limits::ConnectionLimits,
     event::{ClientEvent, ConnectionState},
-    messages::MessageCredit,
+    outbound::sender::Sender,
     packet_loss::LossMeters,
     subscriptions::UnsubscribedNodes,
 };
@@ -47,7 +46,6 @@ pub(crate) struct Connection {
     /// `None` until the client has joined, so that a stranger cannot make the server keep values.
     written: Option<WrittenValues>,
     pub(super) limits: ConnectionLimits,
-    pub(super) message_credit: MessageCredit,
     pub(super) unsubscribed: UnsubscribedNodes,
     observers: Observers,
     /// The time until which every player may see where this one is.
@@ -58,9 +56,7 @@ pub(crate) struct Connection {
     /// `None` until the driver has measured it.
     path: Option<PathStats>,
     pub(super) backlog: Backlog,
-    pub(super) budget: Budget,
-    /// The datagrams to send with the next relay batch.
-    batched: Vec<Bytes>,
+    pub(super) sender: Sender,
 }
 
 impl Connection {
@@ -82,7 +78,6 @@ impl Connection {
             has_sent_first_frame: false,
             written: None,
             limits: ConnectionLimits::new(limits, now),
-            message_credit: MessageCredit::default(),
             unsubscribed: UnsubscribedNodes::default(),
             observers: Observers::default(),
             seen_until: Micros::ZERO,
@@ -90,8 +85,7 @@ impl Connection {
             loss: LossMeters::new(),
             path: None,
             backlog: Backlog::new(limits, now),
-            budget: Budget::new(limits.player_bandwidth, now),
-            batched: Vec::new(),
+            sender: Sender::new(limits.player_bandwidth, now),
         }
     }
 
@@ -254,19 +248,6 @@ impl Connection {
             control::encode(message).ok()
         } else {
             control::encode_first(message).ok()
-        }
-    }
-
-    /// Keeps a datagram for the next relay batch. Returns whether it is the first.
-    pub(super) fn add_to_batch(&mut self, datagram: Bytes) -> bool {
-        self.batched.push(datagram);
-        self.batched.len() == 1
-    }
-
-    /// Passes each datagram of the batch to `send`, with the budget that pays for it.
-    pub(super) fn flush_batch(&mut self, mut send: impl FnMut(&mut Budget, Bytes)) {
-        for datagram in self.batched.drain(..) {
-            send(&mut self.budget, datagram);
         }
     }
 

@@ -12,7 +12,6 @@
 pub(crate) mod admission;
 pub(crate) mod attempts;
 pub(crate) mod backlog;
-pub(crate) mod budget;
 mod charges;
 pub(crate) mod connection;
 mod connection_limits;
@@ -20,7 +19,6 @@ mod counters;
 pub(crate) mod event;
 mod inbound;
 pub(crate) mod ledger;
-pub(crate) mod messages;
 mod network_hash;
 pub(crate) mod outbound;
 mod outbox;
@@ -28,7 +26,6 @@ mod overload;
 mod pacing;
 mod packet_loss;
 pub(crate) mod port;
-mod relay_batch;
 pub(crate) mod subscriptions;
 
 use std::{
@@ -47,8 +44,8 @@ use synced_protocol::{
 };
 
 use self::{
-    connection::Connection, event::ConnectionState, ledger::price, pacing::ProposalPacer,
-    port::PlayerPort, relay_batch::RelayBatch,
+    connection::Connection, event::ConnectionState, ledger::price, outbound::sender::SendTimes,
+    pacing::ProposalPacer, port::PlayerPort,
 };
 use crate::{
     stats::BudgetStats,
@@ -67,7 +64,7 @@ pub(crate) struct Clients {
     released: VecDeque<(ConnectionId, ConnectionState)>,
     timers: Timers<Timer>,
     pacer: ProposalPacer,
-    relay_batch: RelayBatch,
+    send_times: SendTimes,
     /// Whether watching clients need a leader update.
     has_leader_update: bool,
 }
@@ -98,7 +95,7 @@ impl Clients {
             released: VecDeque::new(),
             timers: Timers::new(),
             pacer: ProposalPacer::default(),
-            relay_batch: RelayBatch::default(),
+            send_times: SendTimes::default(),
             has_leader_update: false,
         }
     }
@@ -118,14 +115,15 @@ impl Clients {
             .filter(|client| client.state().is_player())
         {
             client
-                .budget
+                .sender
+                .budget()
                 .with_load_limit(stats.overload_limit)
                 .add_stats(now, stats);
         }
     }
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
-        earliest([self.timers.deadline(), self.relay_batch.flush_at()])
+        earliest([self.timers.deadline(), self.send_times.deadline()])
     }
 }
 
@@ -231,6 +229,7 @@ impl Gateway<'_> {
     pub(crate) fn take(&mut self, id: ConnectionId) -> Option<Connection> {
         self.port.route(id, None);
         let client = self.clients.connections.remove(&id)?;
+        self.clients.send_times.remove(id);
         self.clients.joined_changes += u64::from(client.state().is_joined());
         self.clients.players -= usize::from(client.state().is_player());
         Some(client)
@@ -316,6 +315,7 @@ impl Gateway<'_> {
     fn release(&mut self, id: ConnectionId) {
         if let Some(client) = self.clients.connections.get_mut(&id) {
             client.backlog.clear();
+            client.sender.clear();
             self.clients.released.push_back((id, client.state()));
             self.clients.pacer.release(id);
         }

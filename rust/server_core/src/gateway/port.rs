@@ -6,7 +6,6 @@ use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
-use bytes::Bytes;
 use synced_protocol::{
     id::GroupId,
     link::{ConnectionId, Output},
@@ -17,15 +16,8 @@ use synced_protocol::{
 };
 
 use super::{
-    admission::Admission,
-    backlog::PartEncoder,
-    budget::{Budget, LiveClass},
-    connection::Connection,
-    counters::Counters,
-    ledger::Ledger,
-    network_hash::network_hash,
-    outbox::Outbox,
-    overload::Overload,
+    admission::Admission, backlog::PartEncoder, connection::Connection, counters::Counters,
+    ledger::Ledger, network_hash::network_hash, outbox::Outbox, overload::Overload,
 };
 use crate::{
     config::{Limits, REFUSALS_LOGGED_MAX, ServerConfig},
@@ -155,19 +147,9 @@ impl PlayerPort {
         self.overload.packet_interval()
     }
 
-    /// Queues live data, and charges it to its receiver's budget and to the server's load.
-    pub(super) fn send_live(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        budget: &mut Budget,
-        class: LiveClass,
-        bytes: Bytes,
-    ) {
-        *budget = budget.with_load_limit(self.overload.ceiling());
-        budget.charge_datagram(now, class, bytes.len());
-        self.overload.on_sent(bytes.len(), budget.live_usage());
-        self.outbox.datagram(id, bytes);
+    /// Records live data for a player who receives `rate` bytes per second.
+    pub(super) fn on_live_sent(&mut self, bytes: usize, rate: f32) {
+        self.overload.on_sent(bytes, rate);
     }
 
     /// Logs that a client has reached a limit, unless its site has recently reached the same one.

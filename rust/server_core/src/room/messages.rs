@@ -17,7 +17,7 @@ use super::{
 };
 use crate::gateway::{
     ledger::{Relay, price::Audience},
-    messages::MessageSender,
+    outbound::messages::MessageSender,
 };
 
 #[derive(Debug, Default)]

@@ -288,7 +288,6 @@ impl Room {
             self.live.deadline(),
             self.live.values_deadline(),
             self.live.trackers_deadline(),
-            self.voice.deadline(),
             self.reports.deadline(),
             self.live.history().deadline(),
             self.tally.deadline(&self.world),
@@ -324,9 +323,7 @@ impl Room {
             announce_presence(io);
         }
 
-        self.voice.flush(io);
-        self.live.flush_trackers(&self.views, io);
-        self.voice.flush_to(self.live.take_served(), io);
+        self.live.tick_trackers(&self.views, io);
         self.log.continue_snapshot(io);
         self.reports.tick(io);
         self.live.history_mut().expire(io.now);
@@ -339,7 +336,12 @@ impl Room {
         self.audits.tick(&self.world, &self.views, io);
         let searched = self.views.search(&self.world, io);
         self.on_published(searched);
-        self.live.flush_values(&self.world, &self.views, io);
+        self.live.tick_values(&self.world, &self.views, io);
+    }
+
+    /// Sends the datagrams that are due. Runs after each event.
+    pub(crate) fn send_live(&mut self, io: &mut RoomIo<'_>) {
+        self.live.send(&self.world, &self.views, io);
     }
 
     /// Continues the work that was waiting for the log. Runs after the log is polled.
@@ -446,7 +448,6 @@ impl Room {
         {
             io.gateway.close(id, CloseCode::Malformed);
         }
-        self.voice.flush_to(self.live.take_served(), io);
     }
 
     pub(crate) fn on_values(
@@ -496,8 +497,8 @@ impl Room {
         );
     }
 
-    pub(crate) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
-        self.live.on_ack(now, id, ack);
+    pub(crate) fn on_ack(&mut self, id: ConnectionId, ack: Ack, io: &mut RoomIo<'_>) {
+        self.live.on_ack(id, ack, io);
     }
 
     /// Stores the positions that a player has reported, and passes them on to the other servers.
@@ -808,11 +809,8 @@ impl Room {
             }
             RoomMessage::LiveValues(values) => self.live.store_replicated(values, io),
             RoomMessage::Relayed { player, hlc, live } => {
-                let result = self
-                    .live
-                    .on_relayed(player, hlc, &live, &self.world, &self.views, io);
-                self.voice.flush_to(self.live.take_served(), io);
-                result
+                self.live
+                    .on_relayed(player, hlc, &live, &self.world, &self.views, io)
             }
         };
         if let Err(error) = result {

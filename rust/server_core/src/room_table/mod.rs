@@ -345,7 +345,7 @@ impl Rooms {
                     room.on_packets(Some(connection), &packets, io)
                 }
                 Some(ClientDatagram::Speech(speech)) => room.on_speech(connection, &speech, io),
-                Some(ClientDatagram::Ack(ack)) => room.on_ack(io.now, connection, ack),
+                Some(ClientDatagram::Ack(ack)) => room.on_ack(connection, ack, io),
                 Some(ClientDatagram::Ping { sent_at }) => {
                     let (session_time, loss) =
                         (io.cluster.session_time(io.now), io.cluster.highest_loss());

@@ -231,7 +231,6 @@ impl RoomLifecycle {
             self.on_client_event(event, room, io);
         }
         room.run_timers(io);
-        io.gateway.flush_relay_batch(io.now);
     }
 
     pub(super) fn on_client_event(
@@ -313,6 +312,7 @@ impl RoomLifecycle {
             }
         }
         room.resume_waiting_work(io);
+        room.send_live(io);
         let is_waiting = !self.held.is_empty() || room.is_waiting(io);
         self.poll_at = is_waiting.then(|| {
             self.poll_at

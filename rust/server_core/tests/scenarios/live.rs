@@ -14,7 +14,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_server_core::config::{
-    RELAY_BATCH_BYTES_MAX, RELAY_BATCH_PLAYERS_MIN, RELAY_BATCH_TIME_PER_PLAYER,
+    PACKET_INTERVAL_PER_PLAYER, SENDER_QUEUE_BYTES_MAX, UNPACED_PLAYERS_MAX,
 };
 
 /// Creates a session with three players. The first one owns a cup.
@@ -69,11 +69,11 @@ fn a_sample_is_relayed_at_once_with_the_leaders_timestamp() {
     assert!(propagation.max_us.abs_diff(700) <= 7, "{propagation:?}");
 }
 
-/// Creates a session that is large enough for relay batches, and returns two of its players. The
+/// Creates a session that is large enough to pace packets, and returns two of its players. The
 /// first one owns a cup.
 fn crowd() -> (TestSession, [ConnectionId; 2], NodeId) {
     let mut session = TestSession::new();
-    let ids: Vec<_> = (0..RELAY_BATCH_PLAYERS_MIN)
+    let ids: Vec<_> = (0..=UNPACED_PLAYERS_MAX)
         .map(|number| session.join(&format!("Player {number}")))
         .collect();
     let cup = session.spawn(ids[0], 1);
@@ -83,18 +83,15 @@ fn crowd() -> (TestSession, [ConnectionId; 2], NodeId) {
 #[test]
 fn with_many_players_datagrams_are_sent_in_batches() {
     let (mut session, [ann, bob], cup) = crowd();
-    let batch_span = Micros(RELAY_BATCH_TIME_PER_PLAYER.0 * RELAY_BATCH_PLAYERS_MIN as u64);
+    let batch_span = PACKET_INTERVAL_PER_PLAYER;
     let send = |session: &mut TestSession, sequence: u32| {
         let now = session.session_time();
         session.send_datagram(ann, samples(sequence, now, &[cup]));
         session.client(bob).datagrams.len()
     };
     assert_eq!(send(&mut session, 1), 1);
-    session.advance(Micros(1));
     assert_eq!([2, 3].map(|sequence| send(&mut session, sequence)), [1, 1]);
-    session.advance(Micros(batch_span.0 - 2));
-    assert_eq!(session.client(bob).datagrams.len(), 1);
-    session.advance(Micros(1));
+    session.advance(batch_span);
     let sequences: Vec<_> = received(&session, bob)
         .iter()
         .map(|(_, _, live)| live.sequence)
@@ -121,7 +118,7 @@ fn a_full_batch_is_sent_early() {
         .map(Bytes::len)
         .sum();
     assert!(
-        (RELAY_BATCH_BYTES_MAX..RELAY_BATCH_BYTES_MAX + 1_200).contains(&bytes),
+        (SENDER_QUEUE_BYTES_MAX..SENDER_QUEUE_BYTES_MAX + 1_200).contains(&bytes),
         "{bytes}"
     );
     assert_eq!(session.client(bob).datagrams.len(), sent as usize);

@@ -15,7 +15,7 @@ use synced_protocol::{
 };
 use synced_server_core::{
     ServerConfig,
-    config::{PUSH_BATCH_PLAYERS_MIN, PUSH_BATCH_TIME_PER_PLAYER},
+    config::{PACKET_INTERVAL_PER_PLAYER, UNPACED_PLAYERS_MAX},
 };
 
 const FRAME: Micros = Micros::from_millis(10);
@@ -113,14 +113,12 @@ fn a_small_room_relays_every_value_at_once_and_a_large_one_in_batches() {
     }
     assert_eq!(scene.take(ann), []);
 
-    for number in 3..PUSH_BATCH_PLAYERS_MIN {
+    for number in 3..=UNPACED_PLAYERS_MAX {
         scene.session.join(&format!("Player {number}"));
     }
     (4..=6).for_each(|number| scene.stream(Micros(1), number));
     assert_eq!(scene.numbers(bob), [4]);
-    scene.session.advance(Micros(
-        PUSH_BATCH_TIME_PER_PLAYER.0 * PUSH_BATCH_PLAYERS_MIN as u64,
-    ));
+    scene.session.advance(PACKET_INTERVAL_PER_PLAYER);
     assert_eq!(scene.numbers(bob), [6]);
 }
 

@@ -8,12 +8,18 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::gateway::{
-    Gateway,
-    budget::{Budget, DATAGRAM_OVERHEAD_BYTES, LiveClass},
-    ledger::price::{self, Audience},
+use super::{
+    budget::{Budget, LiveClass},
     messages::MessageSender,
-    subscriptions::UnsubscribedNodes,
+    sender::Source,
+};
+use crate::{
+    config::{PACKET_INTERVAL_PER_PLAYER, ROOM_PACKET_INTERVAL_MAX, UNPACED_PLAYERS_MAX},
+    gateway::{
+        Gateway,
+        ledger::price::{self, Audience},
+        subscriptions::UnsubscribedNodes,
+    },
 };
 
 /// What has become of a relayed datagram.
@@ -74,10 +80,8 @@ impl Gateway<'_> {
         }
     }
 
-    /// Relays a datagram with trackers to a joined client, either at once or with the current
-    /// batch. `filter` removes the nodes that the client must not get. `is_after_gap` is true if
-    /// earlier datagrams of the sender were omitted. Call [`Self::end_relay`] after the last
-    /// client.
+    /// Relays a datagram with trackers to a joined client. `filter` removes the nodes that the
+    /// client must not get. `is_after_gap` is true if earlier datagrams of the sender were omitted.
     pub(crate) fn relay(
         &mut self,
         now: Micros,
@@ -92,7 +96,10 @@ impl Gateway<'_> {
         let Some(datagram) = filter(&client.unsubscribed) else {
             return Relayed::Filtered;
         };
-        let budget = client.budget.with_load_limit(self.port.load_limit());
+        let budget = client
+            .sender
+            .budget()
+            .with_load_limit(self.port.load_limit());
         if datagram.len() > budget.allowance(now, LiveClass::Trackers) {
             return Relayed::OverBudget;
         }
@@ -100,48 +107,8 @@ impl Gateway<'_> {
             client.loss.on_omission(now);
         }
         audience.copy(1, datagram.len());
-        if self.clients.relay_batch.is_idle(now) {
-            audience.open_packet(true);
-            self.port
-                .send_live(now, id, &mut client.budget, LiveClass::Trackers, datagram);
-        } else {
-            audience.open_packet(client.add_to_batch(datagram));
-        }
+        audience.open_packet(self.queue_datagram(now, now, id, Source::Trackers, datagram));
         Relayed::Sent
-    }
-
-    /// Completes the relaying of a datagram of `bytes` bytes.
-    pub(crate) fn end_relay(&mut self, now: Micros, bytes: usize) {
-        if self.clients.relay_batch.is_idle(now) {
-            self.clients
-                .relay_batch
-                .restart(now, self.clients.connections.len());
-        } else {
-            self.clients.relay_batch.add(bytes);
-            self.flush_relay_batch(now);
-        }
-    }
-
-    /// Sends the current batch if it is due. Sending client by client keeps each connection in the
-    /// processor's cache.
-    pub(crate) fn flush_relay_batch(&mut self, now: Micros) {
-        if self
-            .clients
-            .relay_batch
-            .flush_at()
-            .is_none_or(|at| now < at)
-        {
-            return;
-        }
-        for (&id, client) in &mut self.clients.connections {
-            client.flush_batch(|budget, datagram| {
-                self.port
-                    .send_live(now, id, budget, LiveClass::Trackers, datagram);
-            });
-        }
-        self.clients
-            .relay_batch
-            .restart(now, self.clients.connections.len());
     }
 
     /// Returns the nodes that a client has unsubscribed from, or `None` unless it has joined.
@@ -172,45 +139,96 @@ impl Gateway<'_> {
         audience.consider(1);
         if let Some(client) = self.clients.connections.get_mut(&id)
             && client.state().is_joined()
-            && client.message_credit.take(
-                now,
-                client.budget.rate_for_messages(),
-                sender,
-                datagram.len(),
-            )
+            && client.sender.admits_message(now, sender, datagram.len())
         {
-            client.budget.charge_message(now, datagram.len());
             audience.copy(1, datagram.len());
-            audience.open_packet(true);
-            self.port.outbox.datagram(id, datagram.clone());
+            audience.open_packet(self.queue_datagram(
+                now,
+                now,
+                id,
+                Source::Messages,
+                datagram.clone(),
+            ));
         }
     }
 
     /// Returns the bytes per second that a client's link has for voice.
     pub(crate) fn voice_rate(&self, id: ConnectionId) -> f32 {
         let client = self.clients.connections.get(&id);
-        client.map_or(0.0, |client| client.budget.rate_for_messages())
+        client.map_or(0.0, |client| client.sender.budget().rate_for_messages())
+    }
+}
+
+// The senders.
+impl Gateway<'_> {
+    /// Charges a datagram, which leaves with a joined client's next packet or at `due_at`. What
+    /// exceeds an allowance is deducted from later ones. Returns whether it causes a packet.
+    pub(crate) fn queue_datagram(
+        &mut self,
+        now: Micros,
+        due_at: Micros,
+        id: ConnectionId,
+        source: Source,
+        datagram: Bytes,
+    ) -> bool {
+        let client = self.clients.connections.get_mut(&id);
+        let Some(client) = client.filter(|client| client.state().is_joined()) else {
+            return false;
+        };
+        let (sender, bytes) = (&mut client.sender, datagram.len());
+        sender.budget_mut().set_load_limit(self.port.load_limit());
+        let is_first = sender.push(now, due_at, source, datagram);
+        if matches!(source, Source::Trackers | Source::Values) {
+            self.port.on_live_sent(bytes, sender.budget().live_usage());
+        }
+        self.clients.send_times.set(id, sender.next_send_at());
+        is_first
     }
 
-    /// Sends a joined client frames of speech, which share a packet. They are charged like
-    /// messages, but need no credit: their number is bounded, and no flood may displace them.
-    pub(crate) fn send_voice(
+    /// Sets when a class of live data wants to write into a client's packets.
+    pub(crate) fn set_due(&mut self, id: ConnectionId, class: LiveClass, at: Option<Micros>) {
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            client.sender.set_due(class, at);
+            self.clients
+                .send_times
+                .set(id, client.sender.next_send_at());
+        }
+    }
+
+    /// Returns the next client whose packets are due, in a pass that begins with a `cursor` of 0.
+    /// Let the sources write, and then call [`Self::send_packets`].
+    pub(crate) fn next_due(&mut self, now: Micros, cursor: &mut usize) -> Option<ConnectionId> {
+        self.clients.send_times.next_due(now, cursor)
+    }
+
+    /// Sends a client's datagrams. The other arguments say when their sources are due again.
+    pub(crate) fn send_packets(
         &mut self,
         now: Micros,
         id: ConnectionId,
-        frames: impl ExactSizeIterator<Item = Bytes>,
+        trackers_at: Option<Micros>,
+        values_at: Option<Micros>,
     ) {
-        if frames.len() > 0
-            && let Some(client) = self.clients.connections.get_mut(&id)
-            && client.state().is_joined()
-        {
-            let mut bytes = 0;
-            for frame in frames {
-                bytes += frame.len() + DATAGRAM_OVERHEAD_BYTES;
-                self.port.outbox.datagram(id, frame);
+        let interval = self.packet_interval();
+        if let Some(client) = self.clients.connections.get_mut(&id) {
+            for datagram in client.sender.send(now, id, interval) {
+                self.port.outbox.datagram(id, datagram);
             }
-            client.budget.charge_message(now, bytes);
+            client.sender.set_due(LiveClass::Trackers, trackers_at);
+            client.sender.set_due(LiveClass::Values, values_at);
+            self.clients
+                .send_times
+                .set(id, client.sender.next_send_at());
         }
+    }
+
+    /// Returns the mean time between a player's packets that the room's size and the server's load
+    /// allow. The processor time of a packet hardly depends on its size.
+    pub(crate) fn packet_interval(&self) -> Micros {
+        let players = self.clients.players.saturating_sub(UNPACED_PLAYERS_MAX);
+        Micros(PACKET_INTERVAL_PER_PLAYER.0 * players as u64)
+            .min(ROOM_PACKET_INTERVAL_MAX)
+            .max(self.port.packet_interval())
     }
 }
 
@@ -222,40 +240,26 @@ impl Gateway<'_> {
             .map_or(0, |budget| budget.live_rate(now, class))
     }
 
-    /// Returns the shortest interval between a player's packets that the server's load allows.
-    pub(crate) const fn packet_interval(&self) -> Micros {
-        self.port.packet_interval()
-    }
-
     /// Returns the bytes of datagrams that a class may send now. Headers are already deducted.
     pub(crate) fn live_allowance(&self, now: Micros, id: ConnectionId, class: LiveClass) -> usize {
         self.budget(id)
             .map_or(0, |budget| budget.allowance(now, class))
     }
 
-    /// Sends a datagram and charges it. What exceeds the allowance is deducted from later ones.
-    pub(crate) fn send_live(
-        &mut self,
-        now: Micros,
-        id: ConnectionId,
-        class: LiveClass,
-        bytes: Bytes,
-    ) {
-        if let Some(client) = self.clients.connections.get_mut(&id) {
-            self.port
-                .send_live(now, id, &mut client.budget, class, bytes);
-        }
-    }
-
     /// Applies the limit of congestion control, in bytes per second.
     pub(crate) fn on_bandwidth(&mut self, now: Micros, id: ConnectionId, limit: Option<u32>) {
         if let Some(client) = self.clients.connections.get_mut(&id) {
-            client.budget.set_link_limit(now, limit);
+            client.sender.budget_mut().set_link_limit(now, limit);
         }
     }
 
     fn budget(&self, id: ConnectionId) -> Option<Budget> {
         let client = self.clients.connections.get(&id)?;
-        Some(client.budget.with_load_limit(self.port.load_limit()))
+        Some(
+            client
+                .sender
+                .budget()
+                .with_load_limit(self.port.load_limit()),
+        )
     }
 }

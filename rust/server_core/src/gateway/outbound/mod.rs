@@ -1,6 +1,9 @@
-//! Queues the frames of the confirmed lane for clients.
+//! The output for clients. This file queues the frames of the confirmed lane.
 
+pub(crate) mod budget;
 pub(crate) mod datagrams;
+pub(crate) mod messages;
+pub(crate) mod sender;
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -25,7 +28,7 @@ impl Gateway<'_> {
         };
         client.backlog.count_own(&frame);
         if client.backlog.is_empty() {
-            client.budget.charge_frame(frame.len());
+            client.sender.budget_mut().charge_frame(frame.len());
             self.port.outbox.frame(id, frame);
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
@@ -59,7 +62,7 @@ impl Gateway<'_> {
                 continue;
             }
             if client.backlog.is_empty() {
-                client.budget.charge_frame(frame.len());
+                client.sender.budget_mut().charge_frame(frame.len());
                 self.port.outbox.frame(id, frame.clone());
             } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
@@ -140,7 +143,7 @@ impl Gateway<'_> {
     pub(super) fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
         let network = self.network(id);
         let Some(Connection {
-            backlog, budget, ..
+            backlog, sender, ..
         }) = self.clients.connections.get_mut(&id)
         else {
             return;
@@ -150,7 +153,7 @@ impl Gateway<'_> {
             .take_due(now, |part| port.parts.encode(part, &mut work))
             .try_for_each(|frame| {
                 frame.map(|frame| {
-                    budget.charge_frame(frame.len());
+                    sender.budget_mut().charge_frame(frame.len());
                     port.outbox.frame(id, frame);
                 })
             });

@@ -280,8 +280,8 @@ impl LiveLane {
         self.push.on_check(from, player, check, io);
     }
 
-    pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
-        self.push.on_ack(now, id, ack);
+    pub(super) fn on_ack(&mut self, id: ConnectionId, ack: Ack, io: &mut RoomIo<'_>) {
+        self.push.on_ack(id, ack, io);
     }
 
     /// Returns the memory of the stored values, by the site that has streamed them.
@@ -305,14 +305,14 @@ impl LiveLane {
         self.fanout.on_blocked(id, players);
     }
 
-    /// The time of the next [`Self::flush_values`].
+    /// The time of the next [`Self::tick_values`].
     pub(super) fn values_deadline(&self) -> Option<Micros> {
         self.push.deadline()
     }
 
-    /// Sends the values and acknowledgements that are due.
-    pub(super) fn flush_values(&mut self, world: &World, views: &Views, io: &mut RoomIo<'_>) {
-        self.push.flush(
+    /// Schedules the values that have waited for their sender's share, or that a player may lack.
+    pub(super) fn tick_values(&mut self, world: &World, views: &Views, io: &mut RoomIo<'_>) {
+        self.push.tick(
             Recipients {
                 world,
                 fanout: &self.fanout,
@@ -407,13 +407,13 @@ impl LiveLane {
         self.fanout.on_demand(now, demand)
     }
 
-    /// The time of the next [`Self::flush_trackers`].
+    /// The time of the next [`Self::tick_trackers`].
     pub(super) fn trackers_deadline(&self) -> Option<Micros> {
         self.fanout.deadline()
     }
 
-    /// Sends the reduced trackers that are due.
-    pub(super) fn flush_trackers(&mut self, views: &Views, io: &mut RoomIo<'_>) {
+    /// Renews the plans and demands that are due.
+    pub(super) fn tick_trackers(&mut self, views: &Views, io: &mut RoomIo<'_>) {
         self.fanout.tick(
             Surroundings {
                 views,
@@ -423,9 +423,33 @@ impl LiveLane {
         );
     }
 
-    /// Returns the connections that were sent reduced trackers since the last call.
-    pub(super) fn take_served(&mut self) -> impl Iterator<Item = ConnectionId> {
-        self.fanout.take_served()
+    /// Lets trackers and values write into the packets that are due, and sends those.
+    pub(super) fn send(&mut self, world: &World, views: &Views, io: &mut RoomIo<'_>) {
+        let positions = &self.positions;
+        self.push.deliver_entered(
+            Recipients {
+                world,
+                fanout: &self.fanout,
+                views,
+                positions,
+            },
+            io,
+        );
+        let mut cursor = 0;
+        while let Some(id) = io.gateway.next_due(io.now, &mut cursor) {
+            let trackers_at = self.fanout.write(id, views, io);
+            let values_at = self.push.write(
+                id,
+                Recipients {
+                    world,
+                    fanout: &self.fanout,
+                    views,
+                    positions,
+                },
+                io,
+            );
+            io.gateway.send_packets(io.now, id, trackers_at, values_at);
+        }
     }
 
     /// Stores the positions that a player of any server has reported.

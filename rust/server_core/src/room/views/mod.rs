@@ -33,7 +33,7 @@ use self::{
 };
 use super::{io::RoomIo, start::Start};
 use crate::{
-    gateway::{Gateway, budget::LiveClass, ledger::price},
+    gateway::{Gateway, ledger::price, outbound::budget::LiveClass},
     timers::earliest,
 };
 

@@ -1,9 +1,6 @@
 //! Chooses the loudest speakers for one listener.
 
-use bytes::Bytes;
 use synced_protocol::{id::PlayerId, message::NetworkHash, time::Micros, voice::VoiceSettings};
-
-use crate::gateway::ledger::price::Audience;
 
 /// A speaker loses its slot after this time without a frame.
 const SLOT_TIMEOUT: Micros = Micros::from_millis(300);
@@ -39,8 +36,6 @@ pub(super) struct Listener {
     /// Its lists are in ascending order.
     settings: VoiceSettings,
     slots: Vec<Slot>,
-    pending: Vec<Bytes>,
-    pending_since: Option<Micros>,
 }
 
 impl Listener {
@@ -49,8 +44,6 @@ impl Listener {
             player,
             settings: VoiceSettings::default(),
             slots: Vec::new(),
-            pending: Vec::new(),
-            pending_since: None,
         }
     }
 
@@ -78,15 +71,8 @@ impl Listener {
             && self.settings.blocked.binary_search(&speaker).is_err()
     }
 
-    /// Queues a frame if its speaker is among the loudest. The link affords `slots_max` speakers.
-    pub(super) fn offer(
-        &mut self,
-        now: Micros,
-        speaker: Candidate,
-        slots_max: usize,
-        datagram: &Bytes,
-        audience: &mut Audience,
-    ) {
+    /// Returns whether a speaker is among the loudest. The link affords `slots_max` speakers.
+    pub(super) fn admits(&mut self, now: Micros, speaker: Candidate, slots_max: usize) -> bool {
         let count = slots_max.min(self.settings.speakers_max.into());
         self.slots
             .retain(|slot| now.since(slot.heard_at) < SLOT_TIMEOUT);
@@ -112,12 +98,9 @@ impl Listener {
         } else if let Some(index) = self.displaced_by(now, &new) {
             self.slots[index] = new;
         } else {
-            return;
+            return false;
         }
-        audience.copy(1, datagram.len());
-        audience.open_packet(self.pending.is_empty());
-        self.pending.push(datagram.clone());
-        self.pending_since.get_or_insert(now);
+        true
     }
 
     /// Returns the slot that a speaker gets when none is free. Loudness is only a claim, so a site
@@ -147,16 +130,6 @@ impl Listener {
         };
         quietest(&|slot| !has_share && held(slot.site) > share).or_else(|| quietest(&is_drowned))
     }
-
-    /// The local time at which the oldest queued frame arrived.
-    pub(super) const fn pending_since(&self) -> Option<Micros> {
-        self.pending_since
-    }
-
-    pub(super) fn take_pending(&mut self) -> impl ExactSizeIterator<Item = Bytes> {
-        self.pending_since = None;
-        self.pending.drain(..)
-    }
 }
 
 #[cfg(test)]
@@ -168,6 +141,7 @@ mod tests {
         let mut listener = Listener::new(PlayerId(99));
         for frame in 0..100 {
             let speakers = if frame < 50 { 6 } else { 8 };
+            let mut sites: Vec<u8> = Vec::new();
             for number in 0..speakers {
                 let (site, level) = if number < 6 {
                     (1, 127.0)
@@ -180,18 +154,10 @@ mod tests {
                     level,
                     is_last: false,
                 };
-                listener.offer(
-                    Micros::from_millis(20 * frame),
-                    speaker,
-                    4,
-                    &Bytes::from(vec![site]),
-                    &mut Audience::default(),
-                );
+                if listener.admits(Micros::from_millis(20 * frame), speaker, 4) {
+                    sites.push(site);
+                }
             }
-            let sites: Vec<u8> = listener
-                .take_pending()
-                .map(|datagram| datagram[0])
-                .collect();
             match frame {
                 ..50 => assert_eq!(sites, [1; 4]),
                 50 => {}

@@ -15,7 +15,6 @@ use synced_protocol::{
     id::PlayerId,
     limits::MAX_DATAGRAM_BYTES,
     link::ConnectionId,
-    time::Micros,
     view::Team,
     voice::{FRAME_DURATION, RelayedSpeech, Scope, Speech, VoiceSettings},
     whereabouts::Whereabouts,
@@ -27,13 +26,13 @@ use self::{
     speaker::Speaker,
 };
 use super::{io::RoomIo, live::history::History, views::Views};
-use crate::{
-    gateway::ledger::{Relay, price::Audience},
-    timers::earliest,
+use crate::gateway::{
+    ledger::{Relay, price::Audience},
+    outbound::sender::Source,
 };
 
 /// With more listeners, a frame waits at most one [`FRAME_DURATION`] to share a packet with the
-/// listener's next trackers or with other frames. An overloaded server may double that.
+/// listener's next trackers or with other frames. An overloaded server may wait longer.
 const UNBATCHED_LISTENERS_MAX: usize = 24;
 /// The bytes per second that a speaker takes at the default bitrate.
 const SPEAKER_RATE: f32 = 7_000.0;
@@ -45,7 +44,6 @@ pub(super) struct VoiceRelay {
     speakers: BTreeMap<PlayerId, Speaker>,
     /// The players whom the speaker of the current frame has blocked, in ascending order.
     blocked: Vec<PlayerId>,
-    flush_at: Option<Micros>,
     buffer: BytesMut,
 }
 
@@ -141,6 +139,8 @@ impl VoiceRelay {
         let datagram = self.buffer.split().freeze();
         let mut audience = Audience::default();
         audience.consider(self.listeners.len());
+        let waits = self.listeners.len() > UNBATCHED_LISTENERS_MAX;
+        let due_at = if waits { now + FRAME_DURATION } else { now };
         for (&id, listener) in &mut self.listeners {
             if !is_addressed(speech.scope, known, listener, world)
                 || !listener.wants(player)
@@ -164,55 +164,21 @@ impl VoiceRelay {
                 is_last: speech.frame.is_last,
             };
             let affordable = (io.gateway.voice_rate(id) / SPEAKER_RATE) as usize;
-            listener.offer(now, candidate, affordable.max(1), &datagram, &mut audience);
+            if listener.admits(now, candidate, affordable.max(1)) {
+                audience.copy(1, datagram.len());
+                audience.open_packet(io.gateway.queue_datagram(
+                    now,
+                    due_at,
+                    id,
+                    Source::Voice,
+                    datagram.clone(),
+                ));
+            }
         }
         io.gateway
             .ledger()
             .charge_relay(now, site, Relay::Voice, audience.price());
-        self.flush_at = earliest([self.flush_at, Some(now + self.wait_max(io))]);
-        self.flush(io);
         true
-    }
-
-    pub(super) const fn deadline(&self) -> Option<Micros> {
-        self.flush_at
-    }
-
-    /// Sends the collected frames if they are due.
-    pub(super) fn flush(&mut self, io: &mut RoomIo<'_>) {
-        if self.flush_at.take_if(|at| *at <= io.now).is_none() {
-            return;
-        }
-        let wait_max = self.wait_max(io);
-        for (&id, listener) in &mut self.listeners {
-            match listener.pending_since().map(|since| since + wait_max) {
-                Some(due_at) if due_at <= io.now => {
-                    io.gateway.send_voice(io.now, id, listener.take_pending())
-                }
-                due_at => self.flush_at = earliest([self.flush_at, due_at]),
-            }
-        }
-    }
-
-    /// Sends the collected frames of the connections for which a packet is about to leave anyway.
-    pub(super) fn flush_to(
-        &mut self,
-        ids: impl Iterator<Item = ConnectionId>,
-        io: &mut RoomIo<'_>,
-    ) {
-        for id in ids.filter(|_| self.flush_at.is_some()) {
-            if let Some(listener) = self.listeners.get_mut(&id) {
-                io.gateway.send_voice(io.now, id, listener.take_pending());
-            }
-        }
-    }
-
-    fn wait_max(&self, io: &RoomIo<'_>) -> Micros {
-        if self.listeners.len() <= UNBATCHED_LISTENERS_MAX {
-            Micros::ZERO
-        } else {
-            FRAME_DURATION.max(io.gateway.packet_interval())
-        }
     }
 }
 

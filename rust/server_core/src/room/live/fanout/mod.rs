@@ -38,7 +38,7 @@ use self::{
     partners::Partners,
     plan::Candidate,
     queue::Queue,
-    schedule::{PacketBudget, Schedule, finest_level},
+    schedule::{Schedule, bundle_gap, finest_level, header_rate},
     sender::{Encoder, PAUSE, Sender},
     survey::{PlacedTracker, Survey},
 };
@@ -46,11 +46,12 @@ use super::{positions::NodePositions, relay::RelayWriter};
 use crate::{
     config::DETAIL_PLAN_INTERVAL,
     gateway::{
-        Gateway, budget::LiveClass, event::ConnectionState, ledger::price::Audience,
-        outbound::datagrams::Relayed,
+        Gateway,
+        event::ConnectionState,
+        ledger::price::Audience,
+        outbound::{budget::LiveClass, datagrams::Relayed, sender::Source},
     },
     room::{io::RoomIo, views::Views},
-    timers::earliest,
 };
 
 /// A plan uses this share of the budget. The rest absorbs bursts, and changes until the next plan.
@@ -74,21 +75,19 @@ pub(super) struct Fanout {
     senders: BTreeMap<PlayerId, Sender>,
     /// The sender of each tracked node.
     nodes: BTreeMap<NodeId, PlayerId>,
+    /// Ordered by connection.
     receivers: Vec<Receiver>,
     blocks: Blocks,
     /// The [`Gateway::joined_changes`] that `receivers` reflects.
     joined_changes: Option<u64>,
     /// `None` while all senders are idle.
     tick_at: Option<Micros>,
-    /// No bundle is due before this time.
-    send_at: Option<Micros>,
     partners: Partners,
     report_at: Micros,
     encoder: Encoder,
     survey: Survey,
     candidates: Vec<Candidate>,
-    /// The connections that have just been sent a bundle, and the bundles for one of them.
-    served: Vec<ConnectionId>,
+    /// The bundles for one receiver.
     bundles: Vec<Bytes>,
     bundle: BundleWriter,
     demand: Vec<u8>,
@@ -178,7 +177,6 @@ impl Fanout {
         audience.consider(self.receivers.len());
         self.tick_at.get_or_insert(now + TICK);
         sender.count(now, sent_at, datagram.len());
-        let mut is_relayed = false;
         for (link, receiver) in sender.links_mut().iter_mut().zip(&mut self.receivers) {
             if link.level() != Some(Level::EXACT) {
                 link.set_gap(true);
@@ -197,27 +195,17 @@ impl Fanout {
                 },
             );
             link.set_gap(relayed != Relayed::Sent);
-            is_relayed |= relayed == Relayed::Sent;
-            if relayed == Relayed::Sent && !receiver.queue.is_empty() {
-                receiver.schedule.send_by(now);
-                self.send_at = Some(now);
-            }
             if relayed == Relayed::OverBudget {
                 receiver.plan_at = now;
             }
         }
-        if is_relayed {
-            io.gateway.end_relay(now, datagram.len());
-        }
-        let send_at = queue_records(
-            now,
+        queue_records(
             sender,
             &mut self.encoder,
             &mut self.receivers,
             &mut audience,
+            io,
         );
-        self.send_at = earliest([self.send_at, send_at]);
-        self.send_due(surroundings, io);
         audience.price()
     }
 
@@ -263,7 +251,7 @@ impl Fanout {
     /// Sets the players whose trackers a connection does not receive.
     pub(super) fn on_blocked(&mut self, id: ConnectionId, players: &[PlayerId]) {
         let changed = self.blocks.set(id, players);
-        let Some(index) = self.receivers.iter().position(|it| it.connection == id) else {
+        let Ok(index) = self.index_of(id) else {
             return;
         };
         for player in changed {
@@ -312,6 +300,11 @@ impl Fanout {
         });
     }
 
+    fn index_of(&self, id: ConnectionId) -> Result<usize, usize> {
+        self.receivers
+            .binary_search_by_key(&id, |receiver| receiver.connection)
+    }
+
     /// Follows the connections that have joined or left.
     fn update_receivers(
         &mut self,
@@ -327,31 +320,33 @@ impl Fanout {
                 connection, player, ..
             } = self.receivers[index];
             if gateway.state(connection) != Some(ConnectionState::Joined(player)) {
-                self.receivers.swap_remove(index);
+                self.receivers.remove(index);
                 for sender in self.senders.values_mut() {
-                    sender.links_mut().swap_remove(index);
+                    sender.links_mut().remove(index);
                 }
             }
         }
         for (connection, state) in gateway.connections() {
             if let ConnectionState::Joined(player) = state
-                && self.receivers.iter().all(|it| it.connection != connection)
+                && let Err(index) = self.index_of(connection)
             {
-                self.receivers.push(Receiver {
-                    connection,
-                    player,
-                    queue: Queue::default(),
-                    schedule: Schedule::default(),
-                    planned_at: now,
-                    plan_at: now,
-                    is_short: false,
-                    entered: BTreeMap::new(),
-                    demand: (Level::EXACT, now),
-                });
+                self.receivers.insert(
+                    index,
+                    Receiver {
+                        connection,
+                        player,
+                        queue: Queue::default(),
+                        schedule: Schedule::default(),
+                        planned_at: now,
+                        plan_at: now,
+                        is_short: false,
+                        entered: BTreeMap::new(),
+                        demand: (Level::EXACT, now),
+                    },
+                );
                 for sender in self.senders.values_mut() {
-                    sender.links_mut().push(Link::default());
+                    sender.links_mut().insert(index, Link::default());
                 }
-                let index = self.receivers.len() - 1;
                 self.survey
                     .renew(self.senders.values(), surroundings.positions);
                 self.plan(now, index, surroundings, gateway);
@@ -365,8 +360,8 @@ impl Fanout {
 
 // Output.
 impl Fanout {
-    pub(super) fn deadline(&self) -> Option<Micros> {
-        earliest([self.tick_at, self.send_at])
+    pub(super) const fn deadline(&self) -> Option<Micros> {
+        self.tick_at
     }
 
     /// Whether the rules let `viewer` see a tracker of `player`, and thus where that player is.
@@ -377,27 +372,13 @@ impl Fanout {
             .any(|track| views.permits(viewer, track.node()))
     }
 
-    /// Returns the connections that were sent a bundle since the last call.
-    pub(super) fn take_served(&mut self) -> impl Iterator<Item = ConnectionId> {
-        self.served.drain(..)
-    }
-
-    /// Sends the bundles and demands that are due.
+    /// Renews plans and demands, and repeats the last records of paused senders.
     pub(super) fn tick(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
         let now = io.now;
-        if self.deadline().is_none_or(|at| now < at) {
+        if self.tick_at.is_none_or(|at| now < at) {
             return;
         }
         self.update_receivers(now, surroundings, io.gateway);
-        if self.tick_at.is_some_and(|at| at <= now) {
-            self.maintain(surroundings, io);
-        }
-        self.send_due(surroundings, io);
-    }
-
-    /// Renews plans and demands, and repeats the last records of paused senders.
-    fn maintain(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
-        let now = io.now;
         if self.receivers.iter().any(|it| it.plan_at <= now) {
             self.survey
                 .renew(self.senders.values(), surroundings.positions);
@@ -408,6 +389,11 @@ impl Fanout {
                 let Receiver {
                     connection, player, ..
                 } = self.receivers[index];
+                io.gateway.set_due(
+                    connection,
+                    LiveClass::Trackers,
+                    self.receivers[index].schedule.due_at(),
+                );
                 // A visitor sees only what everyone sees.
                 if self.is_seen(player, PlayerId::VISITOR, surroundings.views) {
                     io.gateway.on_seen(connection, now + DEMAND_LIFETIME);
@@ -428,9 +414,7 @@ impl Fanout {
             if now.since(sender.heard_at()) >= PAUSE {
                 // A pause repeats only a few records, which were paid for when they arrived.
                 let unpaid = &mut Audience::default();
-                let send_at =
-                    queue_records(now, sender, &mut self.encoder, &mut self.receivers, unpaid);
-                self.send_at = earliest([self.send_at, send_at]);
+                queue_records(sender, &mut self.encoder, &mut self.receivers, unpaid, io);
             }
         }
         self.report_demand(io);
@@ -462,8 +446,7 @@ impl Fanout {
         let own = own
             .and_then(|own| self.survey.senders().nth(own))
             .map_or(&[][..], |(_, trackers)| trackers);
-        let finest =
-            PacketBudget::new(f32::MAX, gateway.player_count(), gateway.packet_interval()).finest();
+        let finest = finest_level(bundle_gap(f32::MAX, gateway));
         for ((&player, sender), (rates, trackers)) in
             self.senders.iter_mut().zip(self.survey.senders())
         {
@@ -522,10 +505,10 @@ impl Fanout {
         let receiver = &mut self.receivers[index];
         let (id, elapsed) = (receiver.connection, now.since(receiver.planned_at));
         let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
-        let packets = PacketBudget::new(rate, gateway.player_count(), gateway.packet_interval());
-        let budget = (rate - packets.header_rate()).max(rate / 2.0);
+        let gap = bundle_gap(rate, gateway);
+        let budget = (rate - header_rate(gap)).max(rate / 2.0);
         let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
-        receiver.is_short = plan::choose(&mut self.candidates, planned, packets.finest());
+        receiver.is_short = plan::choose(&mut self.candidates, planned, finest_level(gap));
 
         let pending: f32 = self
             .candidates
@@ -568,13 +551,11 @@ impl Fanout {
             *repeats > 0
         });
         let active = self.candidates.iter().filter(|it| it.is_active);
-        receiver.schedule.plan(
-            active.filter_map(|it| Some(it.current?.min(it.level))),
-            packets,
-        );
+        receiver
+            .schedule
+            .plan(active.filter_map(|it| Some(it.current?.min(it.level))), gap);
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
-            self.send_at = earliest([self.send_at, receiver.schedule.send_at()]);
         }
         (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
     }
@@ -602,33 +583,29 @@ impl Fanout {
                 &mut self.demand,
             );
             let demand = share(&mut self.chunk, &self.demand);
+
+            // A repetition can wait for the next bundle.
+            let due_at = if level == told { now + TICK } else { now };
             io.gateway
-                .send_live(now, receiver.connection, LiveClass::Trackers, demand);
+                .queue_datagram(now, due_at, receiver.connection, Source::Trackers, demand);
         }
     }
 
-    fn send_due(&mut self, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
-        if self.send_at.take_if(|at| *at <= io.now).is_none() {
-            return;
-        }
-        for index in 0..self.receivers.len() {
-            if self.receivers[index].schedule.take_due(io.now) {
-                self.send_bundles(index, surroundings, io);
-            }
-        }
-        self.send_at = self
-            .receivers
-            .iter()
-            .filter_map(|it| it.schedule.send_at())
-            .min();
-    }
-
-    fn send_bundles(&mut self, index: usize, surroundings: Surroundings<'_>, io: &mut RoomIo<'_>) {
+    /// Writes the bundles that are due for one player, and returns when more are due.
+    pub(super) fn write(
+        &mut self,
+        id: ConnectionId,
+        views: &Views,
+        io: &mut RoomIo<'_>,
+    ) -> Option<Micros> {
+        let index = self.index_of(id).ok()?;
         let (now, receiver, gateway) = (io.now, &mut self.receivers[index], &mut *io.gateway);
-        let (id, class) = (receiver.connection, LiveClass::Trackers);
-        let allowance = gateway.live_allowance(now, id, class);
+        if !receiver.schedule.take_turn(now) {
+            return receiver.schedule.due_at();
+        }
+        let allowance = gateway.live_allowance(now, id, LiveClass::Trackers);
         if allowance >= BUNDLE_BYTES_MIN {
-            let (view, unsubscribed) = (surroundings.views.of(id), gateway.unsubscribed(id));
+            let (view, unsubscribed) = (views.of(id), gateway.unsubscribed(id));
             let is_shown =
                 |node| view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node));
             let times = Now {
@@ -640,14 +617,14 @@ impl Fanout {
                 .flush(times, allowance, is_shown, &mut self.bundle, |bundle| {
                     self.bundles.push(share(&mut self.chunk, bundle))
                 });
-            self.served.extend(self.bundles.first().map(|_| id));
             for bundle in self.bundles.drain(..) {
-                gateway.send_live(now, id, class, bundle);
+                gateway.queue_datagram(now, now, id, Source::Trackers, bundle);
             }
         }
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
         }
+        receiver.schedule.due_at()
     }
 
     /// Tells the other servers which levels this server's players use, if a report is due.
@@ -674,20 +651,18 @@ fn phase_ms(io: &RoomIo<'_>) -> u8 {
     (u64::from(io.cluster.id().0) * 7 % (Level::HALF_RATE.interval().0 / 1_000)) as u8
 }
 
-/// Encodes the levels of a sender that are due, and queues each for its receivers. Returns when the
-/// first of their bundles is due.
+/// Encodes the levels of a sender that are due, and queues each for its receivers.
 fn queue_records(
-    now: Micros,
     sender: &mut Sender,
     encoder: &mut Encoder,
     receivers: &mut [Receiver],
     audience: &mut Audience,
-) -> Option<Micros> {
-    let updates = sender.encode(now, encoder);
+    io: &mut RoomIo<'_>,
+) {
+    let updates = sender.encode(io.now, encoder);
     if updates.iter().all(Option::is_none) {
-        return None;
+        return;
     }
-    let mut send_at = None;
     for (link, receiver) in sender.links_mut().iter_mut().zip(receivers) {
         if let Some(level) = link.level()
             && let Some(update) = &updates[level.index()]
@@ -695,12 +670,16 @@ fn queue_records(
             audience.copy(1, update.size());
             audience.open_packet(receiver.queue.is_empty());
             receiver.queue.push(update, link.distance_m());
-            receiver.schedule.on_update(now, level);
-            send_at = earliest([send_at, receiver.schedule.send_at()]);
+            let known = receiver.schedule.due_at();
+            receiver.schedule.on_update(io.now, level);
+            let due_at = receiver.schedule.due_at();
+            if due_at != known {
+                io.gateway
+                    .set_due(receiver.connection, LiveClass::Trackers, due_at);
+            }
             link.on_updated();
         }
     }
-    send_at
 }
 
 /// Copies bytes into a shared buffer, to save allocations.

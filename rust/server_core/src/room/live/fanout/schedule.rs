@@ -1,7 +1,7 @@
-//! Decides when one receiver's records leave.
+//! Tells one receiver's sender when its records are due.
 //!
-//! A packet costs airtime and CPU time whatever its size, so a receiver has a budget of packets
-//! too. Within it, each update leaves at once. Beyond it, a bundle leaves as soon as it has an
+//! Streams plan with only a part of the sender's packets, so that other data rarely has to wait.
+//! Within that part, each update is due at once. Beyond it, a bundle is due as soon as it has an
 //! update of each of the fastest senders. Those time their datagrams to arrive together, so the
 //! wait is short.
 
@@ -9,39 +9,27 @@ use synced_protocol::{
     input::Level, limits::PACKET_OVERHEAD_BYTES, live::BundleWriter, time::Micros,
 };
 
+use crate::{config::PACKET_INTERVAL_PER_PLAYER, gateway::Gateway};
+
 /// The shortest mean time between the bundles for one receiver.
 const GAP_MIN: Micros = Micros::from_millis(4);
 /// The same per receiver of the room, which limits a room to 5,000 bundles per second.
-const GAP_PER_RECEIVER: Micros = Micros(200);
+const GAP_PER_RECEIVER: Micros = Micros(5 * PACKET_INTERVAL_PER_PLAYER.0);
 /// The size of the headers of a bundle, and the share of the bytes that they may take.
 const HEADER_BYTES: f32 = (PACKET_OVERHEAD_BYTES + BundleWriter::HEADER_BYTES) as f32;
 const HEADER_SHARE: f32 = 0.125;
 
-/// The mean time between two bundles that a receiver and its server can afford.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct PacketBudget(Micros);
+/// Returns the mean time between the bundles for a receiver with `rate` bytes per second.
+pub(super) fn bundle_gap(rate: f32, gateway: &Gateway<'_>) -> Micros {
+    let for_bytes = (1e6 * HEADER_BYTES / (rate * HEADER_SHARE)) as u64;
+    let gap = Micros(for_bytes.max(GAP_PER_RECEIVER.0 * gateway.player_count() as u64));
+    gap.clamp(GAP_MIN, Level::HALF_RATE.interval())
+        .max(gateway.packet_interval())
+}
 
-impl PacketBudget {
-    /// `rate` is the receiver's budget in bytes per second, and `for_load` the gap that the
-    /// server's load demands.
-    pub(super) fn new(rate: f32, receivers: usize, for_load: Micros) -> Self {
-        let for_bytes = (1e6 * HEADER_BYTES / (rate * HEADER_SHARE)) as u64;
-        let gap = Micros(for_bytes.max(GAP_PER_RECEIVER.0 * receivers as u64));
-        Self(
-            gap.clamp(GAP_MIN, Level::HALF_RATE.interval())
-                .max(for_load),
-        )
-    }
-
-    /// The bytes per second that the headers take.
-    pub(super) fn header_rate(self) -> f32 {
-        HEADER_BYTES / self.0.as_secs_f64() as f32
-    }
-
-    /// The finest reduced level for whose updates the packets suffice.
-    pub(super) fn finest(self) -> Level {
-        finest_level(self.0)
-    }
+/// Returns the bytes per second that the headers of bundles with this gap take.
+pub(super) fn header_rate(gap: Micros) -> f32 {
+    HEADER_BYTES / gap.as_secs_f64() as f32
 }
 
 /// Returns the finest level whose updates are at least `interval` apart.
@@ -59,18 +47,18 @@ pub(super) struct Schedule {
     arrived: usize,
     /// How long one of those updates waits for the others. It is zero while packets are not short.
     wait_max: Micros,
-    send_at: Option<Micros>,
+    due_at: Option<Micros>,
 }
 
 impl Schedule {
     /// Adapts to the levels of the senders that are streaming.
-    pub(super) fn plan(&mut self, levels: impl Iterator<Item = Level>, budget: PacketBudget) {
-        (self.interval, self.awaited) = (Level::HALF_RATE.interval().max(budget.0), 0);
+    pub(super) fn plan(&mut self, levels: impl Iterator<Item = Level>, gap: Micros) {
+        (self.interval, self.awaited) = (finest_level(gap).max(Level::HALF_RATE).interval(), 0);
         let (mut used, mut has_exact) = (0.0, false);
         for level in levels {
             let interval = level.interval();
             has_exact |= level == Level::EXACT;
-            used += budget.0.0 as f32 / interval.max(GAP_MIN).0 as f32;
+            used += gap.0 as f32 / interval.max(GAP_MIN).0 as f32;
             if level != Level::EXACT && interval < self.interval {
                 (self.interval, self.awaited) = (interval, 0);
             }
@@ -82,12 +70,12 @@ impl Schedule {
         }
         // An update that has missed its bundle must leave before the next ones arrive. It would
         // otherwise take the place of one of them in every later bundle.
-        let wait_max = budget.0.min(Micros(self.interval.0 * 2 / 3));
+        let wait_max = gap.min(Micros(self.interval.0 * 2 / 3));
         self.wait_max = if used > 1.0 { wait_max } else { Micros::ZERO };
     }
 
-    pub(super) const fn send_at(&self) -> Option<Micros> {
-        self.send_at
+    pub(super) const fn due_at(&self) -> Option<Micros> {
+        self.due_at
     }
 
     /// Schedules a sender's update.
@@ -108,17 +96,22 @@ impl Schedule {
         self.send_by(now + self.interval + self.wait_max);
     }
 
-    /// Returns whether a bundle is due, and then begins the next one.
-    pub(super) fn take_due(&mut self, now: Micros) -> bool {
-        let is_due = self.send_at.take_if(|at| *at <= now).is_some();
-        if is_due {
+    /// Returns whether a packet that leaves now takes a bundle, and then begins the next one. An
+    /// early bundle would split those of the fastest senders, and spend their bytes on others.
+    pub(super) fn take_turn(&mut self, now: Micros) -> bool {
+        let shares_packets = self.awaited == usize::MAX;
+        let has_turn = self
+            .due_at
+            .take_if(|at| *at <= now || shares_packets)
+            .is_some();
+        if has_turn {
             self.arrived = 0;
         }
-        is_due
+        has_turn
     }
 
     /// Schedules a bundle for this time at the latest.
-    pub(super) fn send_by(&mut self, at: Micros) {
-        self.send_at = Some(self.send_at.map_or(at, |earlier| earlier.min(at)));
+    fn send_by(&mut self, at: Micros) {
+        self.due_at = Some(self.due_at.map_or(at, |earlier| earlier.min(at)));
     }
 }

@@ -101,7 +101,11 @@ impl ValuePush {
 
     /// Schedules the values of the nodes that have entered views. What a receiver cannot pay for
     /// arrives with the next change or refresh.
-    pub(super) fn deliver_entered(&mut self, recipients: Recipients<'_>, io: &mut RoomIo<'_>) {
+    pub(in crate::room::live) fn deliver_entered(
+        &mut self,
+        recipients: Recipients<'_>,
+        io: &mut RoomIo<'_>,
+    ) {
         for (id, node) in self.entered.drain(..) {
             let (now, network) = (io.now, io.gateway.network(id));
             let (Some(link), Some(ConnectionState::Joined(player))) =
@@ -132,6 +136,7 @@ impl ValuePush {
                 memory.settle(io);
             }
             audience.open_packet(!was_due);
+            link.schedule(id, io);
             io.gateway
                 .ledger()
                 .charge_relay(now, network, Relay::ShownValues, audience.price());
@@ -179,7 +184,7 @@ impl ValuePush {
                 }
                 link.push(now, arrival, detail, &mut memory, &mut audience);
             }
-            // The next flush visits the link again.
+            // The sender visits the link again.
             audience.consider(slice.len() + 2);
             audience.open_packet(!was_due && link.has_due_values(now));
         }
@@ -187,7 +192,9 @@ impl ValuePush {
         io.gateway
             .ledger()
             .charge_relay(now, site, Relay::SentValues, audience.price());
-        self.due_at = Some(now);
+        for (&id, link) in &self.links {
+            link.schedule(id, io);
+        }
         demand
     }
 }

@@ -22,11 +22,11 @@ use super::{
 };
 use crate::{
     gateway::{
-        budget::LiveClass,
         ledger::{
             Relay,
             price::{self, Audience},
         },
+        outbound::{budget::LiveClass, sender::Source},
     },
     room::io::RoomIo,
     timers::earliest,
@@ -121,7 +121,8 @@ impl Link {
         let send = |datagram: Bytes| {
             // What the budget drops, the next round finds again.
             if io.gateway.live_allowance(now, id, class) > 0 {
-                io.gateway.send_live(now, id, class, datagram);
+                io.gateway
+                    .queue_datagram(now, now, id, Source::Values, datagram);
             }
         };
         if check.is_answer() {
@@ -199,7 +200,12 @@ impl Link {
         self.blocked_until <= io.now
     }
 
-    pub(super) fn deadline(&self) -> Option<Micros> {
+    /// Tells the connection's sender when this link wants to write.
+    pub(super) fn schedule(&self, id: ConnectionId, io: &mut RoomIo<'_>) {
+        io.gateway.set_due(id, LiveClass::Values, self.due_at());
+    }
+
+    pub(super) fn due_at(&self) -> Option<Micros> {
         earliest([
             self.flush_at(),
             self.sender.deadline(),
@@ -207,21 +213,26 @@ impl Link {
         ])
     }
 
-    /// Sends what is due, as far as the budget allows. Returns whether values were due.
-    pub(super) fn flush(
+    /// Writes what is due, as far as the budget allows.
+    pub(super) fn write(
         &mut self,
         id: ConnectionId,
         sources: &Sources,
         recipients: Recipients<'_>,
         writer: &mut ValueWriter,
         io: &mut RoomIo<'_>,
-    ) -> bool {
+    ) {
         let (now, class) = (io.now, LiveClass::Values);
         if let Some(ack) = self.receiver.poll_ack(now) {
             self.requested_interval = self.demand.take().unwrap_or(self.requested_interval);
             let interval_ms = (self.requested_interval.0 / 1_000) as u8;
-            io.gateway
-                .send_live(now, id, class, writer.ack(Ack { interval_ms, ..ack }));
+            io.gateway.queue_datagram(
+                now,
+                now,
+                id,
+                Source::Values,
+                writer.ack(Ack { interval_ms, ..ack }),
+            );
         }
 
         self.sender.repeat_lost(now);
@@ -237,11 +248,12 @@ impl Link {
             .sender
             .refresh(times, io.config.epsilon, writer, is_current)
         {
-            io.gateway.send_live(now, id, class, check);
+            io.gateway
+                .queue_datagram(now, now, id, Source::Values, check);
         }
 
         if self.flush_at().is_none_or(|at| now < at) {
-            return false;
+            return;
         }
         while self.has_due_values(now) {
             let allowance = io.gateway.live_allowance(now, id, class);
@@ -254,10 +266,11 @@ impl Link {
             let datagram = self.sender.write(times, allowance, writer, newest);
             let left = allowance - datagram.as_ref().map_or(0, |datagram| datagram.len());
             if let Some(datagram) = datagram {
-                io.gateway.send_live(now, id, class, datagram);
+                io.gateway
+                    .queue_datagram(now, now, id, Source::Values, datagram);
             }
             if !self.pay_for_repeats(id, io) {
-                return true;
+                return;
             }
             if allowance < MAX_VALUES_DATAGRAM_BYTES && self.has_due_values(now) {
                 // Waiting for a large datagram also saves packets on an overloaded server.
@@ -267,14 +280,15 @@ impl Link {
                 self.pressure.observe(
                     now,
                     self.sender.oldest().map_or(Micros::ZERO, |due_at| {
-                        now.since(due_at) - io.config.push.local_delta_max_age
+                        now.since(due_at)
+                            - io.config.push.local_delta_max_age
+                            - io.gateway.packet_interval()
                     }),
                 );
-                return true;
+                return;
             }
         }
         self.pressure.observe(now, Micros::ZERO);
-        true
     }
 
     fn flush_at(&self) -> Option<Micros> {

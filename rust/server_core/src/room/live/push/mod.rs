@@ -36,7 +36,6 @@ use self::{
     sources::{Key, Origin, SOURCE_BYTES, Sources},
 };
 use crate::{
-    config::{PUSH_BATCH_PLAYERS_MIN, PUSH_BATCH_TIME_PER_PLAYER},
     gateway::ledger::{Relay, price},
     room::io::{RoomIo, network_of},
     timers::earliest,
@@ -58,13 +57,8 @@ pub(super) struct ValuePush {
     arrivals: Vec<Arrival>,
     /// The values that each site has not paid for yet, and the time of their next turn.
     deferred: BTreeMap<NetworkHash, (Micros, Deferred)>,
-    /// The nodes with values that have entered views since the last flush.
+    /// The nodes with values that have entered views during the current event.
     entered: Vec<(ConnectionId, NodeId)>,
-    /// The time at which a link has something to do.
-    due_at: Option<Micros>,
-    /// The end of the current batch.
-    batch_until: Micros,
-    flushed_at: Micros,
     sweep_at: Micros,
     /// The property at which the current sweep continues.
     sweep_from: Option<Key>,
@@ -123,16 +117,17 @@ impl ValuePush {
                 relay_to_servers(updates, recipients, &mut self.writer, io);
             }
             let demand = demand.max(self.useful_interval(now, network.site()));
-            if let Some((link, demand)) = self.links.get_mut(&id).zip(demand) {
-                link.add_demand(demand);
+            if let Some(link) = self.links.get_mut(&id) {
+                if let Some(demand) = demand {
+                    link.add_demand(demand);
+                }
+                link.schedule(id, io);
             }
         } else {
             ValueReceiver::default().receive(now, datagram, accept)?;
             self.store(Origin::OtherServer, recipients.world, io);
             self.dispatch(Micros::ZERO, recipients, io);
         }
-        self.due_at = Some(now);
-        self.flush(recipients, io);
         Ok(())
     }
 
@@ -179,10 +174,10 @@ impl ValuePush {
         }
     }
 
-    pub(super) fn on_ack(&mut self, now: Micros, id: ConnectionId, ack: Ack) {
+    pub(super) fn on_ack(&mut self, id: ConnectionId, ack: Ack, io: &mut RoomIo<'_>) {
         if let Some(link) = self.links.get_mut(&id) {
-            link.on_ack(now, ack);
-            self.due_at = earliest([self.due_at, link.deadline()]);
+            link.on_ack(io.now, ack);
+            link.schedule(id, io);
         }
     }
 
@@ -196,15 +191,14 @@ impl ValuePush {
         // Without a link, the player's values have not arrived, and are still being repeated.
         if let Some(link) = self.links.get_mut(&from) {
             link.on_check(from, player, check, &mut self.sources, &mut self.writer, io);
-            self.due_at = earliest([self.due_at, link.deadline()]);
+            link.schedule(from, io);
         }
     }
 
-    /// Sends a player the values of a node that has entered its view, with the next flush.
+    /// Sends a player the values of a node that has entered its view, after this event.
     pub(super) fn on_entered(&mut self, id: ConnectionId, node: NodeId) {
         if self.sources.names_of(node).next().is_some() {
             self.entered.push((id, node));
-            self.due_at = Some(self.flushed_at);
         }
     }
 
@@ -233,41 +227,32 @@ impl ValuePush {
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
-        let due_at = self.due_at.map(|at| at.max(self.batch_until));
         let resume_at = self.deferred.values().map(|(due_at, _)| *due_at).min();
         earliest([
-            due_at,
             resume_at,
             (!self.sources.is_empty()).then_some(self.sweep_at),
         ])
     }
 
-    /// Sends what is due. A packet costs about the same CPU time whatever its size, so a large room
-    /// then waits a few milliseconds. Occasional values are never delayed.
-    pub(super) fn flush(&mut self, recipients: Recipients<'_>, io: &mut RoomIo<'_>) {
+    pub(super) fn tick(&mut self, recipients: Recipients<'_>, io: &mut RoomIo<'_>) {
         if io.now >= self.sweep_at && !self.sources.is_empty() {
             self.sweep(recipients, io);
         }
         if !self.deferred.is_empty() {
             self.resume(recipients, io);
         }
-        if self
-            .due_at
-            .is_none_or(|at| io.now < at.max(self.batch_until))
-        {
-            return;
-        }
-        self.deliver_entered(recipients, io);
-        let (mut due_at, mut has_sent) = (None, false);
-        for (&id, link) in &mut self.links {
-            has_sent |= link.flush(id, &self.sources, recipients, &mut self.writer, io);
-            due_at = earliest([due_at, link.deadline()]);
-        }
-        (self.due_at, self.flushed_at) = (due_at, io.now);
-        if has_sent && self.links.len() >= PUSH_BATCH_PLAYERS_MIN {
-            self.batch_until =
-                io.now + Micros(PUSH_BATCH_TIME_PER_PLAYER.0 * self.links.len() as u64);
-        }
+    }
+
+    /// Writes what is due for one player, and returns when more is due.
+    pub(super) fn write(
+        &mut self,
+        id: ConnectionId,
+        recipients: Recipients<'_>,
+        io: &mut RoomIo<'_>,
+    ) -> Option<Micros> {
+        let link = self.links.get_mut(&id)?;
+        link.write(id, &self.sources, recipients, &mut self.writer, io);
+        link.due_at()
     }
 
     /// Takes the next step of a pass over all values, which is repeated at the refresh interval. It

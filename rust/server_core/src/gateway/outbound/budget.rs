@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The bytes that QUIC adds to each datagram within a packet: a type and a length.
-pub(super) const DATAGRAM_OVERHEAD_BYTES: usize = 3;
+const DATAGRAM_OVERHEAD_BYTES: usize = 3;
 /// The bytes that a length prefix and QUIC's stream header add to a frame.
 const FRAME_OVERHEAD_BYTES: usize = 12;
 /// A budget counts as limiting from this usage on. Senders change their detail in steps.
@@ -48,7 +48,7 @@ pub(crate) struct Budget {
     message_rate: f32,
     /// The bytes of the frames since `updated_at`.
     frame_bytes: usize,
-    /// The free space in the packet that was begun at `updated_at`.
+    /// The free space in the sender's current packet.
     packet_space: usize,
 }
 
@@ -71,6 +71,10 @@ impl Budget {
     pub(crate) fn set_link_limit(&mut self, now: Micros, limit: Option<u32>) {
         self.advance(now);
         self.link_limit = limit;
+    }
+
+    pub(super) const fn set_load_limit(&mut self, limit: Option<u32>) {
+        self.load_limit = limit;
     }
 
     pub(crate) const fn with_load_limit(self, load_limit: Option<u32>) -> Self {
@@ -106,16 +110,25 @@ impl Budget {
         credit.saturating_sub(credit.div_ceil(MAX_DATAGRAM_BYTES + overhead) * overhead)
     }
 
-    /// Charges a datagram. Datagrams that are sent at the same time share packets.
-    pub(crate) fn charge_datagram(&mut self, now: Micros, class: LiveClass, payload: usize) {
-        self.advance(now);
-        let mut bytes = payload + DATAGRAM_OVERHEAD_BYTES;
+    /// Returns the bytes that a datagram adds to the current packets.
+    const fn append(&mut self, payload: usize) -> usize {
+        let bytes = payload + DATAGRAM_OVERHEAD_BYTES;
         if let Some(space) = self.packet_space.checked_sub(bytes) {
             self.packet_space = space;
-        } else {
-            self.packet_space = MAX_DATAGRAM_BYTES.saturating_sub(payload);
-            bytes += PACKET_OVERHEAD_BYTES;
+            return bytes;
         }
+        self.packet_space = MAX_DATAGRAM_BYTES.saturating_sub(payload);
+        bytes + PACKET_OVERHEAD_BYTES
+    }
+
+    /// Lets the next datagram pay for the headers of a new packet.
+    pub(super) const fn end_packet(&mut self) {
+        self.packet_space = 0;
+    }
+
+    pub(crate) fn charge_datagram(&mut self, now: Micros, class: LiveClass, payload: usize) {
+        self.advance(now);
+        let bytes = self.append(payload);
         self.credit[class as usize].overdraw(now, bytes);
         self.live_rates[class as usize] += bytes as f32 / seconds(BUDGET_AVERAGE_TIME);
     }
@@ -128,11 +141,10 @@ impl Budget {
                 .map_or(self.rate, |limit| self.rate.min(limit as f32))
     }
 
-    /// Charges a datagram with messages, which takes precedence over live data.
+    /// Charges a datagram with messages or voice, which takes precedence over live data.
     pub(crate) fn charge_message(&mut self, now: Micros, payload: usize) {
         self.advance(now);
-        self.message_rate +=
-            (payload + PACKET_OVERHEAD_BYTES) as f32 / seconds(BUDGET_AVERAGE_TIME);
+        self.message_rate += self.append(payload) as f32 / seconds(BUDGET_AVERAGE_TIME);
     }
 
     /// Charges a frame, which takes precedence over live data.
@@ -154,7 +166,7 @@ impl Budget {
         let packets = self.frame_bytes.div_ceil(MAX_DATAGRAM_BYTES);
         let frame_bytes = self.frame_bytes + packets * PACKET_OVERHEAD_BYTES;
         self.frame_rate = self.frame_rate * kept + frame_bytes as f32 / span.max(elapsed);
-        (self.updated_at, self.frame_bytes, self.packet_space) = (now, 0, 0);
+        (self.updated_at, self.frame_bytes) = (now, 0);
 
         // What one class cannot store goes to the other.
         let limit = class_limit(self.rate_for_live());
@@ -197,6 +209,7 @@ mod tests {
         let mut now = Micros::ZERO;
         for _ in 0..200 {
             now = now + Micros::from_millis(10);
+            budget.end_packet();
             budget.charge_frame(frames / 100);
             for &class in classes {
                 while budget.allowance(now, class) >= 200 {
