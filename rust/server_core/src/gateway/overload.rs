@@ -1,7 +1,7 @@
 //! Sends less live data while the server cannot keep up, and then admits no more players.
 //!
-//! Most of a server's time is spent per packet, whatever its size. Trackers therefore get fewer
-//! packets first. Only then do the budgets fall, which makes distant players seconds old.
+//! Most of a server's time is spent per packet, whatever its size. All senders therefore get
+//! fewer packets first. Only then do the budgets fall, which makes distant players seconds old.
 
 use std::mem;
 
@@ -9,14 +9,15 @@ use synced_protocol::time::Micros;
 
 use crate::config::{OVERLOAD_BANDWIDTH_MIN, OVERLOAD_PERCENT, OVERLOAD_REPORTS, RELIEF_PERCENT};
 
-/// The shortest intervals between a player's packets with trackers, each with the load in percent
-/// below which the previous one is affordable again.
-const STEPS: [(Micros, u8); 3] = [
-    (Micros::ZERO, 0),
-    (Micros::from_millis(20), 45),
-    (Micros::from_millis(40), 55),
-];
-/// The number of reports within which a step takes effect.
+/// The range of the interval between a player's packets under overload. The longest one leaves
+/// some packets to spare beside trackers at 25 Hz.
+const INTERVAL_MIN: Micros = Micros::from_millis(4);
+const INTERVAL_MAX: Micros = Micros::from_millis(32);
+/// The interval shrinks below this load in percent, at which twice the packets are affordable.
+const SPARE_PERCENT: u8 = 50;
+/// Each report shortens the interval by this part per percent below that load.
+const SHRINK_PER_PERCENT: f32 = 0.005;
+/// The number of reports within which a longer interval takes effect.
 const SETTLING_REPORTS: u8 = 10;
 /// The number of reports of overload after which players are refused, even if there is no live data
 /// to reduce.
@@ -28,7 +29,7 @@ const REPORTS_PER_DIP: u8 = 5;
 const COUNTED_REPORTS_MAX: u8 = REFUSAL_REPORTS + 8 * REPORTS_PER_DIP;
 /// The number of reports for which players are refused after the ceiling was lowered.
 const REFUSAL_AFTER_LOWERING_REPORTS: u16 = 300;
-/// The factor by which each report of overload lowers the ceiling.
+/// The factor by which each report of overload lowers the rate of packets, and then the ceiling.
 const DECREASE: f32 = 0.85;
 /// Each report of spare time raises the ceiling by this part per percent below [`RELIEF_PERCENT`].
 const INCREASE_PER_PERCENT: f32 = 0.003;
@@ -39,13 +40,12 @@ const LIFT_FACTOR: f32 = 4.0;
 #[derive(Debug, Default)]
 pub(super) struct Overload {
     busy_percent: u8,
-    /// The numbers of consecutive reports of overload, and of room for the previous step.
+    /// The number of consecutive reports of overload.
     reports: u8,
-    spare_reports: u8,
     /// The reports of overload that no report of spare time has cancelled.
     counted_reports: u8,
-    /// The index into [`STEPS`], and the reports until it has taken effect.
-    step: usize,
+    /// The interval between a player's packets, and the reports until it has taken effect.
+    interval: Micros,
     settling: u8,
     /// In bytes per second.
     ceiling: Option<f32>,
@@ -68,26 +68,34 @@ impl Overload {
         let typical = rates / bytes.max(1.0);
         let was_active = self.is_active();
         self.busy_percent = busy_percent;
-        let count = |reports: u8, holds: bool| if holds { reports.saturating_add(1) } else { 0 };
         self.settling = self.settling.saturating_sub(1);
         self.refusing = self.refusing.saturating_sub(1);
-        self.reports = count(self.reports, busy_percent >= OVERLOAD_PERCENT);
+        self.reports = if busy_percent >= OVERLOAD_PERCENT {
+            self.reports.saturating_add(1)
+        } else {
+            0
+        };
         self.counted_reports = match busy_percent {
             OVERLOAD_PERCENT.. => (self.counted_reports + 1).min(COUNTED_REPORTS_MAX),
             RELIEF_PERCENT.. => self.counted_reports.saturating_sub(1),
             _ => self.counted_reports.saturating_sub(REPORTS_PER_DIP),
         };
-        let has_room = self.ceiling.is_none() && busy_percent < STEPS[self.step].1;
-        self.spare_reports = count(self.spare_reports, has_room);
         // Live data is reduced before players are refused, also if the load often dips.
         let has_lasted = self.reports > 0 && self.counted_reports >= REFUSAL_REPORTS / 2;
-        let is_overloaded =
-            (self.reports >= OVERLOAD_REPORTS || has_lasted) && self.settling == 0 && bytes > 0.0;
-        if self.spare_reports >= SETTLING_REPORTS {
-            (self.step, self.spare_reports) = (self.step - 1, 0);
-        } else if is_overloaded && self.step + 1 < STEPS.len() {
-            (self.step, self.settling) = (self.step + 1, SETTLING_REPORTS);
-        } else if is_overloaded {
+        let is_overloaded = (self.reports >= OVERLOAD_REPORTS || has_lasted) && bytes > 0.0;
+        let interval_times = |factor: f32| Micros((self.interval.0 as f32 * factor) as u64);
+        if self.ceiling.is_none() && busy_percent < SPARE_PERCENT {
+            let shorter =
+                interval_times(1.0 - SHRINK_PER_PERCENT * f32::from(SPARE_PERCENT - busy_percent));
+            self.interval = if shorter < INTERVAL_MIN {
+                Micros::ZERO
+            } else {
+                shorter
+            };
+        } else if is_overloaded && self.interval < INTERVAL_MAX {
+            self.interval = interval_times(DECREASE.recip()).clamp(INTERVAL_MIN, INTERVAL_MAX);
+            self.settling = SETTLING_REPORTS;
+        } else if is_overloaded && self.settling == 0 {
             let lowered = DECREASE * self.ceiling.map_or(typical, |ceiling| ceiling.min(typical));
             self.ceiling = Some(lowered.max(OVERLOAD_BANDWIDTH_MIN as f32));
             self.refusing = REFUSAL_AFTER_LOWERING_REPORTS;
@@ -99,7 +107,7 @@ impl Overload {
         match (was_active, self.is_active()) {
             (false, true) => tracing::warn!(
                 busy_percent,
-                "the server is overloaded, so live data loses detail, and new players may be \
+                "the server is overloaded, so live data is sent less often, and new players may be \
                  refused; add servers or lower player_bandwidth"
             ),
             (true, false) => tracing::info!("the server is no longer overloaded"),
@@ -108,7 +116,7 @@ impl Overload {
     }
 
     pub(super) const fn is_active(&self) -> bool {
-        self.step > 0 || self.refuses_players()
+        self.interval.0 > 0 || self.refuses_players()
     }
 
     /// Whether another player would make it worse for everyone: fewer packets have not ended the
@@ -117,9 +125,9 @@ impl Overload {
         self.ceiling.is_some() && self.refusing > 0 || self.counted_reports >= REFUSAL_REPORTS
     }
 
-    /// The shortest interval between the packets with reduced trackers, to and from one player.
+    /// The shortest interval between the packets for one player.
     pub(super) const fn packet_interval(&self) -> Micros {
-        STEPS[self.step].0
+        self.interval
     }
 
     /// Returns the limit for each player's live data in bytes per second, if there is one.
@@ -151,15 +159,24 @@ mod tests {
     #[test]
     fn a_server_whose_cost_is_per_packet_sends_fewer_packets_and_keeps_the_budgets() {
         let mut overload = Overload::default();
-        // The load at 100 packets per second and player, and the interval that results.
-        for (percent, interval_ms) in [(85, 0), (120, 20), (260, 40), (120, 20), (60, 0)] {
+        // The load at 250 packets per second and player, and the intervals that keep it in range.
+        for (percent, intervals_ms) in [
+            (85, 0..=0),
+            (120, 5..=6),
+            (400, 17..=21),
+            (120, 9..=11),
+            (40, 0..=0),
+        ] {
             for _ in 0..50 {
-                let interval = overload.packet_interval().0.max(10_000);
+                let before = overload.packet_interval().max(INTERVAL_MIN).0;
                 overload.on_sent(1_000, 50_000.0);
-                overload.on_load((percent * 10_000 / interval).min(100) as u8);
-                assert_eq!(overload.ceiling(), None);
+                overload.on_load((percent * INTERVAL_MIN.0 / before).min(100) as u8);
+                assert!(
+                    overload.packet_interval().0 < before * 5 / 4 && overload.ceiling().is_none()
+                );
             }
-            assert_eq!(overload.packet_interval(), Micros::from_millis(interval_ms));
+            let interval_ms = overload.packet_interval().0 / 1_000;
+            assert!(intervals_ms.contains(&interval_ms), "{interval_ms} ms");
         }
     }
 
@@ -171,7 +188,7 @@ mod tests {
             100_000,
             "a stall is no overload"
         );
-        for reports in [30, 100] {
+        for reports in [35, 100] {
             let rate = run(&mut overload, 50_000, reports);
             assert!((35_000..45_000).contains(&rate), "{rate}");
         }

@@ -6,6 +6,9 @@
 //! creeps up, faster once it has passed the old capacity, until a queue forms again or the limit is
 //! lifted.
 //!
+//! A busy processor at either end also delays packets, and the "capacity" is then only what the
+//! sender happened to send. So the rate rises quickly until a second queue confirms the capacity.
+//!
 //! Rates are in bytes of UDP payload per second, and `f32` times are in seconds.
 
 use std::mem;
@@ -49,6 +52,10 @@ const GROWTH_MAX: f32 = 0.25;
 /// unused.
 const CALM_ROUNDS: u32 = 80;
 const GROWTH_CALM: f32 = 0.05;
+/// A queue that forms only after the limit has passed this multiple of the arrivals is a new one.
+const CONFIRMING_RATE_MAX: f32 = 1.5;
+/// Arrivals below this part of the recent peak need no second queue: a delay alone keeps the rate.
+const CONFIRMING_DROP: f32 = 0.5;
 /// The limit is lifted at this multiple of the capacity.
 const LIFT_FACTOR: f32 = 4.0;
 /// The part of the rate that datagrams keep while frames want all of it.
@@ -85,6 +92,8 @@ struct Limit {
     capacity: f32,
     rate: f32,
     calm_rounds: u32,
+    /// Whether the capacity is the path's, and not the effect of a passing delay.
+    is_confirmed: bool,
     queue: Option<Queue>,
 }
 
@@ -212,7 +221,19 @@ impl Estimator {
                     (limit, changed)
                 }
                 // Only a growing queue proves that the arrivals are all that the path can carry.
-                _ => (measured, changed),
+                _ => {
+                    let is_confirmed = measured.capacity < CONFIRMING_DROP * self.peak
+                        || self
+                            .limit
+                            .is_some_and(|limit| limit.is_confirmed_by(measured.capacity));
+                    (
+                        Limit {
+                            is_confirmed,
+                            ..measured
+                        },
+                        changed,
+                    )
+                }
             };
             self.limit = Some(limit.draining(queue, delay));
             if queue.stuck_rounds >= STUCK_ROUNDS_MAX {
@@ -236,8 +257,14 @@ impl Limit {
             capacity,
             rate: capacity * CRUISE_SHARE,
             calm_rounds: 0,
+            is_confirmed: true,
             queue: None,
         }
+    }
+
+    /// Whether a queue at this capacity shows that the path has a limit.
+    fn is_confirmed_by(self, capacity: f32) -> bool {
+        self.is_confirmed || self.queue.is_none() && self.rate < CONFIRMING_RATE_MAX * capacity
     }
 
     fn draining(self, queue: Queue, delay: f32) -> Self {
@@ -261,11 +288,14 @@ impl Limit {
     /// Returns the limit after a round without congestion, or `None` if it is lifted.
     fn grown(self, arrived: f32) -> Option<Self> {
         if self.queue.is_some() {
-            return Some(Self::new(self.capacity));
+            return Some(Self {
+                is_confirmed: self.is_confirmed,
+                ..Self::new(self.capacity)
+            });
         }
         // The margin covers the error of counting whole packets in a short round.
         let excess = (arrived.min(self.rate) / self.capacity - 1.1) / 2.0;
-        let least = if self.calm_rounds < CALM_ROUNDS {
+        let least = if self.is_confirmed && self.calm_rounds < CALM_ROUNDS {
             GROWTH_MIN
         } else {
             GROWTH_CALM
@@ -288,5 +318,31 @@ impl Queue {
             stuck_rounds: self.stuck_rounds + u8::from(is_stuck),
             ..self
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_passing_delay_limits_a_steady_stream_only_briefly() {
+        const RATE: u32 = 200_000;
+        let (mut estimator, mut limited_ms) = (Estimator::default(), 0);
+        for millis in (0..10_000).step_by(20) {
+            let rate = estimator
+                .datagram_rate()
+                .map_or(RATE, |limit| limit.min(RATE));
+            limited_ms += if rate < RATE { 20 } else { 0 };
+            estimator.on_acked((rate / 50).into());
+            estimator.on_round_trip(if (2_000..2_300).contains(&millis) {
+                0.03
+            } else {
+                0.001
+            });
+            estimator.on_batch_end(Micros::from_millis(millis), 8_000);
+        }
+        assert!((1..=600).contains(&limited_ms), "{limited_ms} ms");
+        assert_eq!(estimator.datagram_rate(), None);
     }
 }
