@@ -54,10 +54,6 @@ pub struct SessionConfig {
     /// The handshake fails if the server is silent for this long before the whole snapshot has
     /// arrived.
     pub handshake_timeout: Micros,
-    /// The memory for units that have left the range, in bytes. With 0, a unit is sent in full each
-    /// time it enters. At most [`CACHED_UNITS_MEMORY_MAX`](crate::limits::CACHED_UNITS_MEMORY_MAX)
-    /// is used.
-    pub cache_bytes: usize,
 }
 
 impl SessionConfig {
@@ -78,7 +74,6 @@ impl SessionConfig {
             retry: RetryPolicy::default(),
             standby_connections: 2,
             handshake_timeout: Micros::from_secs(5),
-            cache_bytes: 0,
         }
     }
 }

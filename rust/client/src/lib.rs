@@ -11,7 +11,7 @@
 //! | [`spectator`] | turns a recording into the events of a session |
 //! | [`RoomBrowser`] | lists the public rooms of a game |
 //! | [`LateReporter`] | reports a player after the session has ended |
-//! | [`cache`] | the rooms and units that the player has visited |
+//! | [`cache`] | the rooms that the player has visited |
 //! | [`messages`] | bytes to and from other players, outside the log |
 //! | [`feed`] | samples of a tracked controller |
 //! | [`reconcile`] | client-side prediction of the player's own writes |

@@ -159,10 +159,6 @@ const _: () = assert!(LIVE_BURST_BYTES_MAX as usize > 4 * MAX_DATAGRAM_BYTES);
 const _: () = assert!(PROPOSAL_BURST_BYTES_MAX as usize > 2 * MAX_MUTATION_BYTES);
 const _: () = assert!(1_000_000 / BATCH_INTERVAL_MIN.0 <= LIVE_DATAGRAMS_PER_SECOND_MAX as u64);
 
-/// The maximum memory of the cached units that are out of range, in bytes.
-pub const CACHED_UNITS_MEMORY_MAX: usize = 32 * MIB;
-/// The maximum number of these units. Each report of the observers examines all of them.
-pub const CACHED_UNITS_MAX: usize = 16_384;
 /// A smaller room is not stored, because its snapshot arrives sooner than a patch. In bytes.
 pub const CACHE_FILE_BYTES_MIN: usize = 8 * 1024;
 

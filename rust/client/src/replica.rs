@@ -6,12 +6,11 @@ use synced_protocol::{
     id::PlayerId,
     limits::MAX_WORLD_BYTES,
     message::ServerMessage,
-    update::{Cause, Update, ViewChange, ViewChanges},
+    update::{Update, ViewChange, ViewChanges},
 };
 use synced_world::{Effect, World};
 
 use crate::{
-    cache::CachedUnits,
     event::{MethodCall, SessionEvent},
     event_queue::EventQueue,
     world_diff::event_of,
@@ -67,7 +66,6 @@ pub(crate) fn apply(
     earlier: UpdateParts,
     update: Update,
     me: PlayerId,
-    units: &mut CachedUnits,
     effects: &mut Vec<Effect>,
     events: &mut EventQueue,
 ) -> Result<Calls, Diverged> {
@@ -76,44 +74,19 @@ pub(crate) fn apply(
 
     let mut calls = Calls::Delivered;
     for change in earlier.into_changes().chain(update.changes) {
-        match (change, update.cause) {
-            (ViewChange::Recall { copy, first, count }, Cause::Range) => {
-                for node in units
-                    .recall(copy, first as usize, count as usize)
-                    .ok_or(Diverged)?
-                {
-                    apply_change(
-                        world,
-                        ViewChange::Enter(Box::new(node.entry())),
-                        me,
-                        effects,
-                        events,
-                    )?;
-                }
-            }
-            (change, cause) => {
-                if let (ViewChange::Leave(unit), Cause::Range) = (&change, cause) {
-                    units.keep(world, *unit);
-                }
-                if let ViewChange::Call {
-                    node,
-                    caller,
-                    receivers,
-                    ..
-                } = &change
-                    && receivers.include(me, *caller)
-                    && world.node(*node).is_none()
-                {
-                    calls = Calls::Dropped;
-                }
-                apply_change(world, change, me, effects, events)?;
-            }
+        if let ViewChange::Call {
+            node,
+            caller,
+            receivers,
+            ..
+        } = &change
+            && receivers.include(me, *caller)
+            && world.node(*node).is_none()
+        {
+            calls = Calls::Dropped;
         }
+        apply_change(world, change, me, effects, events)?;
     }
-    if let (Some(Effect::Spawned { node }), Cause::Range) = (effects.first(), update.cause) {
-        units.entered(*node);
-    }
-    units.end_update();
     Ok(calls)
 }
 

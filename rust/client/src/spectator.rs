@@ -18,7 +18,6 @@ use synced_protocol::{
 use synced_world::{Effect, Node, World};
 
 use crate::{
-    cache::CachedUnits,
     command::SessionCommand,
     config::PlayoutConfig,
     downstream::{Downstream, ReceivedDatagram},
@@ -47,8 +46,6 @@ pub struct Spectator {
     has_ended: bool,
     playout: PlayoutConfig,
     downstream: Downstream,
-    /// Stays empty, because nothing leaves a spectator's view.
-    units: CachedUnits,
     counters: Counters,
     effects: Vec<Effect>,
     /// The world in the last statistics.
@@ -69,7 +66,6 @@ impl Spectator {
             has_ended: false,
             playout,
             downstream: Downstream::new(playout),
-            units: CachedUnits::new(0, 0),
             counters: Counters::default(),
             effects: Vec::new(),
             reported: None,
@@ -130,7 +126,6 @@ impl Spectator {
             UpdateParts::default(),
             update,
             SPECTATOR,
-            &mut self.units,
             &mut self.effects,
             &mut self.events,
         );

@@ -157,8 +157,6 @@ counters! {
     failovers,
     /// Times that a server redirected this client.
     redirects,
-    /// Nodes that came into range from the cache, instead of being sent.
-    nodes_recalled,
     /// Nodes of the cache on the device from which the join started.
     nodes_offered,
 }

@@ -262,8 +262,7 @@ impl EventWriter {
             | ViewChange::Audience(..)
             | ViewChange::Locate(..)
             | ViewChange::Leave(_)
-            | ViewChange::Edit { .. }
-            | ViewChange::Recall { .. } => return None,
+            | ViewChange::Edit { .. } => return None,
         };
         let id = node?.id();
         push(

@@ -35,7 +35,6 @@ pub mod bits;
 mod body_value;
 mod bounded;
 pub mod bytes_io;
-pub mod cache;
 pub mod control;
 pub mod curve;
 pub mod edit;

@@ -111,9 +111,6 @@ pub const MAX_LISTED_PLAYERS: usize = 256;
 pub const SPAWN_LIMITS_OF_ABSENT_PLAYERS: usize = 32;
 /// The maximum number of positions from which a player looks.
 pub const MAX_OBSERVERS: usize = 4;
-/// The maximum total [cost](crate::cache::Claim::cost) of the claims that a server keeps for one
-/// connection.
-pub const MAX_CLAIMED_NODES: usize = 16_384;
 /// The maximum magnitude of a coordinate of an observer or a location, in meters.
 pub const MAX_COORDINATE_M: f32 = 1e7;
 /// The maximum number of cells of a [sketch](crate::sketch).

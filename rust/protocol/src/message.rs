@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
-    cache::Claim,
     edit::Edit,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
@@ -90,23 +89,14 @@ pub enum ClientMessage {
         /// Whether a patch is acceptable. It is not once all rounds have failed.
         has_world: bool,
     },
-    /// Tells which units out of range the client has in its cache. Claims last until their unit
-    /// enters or leaves the range, or the connection ends.
-    Cached {
-        /// The key of the checksums.
-        key: u64,
-        /// One claim for each unit that is claimed or withdrawn.
-        #[serde(deserialize_with = "bounded::list")]
-        claims: Vec<Claim>,
-    },
+    /// Reports a player after the reporter's session has ended. The server responds with
+    /// [`ServerMessage::Reported`], [`ServerMessage::Refused`] or [`ServerMessage::Leader`].
+    LateReport(Box<LateReport>),
     /// Tells whom the player wants to hear. The client resends this on each new connection.
     Voice(VoiceSettings),
     /// Reports another player to the operator. The client resends this on each new connection until
     /// it is [answered](ServerMessage::Reported).
     Report(Box<PlayerReport>),
-    /// Reports a player after the reporter's session has ended. The server responds with
-    /// [`ServerMessage::Reported`], [`ServerMessage::Refused`] or [`ServerMessage::Leader`].
-    LateReport(Box<LateReport>),
 }
 
 /// A report by a player who has [recently](crate::moderation::DEPARTURE_TIME) left a room.

@@ -150,20 +150,10 @@ pub enum ViewChange {
         /// The pieces from which the client builds the new value.
         edit: Edit,
     },
-    /// Like [`Enter`](Self::Enter) for consecutive nodes of a [claim](crate::cache::Claim), which
-    /// have not changed. The client takes them from its cache.
-    Recall {
-        /// The claim's copy.
-        copy: u32,
-        /// The index of the first node in the claim.
-        first: u32,
-        /// The number of nodes.
-        count: u32,
-    },
-    /// A moderator has muted or unmuted a player.
-    Muted(PlayerId, bool),
     /// A player has reported its level.
     Whereabouts(PlayerId, Box<Whereabouts>),
+    /// A moderator has muted or unmuted a player.
+    Muted(PlayerId, bool),
 }
 
 impl Update {
@@ -196,8 +186,7 @@ impl ViewChange {
             | Self::Team(..)
             | Self::Muted(..)
             | Self::Host(_)
-            | Self::PlayerLeft(_)
-            | Self::Recall { .. } => None,
+            | Self::PlayerLeft(_) => None,
         }
     }
 
@@ -262,8 +251,7 @@ impl ViewChange {
             | Self::Team(..)
             | Self::Muted(..)
             | Self::Host(_)
-            | Self::PlayerLeft(_)
-            | Self::Recall { .. } => 0,
+            | Self::PlayerLeft(_) => 0,
         }
     }
 }

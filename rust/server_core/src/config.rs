@@ -154,10 +154,6 @@ pub const SKETCH_TIMEOUT: Micros = Micros::from_secs(3);
 pub const SKETCH_LIFETIME: Micros = Micros::from_secs(600);
 /// The minimum cost of a frame with cells against a connection's rate limit, in bytes.
 pub const SKETCH_FRAME_BYTES_MIN: usize = 1_024;
-/// What a frame with claims costs against a connection's rate limit beyond its size, in bytes.
-pub const CLAIM_FRAME_BYTES: usize = 1_024;
-/// The corresponding cost of each claim, which can be as short as three bytes.
-pub const CLAIM_BYTES: usize = 64;
 /// The time from a commit until players receive the digests of their views.
 pub const AUDIT_INTERVAL: Micros = Micros::from_secs(10);
 /// The time between two repairs of a player's world, once the rounds of a first one are used up.
@@ -197,6 +193,8 @@ pub const UNPACED_PLAYERS_MAX: usize = 8;
 /// Each further player lengthens the interval between the packets for one player by this time. That
 /// limits a large room to about 25,000 packets per second, unless they are full.
 pub const PACKET_INTERVAL_PER_PLAYER: Micros = Micros(40);
+/// The longest interval that the size of a room causes. It leaves voice and trackers their 50 Hz.
+pub const ROOM_PACKET_INTERVAL_MAX: Micros = Micros::from_millis(16);
 /// A player's datagrams leave before the end of that interval if they have this many bytes.
 pub const SENDER_QUEUE_BYTES_MAX: usize = 8 * 1024;
 /// The default limit for the data that one player receives, in bytes per second. A headset on home

@@ -1,7 +1,6 @@
 //! A synced node.
 
 use synced_protocol::{
-    cache::{Checksum, checksum},
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
         MAX_LISTED_PLAYERS, MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
@@ -424,25 +423,6 @@ impl Node {
                 .map(hash)
                 .fold(self.header_hash, u64::wrapping_add),
         }
-    }
-
-    /// The checksum of what a player with this sight receives of the node, for a
-    /// [claim](synced_protocol::cache::Claim).
-    #[must_use]
-    pub fn checksum_for(&self, sight: Sight, key: u64) -> Checksum {
-        // A writer can craft a value with the digest of the previous one, but not with its version.
-        let versions = (0..)
-            .zip(&self.properties)
-            .filter(|(index, _)| {
-                sight == Sight::Full || !self.visibility().is_owner_only(PropertyId(*index))
-            })
-            .fold(0, |sum: u64, (_, it)| sum.wrapping_add(it.version().0));
-        checksum(
-            key,
-            [self.id.0, versions, self.digest_for(sight)]
-                .map(u64::to_le_bytes)
-                .as_flattened(),
-        )
     }
 
     /// The items of a sketch, each with its version and the hash of its content.

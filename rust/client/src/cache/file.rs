@@ -6,19 +6,18 @@
 
 use std::collections::BTreeSet;
 
+use siphasher::sip::SipHasher13;
 use synced_protocol::{
-    cache::{Checksum, checksum},
     control::{PROTOCOL_VERSION, decode, encode},
     id::NodeId,
     limits::MAX_FRAME_BYTES,
     memory::frame_weight,
     message::{Game, ServerMessage, SnapshotPart},
     room::RoomCode,
-    view::{Observers, Sight},
+    view::{Location, Observers, Sight},
 };
 use synced_world::{Node, World};
 
-use super::units::{CachedUnit, CachedUnits, place_of, subtree};
 use crate::limits::CACHE_FILE_BYTES_MIN;
 
 const MAGIC: [u8; 4] = *b"SYNC";
@@ -27,6 +26,8 @@ const FORMAT_VERSION: u16 = 3;
 const BLOCK_BYTES: usize = 16 * 1024;
 /// The number of tombstones in a frame. Each takes at most nine bytes.
 const TOMBSTONES_PER_FRAME: usize = MAX_FRAME_BYTES / 16;
+
+type Checksum = [u8; 8];
 
 /// Whose state a file holds.
 #[derive(Debug, Clone)]
@@ -82,19 +83,17 @@ pub enum CacheFault {
 #[derive(Debug)]
 pub struct RoomCopy {
     world: World,
-    out_of_range: Vec<CachedUnit>,
 }
 
 impl RoomCopy {
-    pub(super) fn new(world: &World, units: &CachedUnits) -> Self {
+    pub(super) fn new(world: &World) -> Self {
         Self {
             world: world.clone(),
-            out_of_range: units.newest_first(),
         }
     }
 
     /// Passes a file of at most `bytes_max` bytes to `write`, in pieces. It has no players, private
-    /// nodes or owner-only values, and lacks the oldest units if they do not fit.
+    /// nodes or owner-only values, and lacks the units that do not fit.
     ///
     /// Returns `None` if the rest does not fit, or is too small to be worth a round trip. The
     /// pieces must then be discarded.
@@ -123,23 +122,13 @@ impl RoomCopy {
         }
         let (base, units) = self.split();
         write_group(&mut |bytes| file.append(bytes), base)?;
-        let in_range = units
-            .into_iter()
-            .map(|unit| subtree(world, unit).collect::<Vec<_>>());
-        let others = self
-            .out_of_range
-            .iter()
-            .filter(|unit| world.node(unit.top()).is_none());
-        for nodes in in_range
-            .chain(others.map(|unit| unit.public_nodes().collect()))
-            .filter(|it| !it.is_empty())
-        {
+        for top in units {
             let mut unit = Vec::new();
             let mut collect = |bytes: &[u8]| {
                 unit.extend_from_slice(bytes);
                 Some(())
             };
-            write_group(&mut collect, nodes)?;
+            write_group(&mut collect, subtree(world, top).collect())?;
             if file.append(&unit).is_none() {
                 break;
             }
@@ -249,8 +238,8 @@ fn write_part(append: &mut impl FnMut(&[u8]) -> Option<()>, part: SnapshotPart) 
 pub struct CachedRoom {
     nodes: Vec<Node>,
     despawned: Vec<NodeId>,
-    /// The newest first.
-    units: Vec<CachedUnit>,
+    /// The nodes of each unit that has a position.
+    units: Vec<Vec<Node>>,
 }
 
 impl CachedRoom {
@@ -293,22 +282,50 @@ impl CachedRoom {
         Some(Self {
             nodes: groups.next()?,
             despawned,
-            units: groups.map(CachedUnit::public).collect::<Option<_>>()?,
+            units: groups.collect(),
         })
     }
 
-    /// Returns the world that a player probably has in view, and adds the other units to `units`.
-    /// `observers` is `None` if every unit is in range.
-    pub(super) fn into_world(self, observers: Option<Observers>, units: &mut CachedUnits) -> World {
-        let is_near =
-            |unit: &CachedUnit| observers.is_none_or(|observers| unit.distance(&observers) <= 1.0);
-        let (near, far): (Vec<_>, Vec<_>) = self.units.into_iter().partition(is_near);
-        far.into_iter().rev().for_each(|unit| units.add(unit));
+    /// Returns the world that a player probably has in view. `observers` is `None` if every unit is
+    /// in range.
+    pub(super) fn into_world(self, observers: Option<Observers>) -> World {
+        let is_near = |(position, radius)| {
+            observers.is_none_or(|observers| {
+                observers
+                    .distance_to(position)
+                    .is_some_and(|distance| distance <= radius)
+            })
+        };
+        let near = self
+            .units
+            .into_iter()
+            .filter(|unit| unit.first().and_then(place_of).is_some_and(is_near));
         World::of_cached(
-            self.nodes
-                .into_iter()
-                .chain(near.into_iter().flat_map(CachedUnit::into_nodes)),
+            self.nodes.into_iter().chain(near.flatten()),
             &self.despawned,
         )
     }
+}
+
+fn checksum(key: u64, bytes: &[u8]) -> Checksum {
+    SipHasher13::new_with_keys(key, 0).hash(bytes).to_le_bytes()
+}
+
+/// Returns a node's position and radius, in meters.
+fn place_of(node: &Node) -> Option<([f32; 3], f32)> {
+    match node.location()? {
+        Location::At(position) => Some((position, node.visibility().radius()?)),
+        Location::With(_) | Location::InHand(..) => None,
+    }
+}
+
+/// Returns a node and its descendants, in the order in which a server sends them.
+fn subtree(world: &World, top: NodeId) -> impl Iterator<Item = &Node> {
+    let mut stack = vec![top];
+    std::iter::from_fn(move || {
+        // The root is no node, and listing its children would cost as much as the world.
+        let node = world.node(stack.pop()?)?;
+        stack.extend(world.children(node.id()));
+        Some(node)
+    })
 }

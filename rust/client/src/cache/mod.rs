@@ -1,9 +1,8 @@
-//! Keeps what a player has seen, so that a return to a room or a unit transfers only what differs.
+//! Keeps what a player has seen, so that a return to a room transfers only what differs.
 //!
 //! Cached state reaches the game only after the server has confirmed that it is current.
 
 mod file;
-mod units;
 
 use std::fmt;
 
@@ -15,7 +14,6 @@ use synced_protocol::{
 use synced_world::World;
 
 pub use self::file::{CacheFault, CacheLabel, CachedRoom, RoomCopy};
-pub(crate) use self::units::CachedUnits;
 
 /// The time from a join to the first save, and the shortest time between two saves during play.
 const SAVE_INTERVAL_MIN: Micros = Micros::from_secs(10);
@@ -42,8 +40,8 @@ pub(crate) struct DeviceCache {
     store: Option<Box<dyn RoomStore>>,
     /// When the room was last saved, or else joined.
     saved_at: Micros,
-    /// The world's digest and the version of the units at the last save.
-    saved: Option<(u64, u32)>,
+    /// The world's digest at the last save.
+    saved: Option<u64>,
 }
 
 impl DeviceCache {
@@ -67,22 +65,16 @@ impl DeviceCache {
             .is_some_and(|store| store.rooms().into_iter().any(fits))
     }
 
-    /// Returns the stored part of a room that is probably in view, and adds the rest to `units`.
+    /// Returns the stored part of a room that is probably in view.
     /// `observers` is `None` if every unit is in range.
     pub(crate) fn load(
         &mut self,
         now: Micros,
         room: Option<RoomCode>,
         observers: Option<Observers>,
-        units: &mut CachedUnits,
     ) -> Option<World> {
         self.saved_at = now;
-        Some(
-            self.store
-                .as_mut()?
-                .load(room)?
-                .into_world(observers, units),
-        )
+        Some(self.store.as_mut()?.load(room)?.into_world(observers))
     }
 
     /// Whether it is time to save during play. The system may end a game without notice while its
@@ -98,20 +90,14 @@ impl DeviceCache {
 
     /// Saves a room if it has changed since the last save. A hosted world ends with its host's
     /// game.
-    pub(crate) fn save(
-        &mut self,
-        now: Micros,
-        room: Option<RoomCode>,
-        world: &World,
-        units: &CachedUnits,
-    ) {
+    pub(crate) fn save(&mut self, now: Micros, room: Option<RoomCode>, world: &World) {
         self.saved_at = now;
-        let state = Some((world.digest(), units.version()));
+        let state = Some(world.digest());
         if let Some(store) = &mut self.store
             && std::mem::replace(&mut self.saved, state) != state
             && !world.is_hosted()
         {
-            store.save(room, RoomCopy::new(world, units));
+            store.save(room, RoomCopy::new(world));
         }
     }
 }

@@ -206,7 +206,6 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
             format!("{path} (an edit of {bytes} bytes)")
         }
         ViewChange::Enter(_) => "spawned, or entered the view".to_owned(),
-        ViewChange::Recall { count, .. } => format!("{count} cached nodes entered the view"),
         ViewChange::Leave(_) => "left the view".to_owned(),
         ViewChange::Despawn(_) => "despawned".to_owned(),
         ViewChange::EndScene(_) => "a scene was unloaded".to_owned(),

@@ -1,6 +1,6 @@
-//! Loads and saves the session's room, and claims cached units.
+//! Loads and saves the session's room.
 
-use synced_protocol::{link::ConnectionId, message::Welcome};
+use synced_protocol::message::Welcome;
 
 use super::Session;
 use crate::cache::{DeviceCache, RoomStore};
@@ -15,9 +15,7 @@ impl Session {
     pub(super) fn load_room(&mut self, welcome: &Welcome) {
         if self.replica.is_none() && self.offered.is_none() && self.repairs.accepts_patch() {
             let observers = (!welcome.has_all_in_range).then(|| self.observers.current());
-            self.offered = self
-                .device
-                .load(self.now, self.room.code(), observers, &mut self.units);
+            self.offered = self.device.load(self.now, self.room.code(), observers);
             self.meter.counters.nodes_offered = self
                 .offered
                 .as_ref()
@@ -29,21 +27,7 @@ impl Session {
         if let Some(world) = &self.replica
             && !self.events.is_out_of_memory()
         {
-            self.device
-                .save(self.now, self.room.code(), world, &self.units);
+            self.device.save(self.now, self.room.code(), world);
         }
-    }
-
-    /// Reports the observers, behind the claims for the units near them.
-    pub(super) fn send_observers(&mut self, connection: ConnectionId) {
-        let Some(world) = &self.replica else { return };
-        let report = self.observers.poll_frame(self.now);
-        let claims =
-            self.units
-                .poll_frames(self.now, &self.observers.current(), report.is_some(), world);
-        claims
-            .into_iter()
-            .chain(report)
-            .for_each(|frame| self.send_frame(connection, frame));
     }
 }

@@ -152,7 +152,6 @@ impl Session {
             earlier,
             update,
             me,
-            &mut self.units,
             &mut self.effects,
             &mut self.events,
         ) else {

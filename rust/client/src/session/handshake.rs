@@ -257,7 +257,6 @@ impl Session {
         self.presence.connected();
         self.voice.connected();
         self.observers.connected();
-        self.units.connected();
         self.update_parts = UpdateParts::default();
         self.backoff.connected(self.now);
         if self.replica.as_ref().is_some_and(World::is_hosted) {

@@ -52,7 +52,7 @@ pub use self::predicted_rules::PredictedRules;
 use self::standby_backoff::StandbyBackoff;
 use crate::{
     backoff::Backoff,
-    cache::{CachedUnits, DeviceCache},
+    cache::DeviceCache,
     clock::ClockSync,
     cluster_view::ClusterView,
     command::SessionCommand,
@@ -98,7 +98,6 @@ pub struct Session {
     /// A world from an earlier session, until the first one has arrived.
     offered: Option<World>,
     device: DeviceCache,
-    units: CachedUnits,
     transfer: WorldTransfer,
     repairs: Repairs,
     backoff: Backoff,
@@ -199,7 +198,7 @@ struct Identity {
 
 impl Session {
     /// Creates a session that connects as soon as it is driven. `key` must be random and unique to
-    /// this session. `seed` seeds the backoff jitter and the checksums of cached units.
+    /// this session. `seed` seeds the backoff jitter.
     #[must_use]
     pub fn new(config: SessionConfig, key: JoinKey, seed: u64) -> Self {
         Self {
@@ -208,7 +207,6 @@ impl Session {
             downstream: Downstream::new(config.playout),
             room: RoomChoice::new(config.room.clone()),
             observers: ObserverReports::new(config.observers),
-            units: CachedUnits::new(config.cache_bytes, seed),
             config,
             device_key: None,
             key,
@@ -338,7 +336,6 @@ impl Session {
     }
 
     fn emit_stats(&mut self) {
-        self.meter.counters.nodes_recalled = self.units.recalled_nodes();
         let mut stats = self.meter.stats();
         stats.live = self.live_stats();
         if let Some(world) = &self.replica {
@@ -391,7 +388,9 @@ impl Session {
                 if let Some(frame) = self.presence.poll_frame(self.now) {
                     self.send_frame(connection, frame);
                 }
-                self.send_observers(connection);
+                if let Some(frame) = self.observers.poll_frame(self.now) {
+                    self.send_frame(connection, frame);
+                }
                 if self.device.is_due(self.now, self.presence.is_away()) {
                     self.save_room();
                 }

@@ -120,15 +120,12 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
     if let Some(rules) = predicted {
         session.predict_by(rules);
     }
-    if let Some(folder) = route
-        .cache_dir
-        .clone()
-        .filter(|_| route.config.cache_bytes > 0)
+    if let Some(folder) = route.cache_dir.clone().filter(|_| route.cache_bytes > 0)
         && let Some(server) = route.server_name()
     {
         session.cache_in(Box::new(RoomFiles::new(
             folder,
-            route.config.cache_bytes,
+            route.cache_bytes,
             route.config.game.clone(),
             server,
             memory.clone(),
@@ -240,8 +237,6 @@ fn embedded_server(
     config.push.local_delta_max_count = session.live.push.local_delta_max_count;
     config.push.global_data_update_interval = session.live.push.global_data_update_interval;
     session.host_token = Some(host_token);
-    // A host loses nothing by receiving nodes from its own process.
-    session.cache_bytes = 0;
     server_log::collect();
     let mut server = start_server(config, saved)?;
     server.set_rules(&session.game, options.mods);
@@ -301,6 +296,7 @@ fn near_route(
         config,
         mods: Vec::new(),
         cache_dir: None,
+        cache_bytes: 0,
     }
 }
 

@@ -64,7 +64,6 @@ fn every_limit_in_the_specification_matches_the_code() {
         limits::MAX_UNSUBSCRIBED_NODES,
         limits::MAX_LISTED_PLAYERS,
         limits::MAX_OBSERVERS,
-        limits::MAX_CLAIMED_NODES,
         limits::MAX_COORDINATE_M,
         limits::MAX_SKETCH_CELLS,
         limits::MAX_TREE_DEPTH,

@@ -21,7 +21,7 @@ fn a_report_and_its_outcome_match_golden_bytes() {
         token: ResumeToken([9; 24]),
         report: report.clone(),
     };
-    let bytes = format!("0e 00 {} 05 07 02 676f", "09".repeat(24));
+    let bytes = format!("0b 00 {} 05 07 02 676f", "09".repeat(24));
     assert_frame(&ClientMessage::LateReport(Box::new(late)), &bytes);
     assert_frame(&ClientMessage::Report(Box::new(report)), "0d 05 07 02 676f");
     assert_frame(&ServerMessage::Reported { number, outcome }, "0d 05 04");

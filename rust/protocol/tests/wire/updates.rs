@@ -1,7 +1,6 @@
 //! Golden bytes of updates, and of the messages that shape a view.
 
 use synced_protocol::{
-    cache::Claim,
     control,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -172,7 +171,7 @@ fn each_view_change_matches_golden_bytes() {
         (ViewChange::Muted(PLAYER, true), &["12 07 01"]),
         (
             ViewChange::Whereabouts(PLAYER, whereabouts()),
-            &["13 07 01 0161 02 01 02 0162 03 04 0163"],
+            &["11 07 01 0161 02 01 02 0162 03 04 0163"],
         ),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
@@ -184,14 +183,6 @@ fn each_view_change_matches_golden_bytes() {
                 edit: appended(),
             },
             &["10 03 04 02  08 040465 c90102 0221"],
-        ),
-        (
-            ViewChange::Recall {
-                copy: 9,
-                first: 2,
-                count: 40,
-            },
-            &["11 09 02 28"],
         ),
     ];
     for (change, golden) in changes {
@@ -352,19 +343,6 @@ fn observers_are_limited_in_number_and_range() {
     assert_eq!(
         control::decode(&hex(&hostile)),
         Ok(ClientMessage::Observe(Observers::new([[0.0; 3]; 4])))
-    );
-}
-
-#[test]
-fn a_claim_lists_its_checksums() {
-    let claims = vec![Claim {
-        unit: NODE,
-        copy: 9,
-        nodes: vec![synced_protocol::cache::checksum(0, b"")],
-    }];
-    assert_frame(
-        &ClientMessage::Cached { key: 5, claims },
-        "0b 05 01  03 09 01 2c530c1562a7fbd1",
     );
 }
 

@@ -22,9 +22,7 @@ use super::{
     packet_loss::LossMeters,
     subscriptions::UnsubscribedNodes,
 };
-use crate::config::{
-    CLAIM_BYTES, CLAIM_FRAME_BYTES, Limits, REDIRECT_DELAY_MAX, SKETCH_FRAME_BYTES_MIN,
-};
+use crate::config::{Limits, REDIRECT_DELAY_MAX, SKETCH_FRAME_BYTES_MIN};
 
 /// The state of one client connection.
 #[derive(Debug)]
@@ -219,11 +217,6 @@ impl Connection {
                     self.unsubscribed.insert(node);
                 }
                 Ok(is_resumed.then_some(ClientEvent::Subscribed(id, node)))
-            }
-            ClientMessage::Cached { key, claims } => {
-                self.limits
-                    .charge_bytes(now, CLAIM_FRAME_BYTES + CLAIM_BYTES * claims.len())?;
-                Ok(Some(ClientEvent::Cached(id, key, claims)))
             }
             ClientMessage::Sketch(cells) => {
                 self.limits

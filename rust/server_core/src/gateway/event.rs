@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    cache::Claim,
     id::{ClientSeq, NodeId, PlayerId},
     link::ConnectionId,
     live::{LiveDatagram, Positions},
@@ -66,8 +65,6 @@ pub(crate) enum ClientEvent {
     Observed(ConnectionId),
     /// The player wants the live data of a node again.
     Subscribed(ConnectionId, NodeId),
-    /// The player has units in its cache, whose checksums have this key.
-    Cached(ConnectionId, u64, Vec<Claim>),
     Sketch(ConnectionId, SketchCells),
     /// The player's world differs from its view.
     Repair(ConnectionId, Occasion),

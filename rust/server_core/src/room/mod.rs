@@ -414,7 +414,6 @@ impl Room {
             ClientEvent::Sketch(id, cells) => self.join_snapshots.on_cells(id, &cells, io),
             ClientEvent::Repair(id, occasion) => self.join_snapshots.on_repair(id, occasion, io),
             ClientEvent::Observed(id) => self.views.on_observed(io.now, id),
-            ClientEvent::Cached(id, key, claims) => self.views.on_cached(id, key, claims),
             ClientEvent::Voice(id, player, settings) => {
                 self.live.on_blocked(id, &settings.blocked);
                 self.voice.on_settings(id, player, settings)

@@ -1,4 +1,4 @@
-//! Returning to a room or a unit with a cache.
+//! Returning to a room with a cache.
 
 use std::{
     collections::BTreeMap,
@@ -11,15 +11,14 @@ use synced_client::{
     command::SessionCommand,
 };
 use synced_protocol::{
-    cache::Claim,
     id::{NodeId, PlayerId},
-    message::{ClientMessage, Game},
+    message::Game,
     mutation::Mutation,
     room::{RoomCode, RoomOptions, RoomRequest},
     sketch::Epsilon,
     time::Micros,
     value::Value,
-    view::{Observers, Sight, Visibility, VisibilityChange},
+    view::{Observers, Visibility},
 };
 use synced_testbed::builders::under;
 
@@ -27,10 +26,7 @@ use crate::{
     game,
     messages::{CONFIRMED, despawn, give, set, steps},
     net::{Net, client_config},
-    views::{
-        OWNER_ONLY, PRIVATE, SOON, TEN_METERS, act, assert_views, at, command, has_read, sees,
-        show, spawn, text, walk,
-    },
+    views::{OWNER_ONLY, PRIVATE, SOON, TEN_METERS, act, at, command, sees, spawn, text},
 };
 
 /// The files of one device.
@@ -66,14 +62,9 @@ impl RoomStore for Device {
 
 impl Device {
     fn join(&self, net: &mut Net, room: RoomRequest, x: f32) -> usize {
-        self.join_with(net, room, x, 1 << 24)
-    }
-
-    fn join_with(&self, net: &mut Net, room: RoomRequest, x: f32, cache_bytes: usize) -> usize {
         let name = format!("Visitor {}", net.clients().len());
         let config = SessionConfig {
             room,
-            cache_bytes,
             observers: Observers::new([[x, 0.0, 0.0]]),
             ..client_config(&name)
         };
@@ -125,131 +116,6 @@ fn build(net: &mut Net, player: usize, first: u32, x: Option<f32>) -> Vec<NodeId
         .collect()
 }
 
-/// Teleports a player. Returns the bytes that this costs, and the time until `node` is in view.
-fn teleport(net: &mut Net, player: usize, x: f32, node: NodeId) -> (usize, Micros) {
-    let (before, start) = (traffic(net, player), net.now());
-    command(
-        net,
-        player,
-        SessionCommand::Observe(Observers::new([[x, 0.0, 0.0]])),
-    );
-    net.run_until(SOON, |net| sees(net, player, node));
-    let time = net.now().since(start);
-    net.run(SOON);
-    (traffic(net, player) - before, time)
-}
-
-#[test]
-fn a_unit_returns_for_a_fraction_of_its_bytes_and_without_delay() {
-    let mut net = Net::new(3);
-    let [ann, ben] = [(); 2].map(|()| Device::default().join(&mut net, RoomRequest::Default, 0.0));
-    let nodes = build(&mut net, ann, 1, Some(100.0));
-    let (first, first_time) = teleport(&mut net, ben, 100.0, nodes[0]);
-    walk(&mut net, ben, 0.0);
-    let (unchanged, time) = teleport(&mut net, ben, 100.0, nodes[0]);
-    println!(
-        "first entry: {first} bytes in {first_time:?}, unchanged: {unchanged} bytes in {time:?}"
-    );
-    assert!(unchanged < first / 10 && time <= first_time + Micros::from_millis(1));
-    assert_views(&net);
-
-    walk(&mut net, ben, 0.0);
-    let changes = [
-        set(nodes[5], CONFIRMED, text("changed")),
-        despawn(nodes[6]),
-        show(nodes[7], VisibilityChange::Public(false)),
-        Mutation::Reparent {
-            node: nodes[8],
-            parent: under(nodes[9]),
-        },
-    ];
-    act(&mut net, ann, changes);
-    let (changed, _) = teleport(&mut net, ben, 100.0, nodes[0]);
-    assert!(changed < first / 8, "{changed}");
-    assert_views(&net);
-
-    // The claim that the previous connection has made is made again.
-    walk(&mut net, ben, 0.0);
-    walk(&mut net, ben, 89.5);
-    net.disconnect(ben);
-    net.reconnect(ben);
-    net.run(Micros::from_secs(2));
-    assert!(teleport(&mut net, ben, 100.0, nodes[0]).0 < 100);
-    assert_views(&net);
-}
-
-#[test]
-fn a_full_cache_evicts_the_oldest_unit_that_is_not_claimed() {
-    let mut net = Net::new(1);
-    let ann = Device::default().join(&mut net, RoomRequest::Default, 0.0);
-    let tops = [(1, 100.0), (201, 200.0), (401, 300.0)]
-        .map(|(first, x)| build(&mut net, ann, first, Some(x))[0]);
-    let memory: usize = net
-        .client(ann)
-        .world()
-        .nodes()
-        .map(synced_world::Node::memory_bytes)
-        .sum();
-    let ben = Device::default().join_with(&mut net, RoomRequest::Default, 0.0, memory * 5 / 6);
-    let costs = [0, 1, 2, 0, 1]
-        .map(|index| teleport(&mut net, ben, 100.0 * (index + 1) as f32, tops[index]).0);
-    assert_eq!(
-        costs.map(|bytes| bytes < costs[0] / 5),
-        [false, false, false, true, false]
-    );
-    assert_views(&net);
-}
-
-#[test]
-fn a_right_guess_of_a_hidden_value_changes_no_answer() {
-    let answer = |guesses: bool| {
-        let mut net = Net::new(1);
-        let [ann, eve] =
-            [(); 2].map(|()| Device::default().join(&mut net, RoomRequest::Default, 0.0));
-        let (unit, purse) = spawn(
-            &net,
-            ann,
-            1,
-            Visibility {
-                radius_cm: 1_000,
-                ..OWNER_ONLY
-            },
-        );
-        let (card, mut hidden) = spawn(&net, ann, 2, PRIVATE);
-        hidden.parent = under(unit);
-        act(
-            &mut net,
-            ann,
-            [
-                Mutation::Spawn(purse),
-                Mutation::Spawn(hidden),
-                at(unit, 100.0),
-                set(unit, CONFIRMED, text("secret")),
-            ],
-        );
-        let nodes = [unit, card].map(|node| {
-            net.client(ann)
-                .world()
-                .node(node)
-                .unwrap()
-                .checksum_for(Sight::Full, u64::from(guesses))
-        });
-        let claims = vec![Claim {
-            unit,
-            copy: 1,
-            nodes: nodes.to_vec(),
-        }];
-        net.act_as_client(eve, |player, _| {
-            player.inject_message(&ClientMessage::Cached { key: 1, claims })
-        });
-        walk(&mut net, eve, 100.0);
-        assert!(sees(&net, eve, unit) && !has_read(&net, eve, "secret"));
-        assert_views(&net);
-        net.received(eve).traffic.clone()
-    };
-    assert_eq!(answer(true), answer(false));
-}
-
 fn hall(name: &str) -> RoomRequest {
     RoomRequest::JoinOrCreate(Box::new(RoomOptions {
         name: name.to_owned(),
@@ -268,7 +134,7 @@ fn a_room_returns_with_its_units_however_it_is_chosen() {
     let [near, far] =
         [(201, 0.0), (401, 100.0)].map(|(first, x)| build(&mut net, ann, first, Some(x))[0]);
     let ben = device.join(&mut net, hall("hall"), 0.0);
-    let (first, (first_unit, _)) = (traffic(&net, ben), teleport(&mut net, ben, 100.0, far));
+    let first = traffic(&net, ben);
     leave(&mut net, ben);
     let code = net.client(ben).welcome().room.as_ref().unwrap().code;
     let quick = RoomRequest::QuickMatch {
@@ -294,8 +160,7 @@ fn a_room_returns_with_its_units_however_it_is_chosen() {
             .value();
         assert_eq!((value, world.nodes().len()), (&Value::Int(number), 400));
         println!("first join: {first} bytes, return: {again} bytes");
-        assert!(again < first / 15 && sees(&net, ben, near));
-        assert!(teleport(&mut net, ben, 100.0, far).0 < first_unit / 10);
+        assert!(again < first / 15 && sees(&net, ben, near) && !sees(&net, ben, far));
         leave(&mut net, ben);
     }
 

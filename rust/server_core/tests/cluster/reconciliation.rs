@@ -3,7 +3,7 @@
 use synced_client::{SessionConfig, command::SessionCommand};
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    link::{CloseCode, Logic},
+    link::CloseCode,
     message::ClientMessage,
     mutation::Mutation,
     sketch::{Epsilon, Occasion, SketchCells},
@@ -186,40 +186,6 @@ fn a_repair_survives_the_loss_of_its_connection() {
         net.client(visitor).world().digest(),
         net.client(builder).world().digest()
     );
-}
-
-#[test]
-fn a_recall_may_cross_the_withdrawal_of_its_claim() {
-    let (mut net, ..) = room(Epsilon::DEFAULT, |counter| Visibility {
-        radius_cm: 1_000 * u32::from(counter == 1),
-        ..Visibility::OPEN
-    });
-    let [near, far] = [0.0, 500.0].map(|x| Observers::new([[x, 0.0, 0.0]]));
-    let config = SessionConfig {
-        observers: near,
-        cache_bytes: 1 << 20,
-        ..client_config("Traveler")
-    };
-    let traveler = net.begin_with(config, None);
-    net.run(SOON);
-    net.act_as_client(traveler, |it, now| {
-        it.command(now, SessionCommand::Observe(far))
-    });
-    net.run(SOON);
-    // The player teleports back, and away again before the server's answer arrives.
-    net.act_as_client(traveler, |it, now| {
-        it.command(now, SessionCommand::Observe(near));
-        it.suspended = Some(Vec::new());
-    });
-    net.run(SOON);
-    net.act_as_client(traveler, |it, now| {
-        let delayed = it.suspended.take().unwrap();
-        it.command(now, SessionCommand::Observe(far));
-        delayed.into_iter().for_each(|event| it.handle(now, event));
-    });
-    net.run(SOON);
-    let received = net.received(traveler);
-    assert_eq!((received.welcomes.len(), received.left.len()), (1, 2));
 }
 
 #[test]

@@ -48,7 +48,6 @@ fn room() -> (Net, [usize; 4]) {
 
 fn join(net: &mut Net, name: &str) -> usize {
     let config = SessionConfig {
-        cache_bytes: 1 << 20,
         observers: Observers::new([[0.0; 3]]),
         ..client_config(name)
     };

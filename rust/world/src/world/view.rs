@@ -232,8 +232,6 @@ impl World {
                     .set_location(node, location.filter(|it| it.is_valid()))?;
                 effects.push(Effect::Located { node });
             }
-            // Only the client's cache can turn this into nodes.
-            ViewChange::Recall { .. } => return Err(Rejection::NodeMissing(NodeId::ROOT)),
             ViewChange::Player(ref entry) => self.put_player(entry, effects)?,
             ViewChange::Team(player, team) => {
                 self.player(player)

@@ -73,7 +73,9 @@ fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome
         bad[index] ^= 1;
         let sealed = if is_sealed { &bad } else { &good[..bad.len()] };
         let sum = sealed.chunks(16 * 1024).fold([0; 8], |sum, block| {
-            synced_protocol::cache::checksum(u64::from_le_bytes(sum), block)
+            siphasher::sip::SipHasher13::new_with_keys(u64::from_le_bytes(sum), 0)
+                .hash(block)
+                .to_le_bytes()
         });
         bad.extend(sum);
         ben.run("SyncedSession.clear_cache()")?;

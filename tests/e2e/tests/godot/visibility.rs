@@ -78,8 +78,8 @@ fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
 }
 
 #[test]
-fn a_unit_returns_from_the_cache_with_its_changes() -> Outcome {
-    let session = begin("view-cache")?;
+fn a_unit_that_returns_to_the_view_has_its_changes() -> Outcome {
+    let session = begin("view-return")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     let spawn = SPAWN_RANGED.replace("\"cart\"", "str(index), value = \"old\".repeat(100)");
     ann.run(&format!("for index in 40:\n\t{spawn}"))?;
@@ -88,26 +88,23 @@ fn a_unit_returns_from_the_cache_with_its_changes() -> Outcome {
     let count = |expected: u32| {
         format!("range(40).filter(func(it): return one(str(it)) != null).size() == {expected}")
     };
-    let walk = |ben: &mut Player, x: u32, expected: u32| -> Outcome<u64> {
+    let walk = |ben: &mut Player, x: u32, expected: u32| -> Outcome {
         ben.run(&format!("look_from({x})"))?;
         ben.until(&count(expected))?;
         ben.until(&format!(
             "SyncedSession.debug.get_stats().has(\"client\") and ({client}.world.nodes > 40) == \
              ({expected} > 0)"
-        ))?;
-        ben.get(&format!("{client}.counters.frame_bytes_received"))
+        ))
     };
-    let before = walk(&mut ben, 0, 0)?;
-    let first = walk(&mut ben, 95, 40)? - before;
-    let before = walk(&mut ben, 0, 0)?;
+    walk(&mut ben, 0, 0)?;
+    walk(&mut ben, 95, 40)?;
+    walk(&mut ben, 0, 0)?;
     ann.run("one(\"7\").value = \"new\"")?;
     catch_up(&mut ann, &mut ben)?;
     ben.run(
         "spawner().spawned.connect(func(node): world.set_meta(\"at_\" + node.label, node.value))",
     )?;
-    let second = walk(&mut ben, 95, 40)? - before;
-    println!("first entry: {first} bytes, return: {second} bytes");
-    assert!(second < first / 5, "{first}, {second}");
+    walk(&mut ben, 95, 40)?;
     assert_eq!(
         ben.get::<[String; 2]>("[world.get_meta(\"at_7\"), world.get_meta(\"at_8\")]")?,
         ["new".to_owned(), "old".repeat(100)]

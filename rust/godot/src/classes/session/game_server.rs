@@ -92,7 +92,7 @@ impl SyncedSession {
         let mut route = self.route(&url, &options, streams, room)?;
         route.config.host_token = Some(key);
         // Hidden state does not belong in the cache, and the emulated network is that of players.
-        (route.config.cache_bytes, route.conditioner) = (0, None);
+        (route.cache_bytes, route.conditioner) = (0, None);
         network::connect(route, self.state.borrow().connection.seen_before())
     }
 }

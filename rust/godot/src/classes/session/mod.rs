@@ -108,7 +108,7 @@ pub(crate) struct SyncedSession {
     live_precision: PrecisionValue,
 
     /// The size limit of the cache on this device, in MiB, from `0` to `1024`; `64` by default. The
-    /// cache holds the rooms and areas that this player has visited, so that a return downloads
+    /// cache holds the rooms that this player has visited, so that a return downloads
     /// only what has changed. The least recently used rooms are deleted first. With `0`, the cache
     /// is neither read nor written. Takes effect at the next [method connect_to_server] or [method
     /// join_room]. See also [method clear_cache].

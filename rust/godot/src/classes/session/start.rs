@@ -167,6 +167,7 @@ impl SyncedSession {
             mods: options.texts("mods")?,
             conditioner: Some(self.emulated_network.begin_session()?),
             udp_history: self.udp_history.clone(),
+            cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             cache_dir: Some(cache_dir()),
         })
     }
@@ -204,7 +205,6 @@ impl SyncedSession {
             live: streams.live,
             playout: streams.playout,
             standby_connections: standby_connections(tuning::integer("standby_connections")?)?,
-            cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             device: device_key::of_profile(options, &identity_dir())?,
             observers: self.state.with(|state| state.view.begin_session()),
             ..SessionConfig::new(self.game(), name)

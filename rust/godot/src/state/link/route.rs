@@ -21,6 +21,8 @@ pub(crate) struct Route {
     pub mods: Vec<String>,
     /// The folder of the stored rooms, or `None` for a server that a game on this machine hosts.
     pub cache_dir: Option<PathBuf>,
+    /// The size limit of the stored rooms.
+    pub cache_bytes: usize,
 }
 
 impl Route {

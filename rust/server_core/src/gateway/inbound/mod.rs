@@ -112,7 +112,6 @@ impl Gateway<'_> {
                 | ClientMessage::Observe(_)
                 | ClientMessage::Voice(_)
                 | ClientMessage::Report(_)
-                | ClientMessage::Cached { .. }
                 | ClientMessage::Sketch(_)
                 | ClientMessage::Repair { .. },
             ) => Ok(None),

@@ -3,7 +3,6 @@
 //! A room in which every node is open has no state here beyond its list of players, and sends each
 //! commit to all of them as one frame.
 
-mod claims;
 mod exposure;
 mod ranges;
 mod restricted;
@@ -13,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
-    cache::Claim,
     control::encode_update,
     error::DecodeError,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
@@ -25,7 +23,6 @@ use synced_protocol::{
 use synced_world::{Effect, Node, World};
 
 use self::{
-    claims::Claims,
     exposure::{Exposures, OPEN, Transition},
     ranges::{Seeker, Units, starts_in_range},
     restricted::RestrictedNodes,
@@ -73,7 +70,6 @@ struct Viewer {
     player: PlayerId,
     /// The units in range. The rules may hide them regardless.
     range: BTreeSet<NodeId>,
-    claims: Claims,
     is_outdated: bool,
     /// The earliest time of the next search.
     rests_until: Micros,
@@ -206,7 +202,6 @@ impl Views {
             Viewer {
                 player,
                 range,
-                claims: Claims::default(),
                 is_outdated: false,
                 rests_until: io.now,
                 skipped_commits: 0,
@@ -457,20 +452,6 @@ impl Views {
         }
     }
 
-    /// Records a player's claims. A unit that is in range has overtaken its claim.
-    pub(super) fn on_cached(&mut self, id: ConnectionId, key: u64, claims: Vec<Claim>) {
-        let Some(viewer) = self.viewers.get_mut(&id) else {
-            return;
-        };
-        for claim in claims {
-            if viewer.range.contains(&claim.unit) {
-                viewer.claims.remove(claim.unit);
-            } else {
-                viewer.claims.add(key, claim);
-            }
-        }
-    }
-
     fn invalidate(&mut self, now: Micros) {
         if self.units.len() > 0 {
             self.viewers
@@ -587,10 +568,11 @@ impl Views {
                 continue;
             }
             let changes = if enters {
-                viewer.claims.enter(unit, &nodes, work)
+                nodes
+                    .iter()
+                    .map(|(node, sight)| ViewChange::Enter(Box::new(node.entry_for(*sight))))
+                    .collect()
             } else {
-                // The client replaces its copy.
-                viewer.claims.remove(unit);
                 vec![ViewChange::Leave(unit)]
             };
             let frames = frames(Update {

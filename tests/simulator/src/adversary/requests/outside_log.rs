@@ -1,7 +1,6 @@
 //! Generates what a player sends beside its proposals: other frames, and datagrams.
 
 use synced_protocol::{
-    cache::Claim,
     id::{NodeId, PropertyId},
     input::{Detail, DetailKind, Pose},
     live::LiveWriter,
@@ -59,15 +58,7 @@ impl Requests<'_> {
                 ..VoiceSettings::default()
             }),
             11 | 12 => ClientMessage::Report(Box::new(self.report())),
-            13 => ClientMessage::Cached {
-                key: 0,
-                claims: vec![Claim {
-                    unit: self.node(),
-                    copy: 0,
-                    nodes: vec![[0; 8]],
-                }],
-            },
-            14 => ClientMessage::Sketch(SketchCells {
+            13 | 14 => ClientMessage::Sketch(SketchCells {
                 cells: vec![0; 64],
                 counts: Vec::new(),
             }),
