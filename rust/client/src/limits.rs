@@ -87,10 +87,6 @@ pub const AIM_RESEND_INTERVAL: Micros = Micros::from_millis(250);
 pub const DETAIL_WAIT_MAX: Micros = Micros::from_millis(20);
 /// A received detail is dropped if it follows the previous one of its kind more closely.
 pub const DETAIL_SPACING_MIN: Micros = Micros::from_millis(5);
-/// How long the live values of a frame wait after its proposal, for each player of the room.
-/// Relaying them costs a server about as much per receiver, and would delay the commit by that
-/// time.
-pub const PROPOSAL_HEAD_START_PER_PLAYER: Micros = Micros(35);
 /// The maximum number of live values per player. Further values are dropped and counted.
 pub const LIVE_VALUES_MAX: usize = synced_protocol::push::MAX_ALIASES;
 /// The maximum number of unsent samples per tracker. Beyond this, the oldest samples are dropped

@@ -211,11 +211,6 @@ impl Proposals {
         Some(frame)
     }
 
-    /// Whether a proposal is ready to send, ignoring the rate limits.
-    pub(crate) fn has_unsent(&self) -> bool {
-        self.next().is_some()
-    }
-
     /// Returns the time at which the next frame may be sent, or `None` if nothing is queued or the
     /// next proposal waits for a decision.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {

@@ -5,7 +5,6 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     link::ConnectionId,
     mutation::{Rejection, Transaction},
-    time::Micros,
     update::{Cause, Update},
 };
 use synced_world::Effect;
@@ -13,7 +12,6 @@ use synced_world::Effect;
 use super::{Session, prediction::Prediction};
 use crate::{
     event::{CommitEnd, SessionEvent},
-    limits::PROPOSAL_HEAD_START_PER_PLAYER,
     proposals::NeverSent,
     replica::{self, UpdateParts},
 };
@@ -28,16 +26,6 @@ impl Session {
             }
             self.send_frame(connection, frame);
         }
-    }
-
-    /// How long the live values of the current frame wait for its proposals.
-    pub(super) fn proposal_head_start(&self) -> Micros {
-        let world = self
-            .replica
-            .as_ref()
-            .filter(|_| self.proposals.has_unsent());
-        let players = world.map_or(0, |world| world.players().len());
-        Micros(PROPOSAL_HEAD_START_PER_PLAYER.0 * players as u64)
     }
 
     pub(super) fn send_interests(&mut self, connection: ConnectionId) {

@@ -280,9 +280,7 @@ impl Session {
             SessionCommand::AttachTracker { node, feed } => self.attach(node, feed),
             SessionCommand::DetachTracker { node } => self.upstream.detach(node),
             SessionCommand::Interest { node, wanted } => self.interests.set(node, wanted),
-            SessionCommand::EndFrame => self
-                .upstream
-                .end_frame(self.now, self.proposal_head_start()),
+            SessionCommand::EndFrame => self.upstream.end_frame(self.now),
             SessionCommand::Send(message) => self.queue_message(message),
             SessionCommand::AttachVoice(feed) => self.voice.attach(feed),
             SessionCommand::SetVoice(settings) => self.voice.set_settings(*settings),

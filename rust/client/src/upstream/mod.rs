@@ -139,8 +139,8 @@ impl Upstream {
     }
 
     /// Records the end of the game's frame. Samples that are taken once per frame leave now. The
-    /// frame's values wait only for `wait`, or if they can share a packet with the next samples.
-    pub(crate) fn end_frame(&mut self, now: Micros, wait: Micros) {
+    /// frame's values wait only if they can share a packet with the next samples.
+    pub(crate) fn end_frame(&mut self, now: Micros) {
         if now.since(self.frame_sent_at) + FRAME_EARLY_MAX >= self.pace(now)
             && self.trackers.iter().any(TrackerSender::has_sample_of_frame)
         {
@@ -149,7 +149,7 @@ impl Upstream {
         let is_tick_near =
             !self.trackers.is_empty() && self.tick_at <= now + self.config.push.local_delta_max_age;
         if !is_tick_near {
-            self.values.complete_at(now + wait);
+            self.values.complete();
         }
     }
 

@@ -35,9 +35,8 @@ pub(super) struct OwnValues {
     scratch: Vec<u8>,
     /// The interval between two values that is short enough for every receiver.
     interval: Micros,
-    /// The time from which the changes count as complete, if the game's frame has ended since the
-    /// last one.
-    complete_at: Option<Micros>,
+    /// Whether the game's frame has ended since the last change.
+    batch: Batch,
 }
 
 #[derive(Debug)]
@@ -58,7 +57,7 @@ impl OwnValues {
             writer: ValueWriter::default(),
             scratch: Vec::new(),
             interval: Micros::ZERO,
-            complete_at: None,
+            batch: Batch::Open,
         }
     }
 
@@ -88,7 +87,7 @@ impl OwnValues {
         };
         self.sender
             .changed(now, name(key), Detail { level: 0, interval });
-        self.complete_at = None;
+        self.batch = Batch::Open;
         true
     }
 
@@ -141,9 +140,9 @@ impl OwnValues {
         }
     }
 
-    /// Lets the values leave at `at`, without waiting for further changes.
-    pub(super) fn complete_at(&mut self, at: Micros) {
-        self.complete_at.get_or_insert(at);
+    /// Lets the values leave without waiting for further changes.
+    pub(super) const fn complete(&mut self) {
+        self.batch = Batch::Complete;
     }
 
     pub(super) fn on_ack(&mut self, now: Micros, ack: Ack) {
@@ -188,12 +187,7 @@ impl OwnValues {
 
     /// The time at which the waiting values must be sent.
     pub(super) fn flush_at(&self) -> Option<Micros> {
-        let latest = self.sender.flush_at(Batch::Open)?;
-        let Some(complete_at) = self.complete_at else {
-            return Some(latest);
-        };
-        let earliest = self.sender.flush_at(Batch::Complete)?;
-        Some(earliest.max(complete_at).min(latest))
+        self.sender.flush_at(self.batch)
     }
 
     /// Returns the next datagram of values that are due.

@@ -4,15 +4,11 @@ use crate::common::{
     paint,
     scripted::{ME, ScriptedServer},
 };
-use synced_client::{
-    command::SessionCommand, config::LiveConfig, limits::PROPOSAL_HEAD_START_PER_PLAYER,
-    teleport::TeleportMark,
-};
+use synced_client::{command::SessionCommand, config::LiveConfig, teleport::TeleportMark};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PropertyId},
     link::{Event, Output},
     live::Datagram,
-    time::Micros,
     value::Value,
 };
 
@@ -58,7 +54,7 @@ fn live(script: &ScriptedServer) -> usize {
 }
 
 #[test]
-fn live_values_are_sent_at_once_unless_their_frame_has_an_earlier_proposal() {
+fn live_values_are_sent_at_once_and_together_with_the_proposals_of_their_frame() {
     let age = LiveConfig::default().push.local_delta_max_age;
     let mut script = ScriptedServer::up();
     script.now = script.now + age;
@@ -67,12 +63,5 @@ fn live_values_are_sent_at_once_unless_their_frame_has_an_earlier_proposal() {
 
     script.now = script.now + age + age;
     frame(&mut script, true);
-    assert_eq!((script.proposed(), live(&script)), (vec![1], 0));
-    // The scripted room has two players.
-    script.now = script.now + Micros(2 * PROPOSAL_HEAD_START_PER_PLAYER.0 - 1);
-    script.event(Event::Woken);
-    assert_eq!(live(&script), 0);
-    script.now = script.now + Micros(1);
-    script.event(Event::Woken);
-    assert_eq!(live(&script), 1);
+    assert_eq!((script.proposed(), live(&script)), (vec![1], 1));
 }

@@ -68,7 +68,7 @@ impl UpstreamTest {
     }
 
     fn end_frame(&mut self) {
-        self.upstream.end_frame(self.now, Micros::ZERO);
+        self.upstream.end_frame(self.now);
     }
 
     /// Polls at each deadline until `end`.
