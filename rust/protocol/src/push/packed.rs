@@ -96,7 +96,14 @@ impl Packed {
         }
     }
 
-    pub(super) fn take(bits: &mut BitReader<'_>) -> Result<Self, DecodeError> {
+    /// Returns a value's buffer to where [`Self::take`] got it.
+    pub(super) fn recycle(self, spare: &mut Vec<u8>) {
+        if let Content::Bytes(bytes) = self.0 {
+            *spare = bytes;
+        }
+    }
+
+    pub(super) fn take(bits: &mut BitReader<'_>, spare: &mut Vec<u8>) -> Result<Self, DecodeError> {
         if bits.take(1)? == 1 {
             return Numbers::take(bits).map(Self::from);
         }
@@ -105,7 +112,8 @@ impl Packed {
         if length > limit {
             return Err(DecodeError::TooLong { what, limit });
         }
-        Ok(Self(Content::Bytes(bits.take_bytes(length)?.to_vec())))
+        bits.take_bytes(length)?.clone_into(spare);
+        Ok(Self(Content::Bytes(std::mem::take(spare))))
     }
 }
 

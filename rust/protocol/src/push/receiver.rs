@@ -15,6 +15,9 @@ use crate::{bits::BitReader, error::DecodeError, time::Micros, value::Value};
 
 /// This many bytes are acknowledged at once: recent baselines then save more than the packet costs.
 const ACK_AT_ONCE_BYTES: usize = 512;
+/// Values that are always sent whole gain nothing from a baseline. They count only enough to keep
+/// their datagrams within the range of an acknowledgement.
+const WHOLE_BYTES_PER_BYTE: usize = 32;
 /// The shortest time between two acknowledgements, which count against the rate of datagrams.
 const ACK_INTERVAL_MIN: Micros = Micros::from_millis(12);
 
@@ -31,6 +34,8 @@ pub struct ValueReceiver {
     ack_at: Option<Micros>,
     acked_at: Micros,
     unacked_bytes: usize,
+    /// Holds each string, array or dictionary while it is passed on.
+    spare: Vec<u8>,
     /// The sender's current round of the refresh, and the earliest time for the next one.
     comparison: Option<Comparison>,
     next_round_at: Micros,
@@ -82,7 +87,7 @@ impl ValueReceiver {
             BitReader::new(datagram.body),
             Context::new(datagram.sent_at),
         );
-        let mut is_complete = true;
+        let (mut is_complete, mut whole_bytes) = (true, 0);
         while let Some(header) = context.take(&mut bits)? {
             let alias = self
                 .aliases
@@ -93,7 +98,7 @@ impl ValueReceiver {
                 return Ok(());
             };
             let packed = match alias.map(|alias| &alias.banks[usize::from(header.bank)]) {
-                _ if !header.is_delta => Packed::take(&mut bits)?,
+                _ if !header.is_delta => Packed::take(&mut bits, &mut self.spare)?,
                 Some((kept_in, Some(baseline))) if is_after(sequence, *kept_in) => {
                     baseline.take_difference(&mut bits)?.into()
                 }
@@ -121,9 +126,12 @@ impl ValueReceiver {
                 },
                 value,
             );
+            whole_bytes += packed.heap_bytes();
+            packed.recycle(&mut self.spare);
         }
         if is_complete {
-            self.acknowledge(now, datagram);
+            let bytes = datagram.entry_bytes() - whole_bytes + whole_bytes / WHOLE_BYTES_PER_BYTE;
+            self.acknowledge(now, sequence, bytes);
         }
         Ok(())
     }
@@ -217,9 +225,9 @@ impl ValueReceiver {
         is_newest
     }
 
-    fn acknowledge(&mut self, now: Micros, datagram: &ValuesDatagram<'_>) {
-        self.ack.insert(datagram.sequence);
-        self.unacked_bytes += datagram.entry_bytes();
+    fn acknowledge(&mut self, now: Micros, sequence: u32, bytes: usize) {
+        self.ack.insert(sequence);
+        self.unacked_bytes += bytes;
         let at = if self.unacked_bytes >= ACK_AT_ONCE_BYTES {
             now.max(self.acked_at + ACK_INTERVAL_MIN)
         } else {

@@ -20,7 +20,10 @@ fn again(value: &Value, precision: Precision) -> Option<(Value, usize)> {
     packed.put(&mut bits);
     bits.finish();
     let mut bits = BitReader::new(&bytes);
-    assert_eq!(Packed::take(&mut bits).as_ref(), Ok(&packed));
+    assert_eq!(
+        Packed::take(&mut bits, &mut Vec::new()).as_ref(),
+        Ok(&packed)
+    );
     assert_eq!(bits.finish(), Ok(()));
     Some((packed.value().unwrap(), bytes.len()))
 }
@@ -158,7 +161,8 @@ proptest! {
     ) {
         bytes[0] = bytes[0] & 0xf0 | kind << 1 | 1;
         if let Ok(value) = Packed::take(
-            &mut BitReader::new(&bytes)
+            &mut BitReader::new(&bytes),
+            &mut Vec::new(),
         ).and_then(|packed| packed.value()) {
             let text = format!("{value:?}");
             prop_assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
