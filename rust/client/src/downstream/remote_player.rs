@@ -3,7 +3,12 @@
 use synced_protocol::{input::Level, live::Loss, time::Micros};
 
 use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
-use crate::{config::PlayoutConfig, inspection::Waits, playout::PlayoutDelay, stats::Counters};
+use crate::{
+    config::PlayoutConfig,
+    inspection::Waits,
+    playout::{PlayoutDelay, WhenLate},
+    stats::Counters,
+};
 
 /// How long the notice of a coarser level holds. Servers repeat it until the level changes.
 const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
@@ -73,12 +78,14 @@ impl RemotePlayer {
         }
     }
 
-    /// Records the lateness of a moving stream, and returns the playout delay if it has changed.
+    /// Records the lateness of moving trackers, and returns the playout delay if it has changed.
     pub(super) fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
         if self.is_first {
             return None;
         }
-        self.value_arrived(now, lateness)
+        self.delay
+            .arrived(now, lateness - self.level.delay(), WhenLate::Continues);
+        self.changed_delay(now)
     }
 
     /// Records that the player's trackers arrive at a reduced level, `transit` after they were
@@ -140,7 +147,8 @@ impl RemotePlayer {
 
     /// Like [`Self::arrived`], for live values, which have datagrams of their own.
     pub(super) fn value_arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
-        self.delay.arrived(now, lateness - self.level.delay());
+        self.delay
+            .arrived(now, lateness - self.level.delay(), WhenLate::Stops);
         self.changed_delay(now)
     }
 

@@ -5,7 +5,7 @@ use synced_protocol::time::Micros;
 /// Arrivals are grouped into periods, so that the burst after a stall counts only once.
 const PERIOD: Micros = Micros::from_millis(125);
 /// A period of a slow stream lasts until it has this many arrivals.
-const PERIOD_ARRIVALS_MIN: usize = 4;
+const PERIOD_ARRIVALS_MIN: u64 = 4;
 /// The number of periods from which the jitter is taken, which is three seconds.
 const PERIODS: usize = 24;
 /// The worst one in this many periods is ignored, because a stall is not typical of the network.
@@ -17,19 +17,36 @@ const MARGIN: Micros = Micros(1_000);
 /// The smallest change that is reported.
 const CHANGE_MIN: Micros = Micros(500);
 
+/// The end of a stall that trackers bridge by prediction instead of waiting for it. With more, a
+/// fast hand visibly slows down and leaps.
+const BRIDGED_MAX: Micros = Micros::from_millis(20);
+/// Jitter up to this is always waited for. That costs little, and covers repeated samples.
+const AWAITED_MIN: Micros = Micros::from_millis(16);
+
+/// What a stream shows while its next data is late.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WhenLate {
+    /// A tracker has velocities, and is predicted.
+    Continues,
+    Stops,
+}
+
 /// Recommends a playout delay for one player's streams.
 ///
 /// The *lateness* of an arrival is the time from the previous newest timestamp to that arrival. The
 /// delay is the sum of two parts. The least lateness is that of the path, and is followed within
-/// two periods in both directions. The jitter above it counts if it recurs, as on Wi-Fi.
+/// two periods in both directions. The jitter above it counts if it recurs.
+///
+/// On Wi-Fi, most arrivals are on time, and a few are late by a whole stall. Waiting for those
+/// would make every frame late, so while only trackers move, the delay covers a part of a stall.
 #[derive(Debug)]
 pub(crate) struct PlayoutDelay {
     max: Micros,
     /// The last `count` complete periods, newest first.
     periods: [Period; PERIODS],
     count: usize,
-    /// The current period, its earliest end, and the number of its arrivals.
-    open: Option<(Period, Micros, usize)>,
+    /// The current period and its earliest end.
+    open: Option<(Period, Micros)>,
     delay: Option<Micros>,
     jitter: Micros,
 }
@@ -39,6 +56,9 @@ pub(crate) struct PlayoutDelay {
 struct Period {
     least: Micros,
     most: Micros,
+    sum: Micros,
+    arrivals: u64,
+    has_stopping_stream: bool,
 }
 
 impl PlayoutDelay {
@@ -65,10 +85,10 @@ impl PlayoutDelay {
     }
 
     /// Records that data from a moving stream arrived at `now` with this lateness.
-    pub(crate) fn arrived(&mut self, now: Micros, lateness: Micros) {
+    pub(crate) fn arrived(&mut self, now: Micros, lateness: Micros, when_late: WhenLate) {
         // Session time can step back after a failover.
-        let ended = self.open.take_if(|(_, end, arrivals)| {
-            (now >= *end || end.since(now) > PERIOD) && *arrivals >= PERIOD_ARRIVALS_MIN
+        let ended = self.open.take_if(|(period, end)| {
+            (now >= *end || end.since(now) > PERIOD) && period.arrivals >= PERIOD_ARRIVALS_MIN
         });
         if let Some((period, ..)) = ended {
             self.periods.rotate_right(1);
@@ -78,11 +98,12 @@ impl PlayoutDelay {
         }
         let first = Period {
             least: lateness,
-            most: lateness,
+            ..Period::default()
         };
-        let (period, _, arrivals) = self.open.get_or_insert((first, now + PERIOD, 0));
+        let (period, _) = self.open.get_or_insert((first, now + PERIOD));
         (period.least, period.most) = (period.least.min(lateness), period.most.max(lateness));
-        *arrivals += 1;
+        (period.sum, period.arrivals) = (period.sum + lateness, period.arrivals + 1);
+        period.has_stopping_stream |= when_late == WhenLate::Stops;
     }
 
     fn recommend(&mut self) {
@@ -95,11 +116,26 @@ impl PlayoutDelay {
         // peaks of one height, which need no reserve.
         let peak = |ignored| self.greatest(PERIODS, ignored, |it| it.most - it.least);
         let reserve = Micros(self.jitter.0 / 8).min(peak(1) - peak(stalls + 1));
-        let needed = (path + self.jitter + reserve + MARGIN).min(self.max);
+        let needed = (path + self.jitter + reserve + MARGIN - self.bridged()).min(self.max);
         let is_kept = |delay: &Micros| {
             needed.since(*delay) < CHANGE_MIN && delay.since(needed) < CHANGE_MIN + reserve
         };
         self.delay = self.delay.filter(is_kept).or(Some(needed));
+    }
+
+    /// Returns the part of the jitter that is left to prediction.
+    fn bridged(&self) -> Micros {
+        if self.periods.iter().any(|period| period.has_stopping_stream) {
+            return Micros::ZERO;
+        }
+        // Jitter that affects all arrivals stays within three times its mean. Stalls exceed that.
+        let mean = |period: Period| Micros(period.sum.0 / period.arrivals.max(1)) - period.least;
+        let even = Micros(
+            3 * self
+                .greatest(RECENT_PERIODS, self.count.min(RECENT_PERIODS) / 2, mean)
+                .0,
+        );
+        (self.jitter - even.max(AWAITED_MIN)).min(BRIDGED_MAX)
     }
 
     /// Returns the greatest value of the `latest` periods, apart from up to `ignored` greater ones.
@@ -133,6 +169,7 @@ mod tests {
         sent_at: Micros,
         now: Micros,
         random: Random,
+        when_late: WhenLate,
         /// The total time for which the buffer was empty.
         empty: Micros,
     }
@@ -145,6 +182,7 @@ mod tests {
                 sent_at: Micros::from_secs(1_000),
                 now: Micros::ZERO,
                 random: Random::new(7, Purpose::Network),
+                when_late: WhenLate::Stops,
                 empty: Micros::ZERO,
             };
             assert_eq!(stream.run(500, 20, 0), NORMAL);
@@ -161,7 +199,8 @@ mod tests {
                 self.now = last.max(self.sent_at + ms(transit) + jitter);
                 let missed = self.slew.shown_at(self.now).since(before);
                 self.empty = self.empty + missed.min(self.now - last);
-                self.estimator.arrived(self.now, self.now - before);
+                self.estimator
+                    .arrived(self.now, self.now - before, self.when_late);
                 if let Some(delay) = self.estimator.delay() {
                     self.slew.aim(self.now, delay);
                 }
@@ -207,6 +246,23 @@ mod tests {
         }
         // This is 0.5 % of the time.
         assert!(stream.empty < ms(400), "{:?}", stream.empty);
+    }
+
+    #[test]
+    fn trackers_wait_for_even_jitter_but_only_for_a_part_of_a_stall() {
+        let [values, trackers] = [WhenLate::Stops, WhenLate::Continues].map(|when_late| {
+            let mut stream = Stream {
+                when_late,
+                ..Stream::settled()
+            };
+            for _ in 0..30 {
+                stream.run(10, 60, 0);
+                stream.run(290, 20, 0);
+            }
+            (stream.run(10, 20, 0), stream.run(5_000, 20, 30))
+        });
+        assert_eq!(trackers.0, values.0 - BRIDGED_MAX);
+        assert!(values.1 - trackers.1 < ms(3), "{values:?} {trackers:?}");
     }
 
     #[test]

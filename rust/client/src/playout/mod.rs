@@ -34,7 +34,7 @@ pub use curve::{
     Curve, EXTRAPOLATION_MAX, HERMITE_SPAN_MAX, JUMP_M_MIN, PREDICTION_MAX, SPEED_M_S_MAX,
     extrapolate, hermite,
 };
-pub(crate) use delay::PlayoutDelay;
+pub(crate) use delay::{PlayoutDelay, WhenLate};
 pub(crate) use rotation::{angle_between, rotation_vector_between};
 
 pub use delay_slew::DelaySlew;
