@@ -16,8 +16,11 @@ const LEVELS: [(u64, u8); Level::COUNT] = [
     (20, 2),
     (40, 4),
     (60, 5),
-    (120, 6),
-    (240, 7),
+    (80, 6),
+    (120, 7),
+    (160, 7),
+    (240, 8),
+    (320, 8),
     (400, 8),
 ];
 const _: () = assert!(Level::COARSEST.interval().0 < HERMITE_SPAN_MAX.0);
@@ -39,7 +42,7 @@ impl Level {
     /// The first level below the full rate.
     pub const HALF_RATE: Self = Self(4);
     /// The level with the fewest bytes.
-    pub const COARSEST: Self = Self(9);
+    pub const COARSEST: Self = Self(12);
     /// The number of levels.
     pub const COUNT: usize = Self::COARSEST.index() + 1;
 

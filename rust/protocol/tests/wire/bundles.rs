@@ -44,8 +44,8 @@ fn demand() {
     ];
     let mut bytes = Vec::new();
     Demand::write(5, &mut needs.into_iter(), &mut bytes);
-    assert_eq!(bytes, hex("07 05 02 00 8201 09"));
-    bytes.extend([3, 10, 4, 0]);
+    assert_eq!(bytes, hex("07 05 02 00 8201 0c"));
+    bytes.extend([3, 13, 4, 0]);
     let Ok(Datagram::Demand(demand)) = Datagram::decode(&bytes) else {
         panic!("not a demand")
     };
@@ -103,10 +103,10 @@ fn a_bundle_with_two_records_and_a_notice() {
     // The bits of a sample: the width and value of the age, the width and steps of the position,
     // the largest component, three ratios of 0 as digits of base 31, and 9 zero bits.
     let golden = hex("06 7c15000000000000
-        02 29 04 01         # player 2, two records of level 9, 2 ms old, 1 ms in the server
+        02 2c 04 01         # player 2, two records of level 12, 2 ms old, 1 ms in the server
         00 09 5104bfe80000  # own node 9 with one sample
         00 09 5104bfe80000
-        03 09               # a notice for player 3");
+        03 0c               # a notice for player 3");
     assert_eq!(bundle(group, &record, Micros(5_500)), golden);
 }
 

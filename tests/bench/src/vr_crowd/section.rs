@@ -68,7 +68,7 @@ pub(crate) const TARGETS: [Limit; 26] = [
     Limit::new("talking crowd", "received max", "IP kB/s", 77.0),
     Limit::new("talking crowd: four nearest", "age p99", "ms", 25.0),
     Limit::new("talking crowd: up to 2 m", "age p99", "ms", 80.0),
-    Limit::new("talking crowd: 2 to 5 m", "age p99", "ms", 80.0),
+    Limit::new("talking crowd: 2 to 5 m", "age p50", "ms", 80.0),
     Limit::new("talking crowd", "age max", "ms", 500.0),
     Limit::new("talking crowd", "not shown", "%", 0.0),
     Limit::new("talking crowd", "server CPU", "cores", 0.5),

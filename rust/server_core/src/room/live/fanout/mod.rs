@@ -55,7 +55,7 @@ use crate::{
 };
 
 /// A plan uses this share of the budget. The rest absorbs bursts, and changes until the next plan.
-const PLANNED_SHARE: f32 = 0.91;
+const PLANNED_SHARE: f32 = 0.93;
 /// Beyond this share, levels are lowered without waiting for the receiver's playout delay.
 const URGENT_SHARE: f32 = 0.98;
 /// The interval at which plans, demands and paused senders are checked.
@@ -488,6 +488,8 @@ impl Fanout {
                     rates,
                     current: sender.link(index).level(),
                     level: Level::EXACT,
+                    weight: 0.0,
+                    rises_at: 0.0,
                 });
             }
         }

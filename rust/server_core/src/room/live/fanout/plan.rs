@@ -1,6 +1,8 @@
 //! Chooses the level of each sender for one receiver: the precision by distance, and the rate by
 //! the budget.
 
+use std::ops::ControlFlow;
+
 use synced_protocol::{id::PlayerId, input::Level, time::Micros};
 
 use super::schedule::finest_level;
@@ -13,14 +15,20 @@ const EXACT_HYSTERESIS: f32 = 0.75;
 /// How much nearer a tracker may be than the reported positions suggest, in meters.
 const DISTANCE_ERROR_M: f32 = 0.4;
 const DISTANCE_MIN_M: f32 = 0.5;
+/// Senders beyond this distance share one rate.
+const DISTANCE_MAX_M: f32 = 64.0;
 /// The number of nearest senders whose rate falls last, in addition to the receiver's partners.
 const NEAR_PLACES: usize = 4;
+/// A sender beyond this distance takes no near place, which would only cost nearer ones.
+const NEAR_DISTANCE_MAX_M: f32 = 10.0;
 /// This many more come next, because positions are too coarse to tell who the nearest are.
 const SPARE_PLACES: usize = 2;
 /// A sender at a high rate counts as this much nearer, so that the near places are stable.
 const NEAR_HYSTERESIS: f32 = 0.9;
-/// The distance within which players talk and gesture to each other, in meters, less the error.
-const SOCIAL_DISTANCE_M: f32 = 4.7;
+/// From this place on, only the distance decides. Earlier places lead up to it in equal steps.
+const CROWD_PLACE: usize = 20;
+/// Each stage shortens all intervals by this factor, which is less than a level.
+const STAGE_FACTOR: f32 = 0.85;
 /// A rate rises only while this share of the budget stays free, so that it does not fall again at
 /// once.
 const RISE_RESERVE: f32 = 0.01;
@@ -29,33 +37,18 @@ const SHARES_MAX: usize = 4;
 /// The share of the budget that near senders keep, however many distant ones there are.
 const NEAR_SHARE: f32 = 0.3;
 
-/// The senders that a stage serves. Each circle includes the earlier ones.
-#[derive(Debug, Clone, Copy)]
-enum Circle {
-    Near,
-    AlmostNear,
-    Social,
-    All,
-}
-
-/// The order in which the budget is spent, with intervals in milliseconds. Each stage begins with
-/// the nearest sender.
-const STAGES: [(Circle, u64); 15] = [
-    (Circle::Near, 60),
-    (Circle::Near, 20),
-    (Circle::Social, 120),
-    (Circle::Social, 60),
-    (Circle::AlmostNear, 20),
-    (Circle::Near, 10),
-    (Circle::All, 240),
-    (Circle::Social, 40),
-    (Circle::All, 120),
-    (Circle::Social, 20),
-    (Circle::All, 60),
-    (Circle::All, 40),
-    (Circle::Social, 10),
-    (Circle::All, 20),
-    (Circle::All, 10),
+/// The first stages: how many places get which interval in milliseconds. The next places rise
+/// toward the near ones, so that a player who becomes one of the nearest is soon on time.
+const NEAR_STAGES: [(usize, u64); 9] = [
+    (NEAR_PLACES, 60),
+    (NEAR_PLACES, 20),
+    (19, 240),
+    (15, 120),
+    (13, 80),
+    (11, 60),
+    (NEAR_PLACES, 10),
+    (9, 40),
+    (NEAR_PLACES + SPARE_PLACES, 20),
 ];
 
 /// A sender that a receiver sees.
@@ -77,6 +70,10 @@ pub(super) struct Candidate {
     pub(super) current: Option<Level>,
     /// The result of [`choose`].
     pub(super) level: Level,
+    /// [`choose`] aims at an interval of this weight times a falling scale, and raises the level
+    /// when the scale reaches `rises_at`.
+    pub(super) weight: f32,
+    pub(super) rises_at: f32,
 }
 
 impl Candidate {
@@ -109,7 +106,24 @@ impl Candidate {
 
     /// Returns `level`, or a cheaper one if the difference is invisible at the sender's distance.
     fn sufficient(&self, level: Level) -> Level {
+        if level >= Level::DISTANT {
+            return level;
+        }
         level.max(Level::for_distance(self.nearest_m()))
+    }
+
+    /// The interval of the next finer level.
+    fn next_interval(&self) -> Micros {
+        let finer = Level::all().nth(self.level.index().saturating_sub(1));
+        finer.map_or(Micros::ZERO, Level::interval)
+    }
+
+    /// Returns the scale at which the sender gets the next finer level. The current level is
+    /// reached one stage earlier, so that it is stable.
+    fn next_scale(&self) -> f32 {
+        let interval = self.next_interval();
+        let is_current = self.current.map(Level::interval) == Some(interval);
+        interval.0 as f32 / self.weight / if is_current { STAGE_FACTOR } else { 1.0 }
     }
 }
 
@@ -135,47 +149,99 @@ pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Level) -
     } else {
         budget
     };
-    let (mut is_short, mut is_full) = (false, false);
-    for (circle, interval_ms) in STAGES {
-        let level = finest_level(Micros::from_millis(interval_ms)).max(finest);
-        let size = circle.size(candidates);
-        for candidate in &mut candidates[..size] {
-            let level = candidate.sufficient(level);
-            if level >= candidate.level {
-                continue;
-            }
-            let left = spare - (candidate.rate(level) - candidate.rate(candidate.level));
-            let is_rise = candidate.current.is_some_and(|current| level < current);
-            if candidate.rate(level) > share {
-                is_short = true;
-            } else if is_rise && (is_full || left < budget * RISE_RESERVE) {
-                // A farther sender that got the rest would lose it again to this one.
-                (is_short, is_full) = (true, true);
-            } else if left < 0.0 {
-                return true;
-            } else {
-                (candidate.level, spare) = (level, left);
-            }
-        }
-    }
-    is_short || !make_exact(candidates, spare)
+    let mut funds = Funds {
+        spare,
+        share,
+        reserve: budget * RISE_RESERVE,
+        finest,
+        is_short: false,
+        is_full: false,
+    };
+    spend(candidates, &mut funds).is_break()
+        || funds.is_short
+        || !make_exact(candidates, funds.spare)
 }
 
-impl Circle {
-    /// Returns how many of the sorted candidates are in the circle.
-    fn size(self, candidates: &[Candidate]) -> usize {
-        let (places_max, radius_m) = match self {
-            Self::Near => (NEAR_PLACES, 0.0),
-            Self::AlmostNear => (NEAR_PLACES + SPARE_PLACES, 0.0),
-            Self::Social => (NEAR_PLACES + SPARE_PLACES, SOCIAL_DISTANCE_M),
-            Self::All => return candidates.len(),
-        };
-        let mut places = 0;
-        let within = candidates.iter().take_while(|it| {
-            places += usize::from(it.is_active && !it.is_partner);
-            places <= places_max || it.rank_m() <= radius_m
-        });
-        within.count()
+/// Raises the rates in stages, each from the nearest sender on. Breaks when the funds are used up.
+///
+/// For a given number of updates, the mean age is least with equal intervals. The visible error is
+/// least if they grow with the square root of the distance. The fourth root serves both.
+fn spend(candidates: &mut [Candidate], funds: &mut Funds) -> ControlFlow<()> {
+    for (places, interval_ms) in NEAR_STAGES {
+        for (place, candidate) in with_places(candidates) {
+            if place > places || candidate.rank_m() > NEAR_DISTANCE_MAX_M {
+                break;
+            }
+            funds.raise(candidate, finest_level(Micros::from_millis(interval_ms)))?;
+        }
+    }
+    for (place, candidate) in with_places(candidates) {
+        let lead = place.clamp(NEAR_PLACES, CROWD_PLACE) as f32 / CROWD_PLACE as f32;
+        candidate.weight = lead
+            * candidate
+                .rank_m()
+                .clamp(DISTANCE_MIN_M, DISTANCE_MAX_M)
+                .sqrt()
+                .sqrt();
+        candidate.rises_at = candidate.next_scale();
+    }
+    let least = candidates.iter().map(|it| it.weight).fold(1.0, f32::min);
+    let mut scale = Level::COARSEST.interval().0 as f32 / least;
+    while candidates.iter().any(|it| it.rises_at > 0.0) {
+        scale *= STAGE_FACTOR;
+        for candidate in candidates.iter_mut().filter(|it| scale <= it.rises_at) {
+            let before = candidate.level;
+            funds.raise(candidate, finest_level(candidate.next_interval()))?;
+            // A sender that is denied one level would be denied all finer ones too.
+            candidate.rises_at = if candidate.level < before {
+                candidate.next_scale()
+            } else {
+                0.0
+            };
+        }
+    }
+    ControlFlow::Continue(())
+}
+
+/// Numbers the sorted candidates. Partners and idle senders take no place from others.
+fn with_places(candidates: &mut [Candidate]) -> impl Iterator<Item = (usize, &mut Candidate)> {
+    candidates.iter_mut().scan(0, |place, candidate| {
+        *place += usize::from(candidate.is_active && !candidate.is_partner);
+        Some((*place, candidate))
+    })
+}
+
+/// What is left of a budget, in bytes per second.
+struct Funds {
+    spare: f32,
+    /// The most for one sender, and what a rising rate must leave.
+    share: f32,
+    reserve: f32,
+    finest: Level,
+    /// Whether any sender was denied a level, and whether one was denied a rise.
+    is_short: bool,
+    is_full: bool,
+}
+
+impl Funds {
+    fn raise(&mut self, candidate: &mut Candidate, level: Level) -> ControlFlow<()> {
+        let level = candidate.sufficient(level.max(self.finest));
+        if level >= candidate.level {
+            return ControlFlow::Continue(());
+        }
+        let left = self.spare - (candidate.rate(level) - candidate.rate(candidate.level));
+        let is_rise = candidate.current.is_some_and(|current| level < current);
+        if candidate.rate(level) > self.share {
+            self.is_short = true;
+        } else if is_rise && (self.is_full || left < self.reserve) {
+            // A farther sender that got the rest would lose it again to this one.
+            (self.is_short, self.is_full) = (true, true);
+        } else if left < 0.0 {
+            return ControlFlow::Break(());
+        } else {
+            (candidate.level, self.spare) = (level, left);
+        }
+        ControlFlow::Continue(())
     }
 }
 
@@ -230,6 +296,8 @@ mod tests {
             rates,
             current: None,
             level: Level::EXACT,
+            weight: 0.0,
+            rises_at: 0.0,
         }
     }
 
@@ -261,6 +329,25 @@ mod tests {
             before = now;
         }
         assert_eq!((before[0], before[39]), (60, 400));
+    }
+
+    #[test]
+    fn the_interval_of_neighbors_differs_by_a_factor_of_two_at_most() {
+        for budget in (30..100).step_by(5) {
+            let mut hall: Vec<_> = (1..100)
+                .map(|number| sender(number, 1.3 * (number as f32).sqrt(), 50.0))
+                .collect();
+            choose(&mut hall, 1_000.0 * budget as f32, Level::HALF_RATE);
+            let intervals: Vec<_> = hall
+                .iter()
+                .map(|sender| sender.level.interval().0)
+                .collect();
+            let crowd = &intervals[NEAR_PLACES + SPARE_PLACES..];
+            assert!(
+                crowd.windows(2).all(|pair| pair[1] <= 2 * pair[0]),
+                "{intervals:?}"
+            );
+        }
     }
 
     #[test]
