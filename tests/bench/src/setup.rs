@@ -52,6 +52,14 @@ impl Default for Setup {
 }
 
 impl Setup {
+    /// The default setup with one server.
+    pub(crate) fn single() -> Self {
+        Self {
+            servers: 1,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn game(&self) -> Game {
         Game {
             name: self.game.clone(),

@@ -8,6 +8,7 @@ use super::{
     load_test::LoadTest,
     options::CrowdOptions,
     processes::{ERROR_PREFIX, run_as_child},
+    relay,
     run::Crowd,
 };
 use crate::{
@@ -41,7 +42,14 @@ pub(crate) fn run_command(
             None => LoadTest::local(setup, options.plan, players)?,
         };
         let observed = test.run();
-        Printout::new(observed.all_samples(), &[])
+        let mut samples = observed.all_samples();
+        if options.relay {
+            samples.extend(relay::measure(options.plan, players)?);
+        }
+        if options.layers {
+            samples.extend(LoadTest::local(setup, options.plan, players)?.profile()?);
+        }
+        Printout::new(samples, &[])
             .with_failure(observed.fault())
             .print(format)?;
         if let Err(failure) = observed.check() {

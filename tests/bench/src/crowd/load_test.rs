@@ -7,13 +7,15 @@ use synced_protocol::time::Micros;
 use synced_transport::{ServerAddress, clock};
 
 use super::{
-    observations::{Abort, Observations},
+    layers::Profile,
+    observations::{Abort, Observations, PLAYERS, SERVERS},
     options::LoadPlan,
     processes::PlayerProcesses,
     run::Crowd,
     timeline::Timeline,
 };
 use crate::{
+    report::samples::Sample,
     setup::{Setup, admitting},
     usage::ClusterUsage,
 };
@@ -93,9 +95,7 @@ impl LoadTest {
     fn play(&mut self) -> Result<(), Abort> {
         let world = self.build_world()?;
         self.observed.servers_before = self.cluster.as_ref().map(ClusterUsage::read);
-        let program = env::current_exe().map_err(Failure::of("the running program"))?;
-        let mut processes =
-            PlayerProcesses::start(&program, &self.crowd, self.plan.processes as usize)?;
+        let mut processes = self.start_players()?;
         let crowd = processes.finish(|| self.watch_servers());
         self.observed.crowd = Some(crowd.map_err(|reason| Abort {
             reason,
@@ -105,6 +105,35 @@ impl LoadTest {
             world.clear(&self.crowd.server, &self.crowd.game)?;
         }
         Ok(())
+    }
+
+    /// Runs the test only for the share of each layer, because sampling distorts the other figures.
+    ///
+    /// # Errors
+    /// Fails if the servers are not local, or if a player or `perf` fails.
+    pub(super) fn profile(mut self) -> Outcome<Vec<Sample>> {
+        let _world = self.build_world()?;
+        let mut processes = self.start_players()?;
+        let cluster = self
+            .cluster
+            .as_mut()
+            .ok_or_else(|| Failure::new("--layers needs local servers"))?;
+        let servers = cluster
+            .running()
+            .into_iter()
+            .map(|server| Ok(cluster.process(server)?.id()));
+        let groups = [
+            (SERVERS, servers.collect::<Outcome<_>>()?),
+            (PLAYERS, processes.until_counted()?),
+        ];
+        let profile = Profile::record(groups, f64::from(self.plan.seconds) / 2.0)?;
+        processes.finish(|| cluster.all_run())?;
+        profile.samples()
+    }
+
+    fn start_players(&self) -> Outcome<PlayerProcesses> {
+        let program = env::current_exe().map_err(Failure::of("the running program"))?;
+        PlayerProcesses::start(&program, &self.crowd, self.plan.processes as usize)
     }
 
     fn build_world(&self) -> Outcome<Option<BuiltWorld>> {

@@ -9,6 +9,7 @@
 mod clock;
 mod command;
 mod joining;
+mod layers;
 mod load_test;
 mod observations;
 mod options;
@@ -16,6 +17,7 @@ mod player;
 mod processes;
 mod progress;
 pub(crate) mod regions;
+mod relay;
 mod result;
 mod run;
 mod section;

@@ -11,8 +11,9 @@ use crate::{
 
 /// A game is unplayable above this latency.
 const USABLE_P99_MS: f64 = 1_000.0;
-const PLAYERS: &str = "all players";
-const SERVERS: &str = "all servers";
+pub(super) const PER_DELIVERY: &str = "per delivery";
+pub(super) const PLAYERS: &str = "all players";
+pub(super) const SERVERS: &str = "all servers";
 const LEADER: &str = "the leader";
 const FOLLOWER: &str = "a follower";
 const MEMORY_BEFORE: &str = "memory before";
@@ -148,10 +149,15 @@ impl Observations {
         let each_player = crowd.map(|it| it.traffic.rates(it.span_s * self.players as f64));
         let leader = self.servers_after.as_ref().and_then(ClusterUsage::leader);
         let cpu = |subject, cores| Sample::new(subject, "CPU", "cores", cores);
+        let deliveries = crowd.map_or(f64::NAN, |crowd| {
+            (crowd.confirmed.whole.count() + crowd.live.count()) as f64 / crowd.span_s
+        });
         let costs = [
             crowd.map(|it| cpu(PLAYERS, it.cpu_s / it.span_s)),
             load.map(|it| cpu(SERVERS, it.cores)),
             load.map(|it| cpu(LEADER, it.leader_cores)),
+            crowd.map(|crowd| per_delivery(PLAYERS, crowd.cpu_s / crowd.span_s, deliveries)),
+            load.map(|load| per_delivery(SERVERS, load.cores, deliveries)),
             crowd.map(|it| memory(PLAYERS, "memory", it.resident_end_bytes as f64)),
             leader.map(|it| memory(LEADER, "memory", it.resident_bytes)),
         ];
@@ -243,6 +249,11 @@ fn summarized((stage, times): (&str, LatencySummary)) -> Vec<Sample> {
     }
     let ms = [times.mean_us, times.p50_us, times.p99_us].map(|us| us as f64 / 1e3);
     Sample::latencies(stage, ms)
+}
+
+/// A delivery is one operation that reaches one other player.
+pub(super) fn per_delivery(subject: &str, cpu_s: f64, deliveries: f64) -> Sample {
+    Sample::new(subject, PER_DELIVERY, "µs", 1e6 * cpu_s / deliveries)
 }
 
 fn memory(subject: &str, figure: &str, bytes: f64) -> Sample {

@@ -35,6 +35,12 @@ pub(crate) struct CrowdOptions {
     pub(super) players: Vec<u32>,
     #[command(flatten)]
     pub(super) plan: LoadPlan,
+    /// Also measure a bare QUIC relay with the same traffic, as the floor
+    #[arg(long)]
+    pub(super) relay: bool,
+    /// Also measure each layer's share of the CPU time, in a further run; needs perf
+    #[arg(long, conflicts_with = "url")]
+    pub(super) layers: bool,
     /// Run as one of several player processes, which have this many players in total
     #[arg(long, hide = true, requires = "url")]
     pub(super) total_players: Option<u32>,

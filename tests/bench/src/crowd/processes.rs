@@ -12,7 +12,11 @@ use serde::{Deserialize, Serialize};
 use synced_harness::{Failure, Outcome, process::Process, split::split_evenly};
 use tempfile::TempDir;
 
-use super::{progress::Progress, result::CrowdResult, run::Crowd};
+use super::{
+    progress::{CrowdPhase, Progress},
+    result::CrowdResult,
+    run::Crowd,
+};
 
 /// Precedes this program's error messages. A parent removes it from those of its children.
 pub(crate) const ERROR_PREFIX: &str = "synced-bench: ";
@@ -85,6 +89,19 @@ impl PlayerProcesses {
             all.merge(&*result.ok_or_else(|| process.failure("exited without a result"))?);
         }
         Ok(all)
+    }
+
+    /// Waits until the measured phase has begun, and returns the ids of the processes.
+    pub(super) fn until_counted(&mut self) -> Outcome<Vec<u32>> {
+        while self.is_running()?
+            && matches!(
+                self.progress().phase,
+                CrowdPhase::Gather | CrowdPhase::WarmUp
+            )
+        {
+            thread::sleep(POLL);
+        }
+        Ok(self.processes.iter().map(Process::id).collect())
     }
 
     /// Returns the combined progress that the processes have last reported.

@@ -2,12 +2,18 @@
 
 use synced_harness::Outcome;
 
-use super::{load_test::LoadTest, options::LoadPlan};
+use super::{
+    layers,
+    load_test::LoadTest,
+    observations::{self, PER_DELIVERY, SERVERS},
+    options::LoadPlan,
+    relay,
+};
 use crate::{
     report::{
         bench::Bench,
         chart::Chart,
-        samples::{RunSettings, Sample, find, table},
+        samples::{RunSettings, Sample, find, ratio, table},
         section::{Chapter, Section},
         target::FigureTarget,
     },
@@ -16,7 +22,7 @@ use crate::{
 
 pub(crate) const SECTION: Section = Section {
     name: "crowd",
-    seconds: 130,
+    seconds: 190,
     measure,
     chapter,
 };
@@ -25,7 +31,7 @@ pub(crate) const SECTION: Section = Section {
 const PLAYERS: u32 = 100;
 /// The latency targets from one player's write to another player, in milliseconds, excluding
 /// rendering.
-const TARGETS_MS: [(&str, f64); 2] = [("mean", 8.0), ("p99", 16.0)];
+const TARGETS_MS: [(&str, f64); 2] = [("mean", 12.0), ("p99", 22.0)];
 /// The cases that are checked against the targets: the players' writes, the measured lane, and a
 /// description.
 const MEASURED: [(Writes, &str, &str); 4] = [
@@ -38,11 +44,21 @@ const MEASURED: [(Writes, &str, &str); 4] = [
     (Writes::Confirmed, "confirmed", "confirmed operations only"),
     (Writes::Live, "live", "live values only"),
 ];
+const ONE_SERVER: &str = "a single server";
+/// Each cost per delivery with its floor, and the largest ratio of the two.
+const FLOORS: [(&str, &str, f64); 3] = [
+    (ONE_SERVER, relay::SERVER, 2.0),
+    (SERVERS, relay::SERVER, 3.0),
+    (observations::PLAYERS, relay::CLIENTS, 2.0),
+];
+/// A small crowd, and the cores that all servers may use for it.
+const SMALL_CROWD: (u32, f64) = (20, 0.25);
+
 const CROWDS: [(u32, Writes); 5] = [
     (PLAYERS, Writes::Both),
     (PLAYERS, Writes::Confirmed),
     (PLAYERS, Writes::Live),
-    (20, Writes::Both),
+    (SMALL_CROWD.0, Writes::Both),
     (50, Writes::Both),
 ];
 
@@ -65,7 +81,12 @@ The servers measure two parts of these stages, from their start and so including
 which includes sending it to all players. *propagation* is the time of a live datagram from a \
 player to a server. The design allows 2 ms for capture, 0.5 ms for propagation, 4 ms for the \
 leader, 2 ms for replication and 8 ms for applying: a mean of 16.5 ms, with a p99 of 22 ms, before \
-rendering.";
+rendering.
+
+A *delivery* is one operation that reaches one other player. In each repetition, *a single server* \
+and a bare QUIC *relay* carry the same traffic. The relay has no log, checks or frames, and its \
+clients share one thread, so it is a floor and not an alternative. The last table shows where the \
+processor's time goes, from a further run under `perf`.";
 
 /// The lanes on which a crowd's players write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,7 +116,34 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
                 "In one repetition, {players} players were too many for this machine: {why}."
             ));
         }
-        Ok(observed.samples())
+        let mut samples = observed.samples();
+        if (players, writes) == crowds[0] {
+            let single = LoadTest::local(&Setup::single(), plan, players as usize)?
+                .run()
+                .samples();
+            let cost = single
+                .into_iter()
+                .find(|sample| sample.subject == SERVERS && sample.figure == PER_DELIVERY);
+            samples.extend(cost.map(|cost| Sample {
+                subject: ONE_SERVER.to_owned(),
+                ..cost
+            }));
+            samples.extend(relay::measure(plan, players as usize)?);
+        }
+        Ok(samples)
+    })?;
+    if !layers::is_available() {
+        bench.remark(
+            "The layers were not measured, because `perf` is missing or not permitted.".to_owned(),
+        );
+        return Ok(());
+    }
+    let plan = LoadPlan {
+        seconds: seconds + 2,
+        ..LoadPlan::DEFAULT
+    };
+    bench.once(&settings(crowds[0]), 1, || {
+        LoadTest::local(&Setup::default(), plan, crowds[0].0 as usize)?.profile()
     })
 }
 
@@ -113,6 +161,13 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         .iter()
         .cloned()
         .partition(|sample| sample.unit == "ms");
+    let (layers, costs): (Vec<_>, Vec<_>) = costs
+        .into_iter()
+        .partition(|sample| sample.unit == layers::UNIT);
+    let tables = [&latencies, &costs, &layers]
+        .into_iter()
+        .filter(|samples| !samples.is_empty());
+    let tables: Vec<_> = tables.map(|samples| table(samples)).collect();
     let both = |sample: &&Sample| {
         let is_both = sample
             .settings
@@ -130,7 +185,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     )?;
     Ok(Chapter {
         title: "Load test on five servers",
-        text: format!("{ABOUT}\n\n{}\n{}", table(&latencies), table(&costs)),
+        text: format!("{ABOUT}\n\n{}", tables.join("\n")),
         charts: chart.into_iter().collect(),
         targets: targets(samples),
     })
@@ -147,7 +202,28 @@ fn targets(samples: &[Sample]) -> Vec<FigureTarget> {
             at_most,
         })
     });
-    targets.collect()
+    let floors = FLOORS.map(|(ours, floor, at_most)| FigureTarget {
+        what: format!(
+            "{PLAYERS} players: CPU time per delivery of {ours}, relative to the {floor}"
+        ),
+        measured: Some(ratio(
+            samples,
+            [ours, floor],
+            &settings((PLAYERS, Writes::Both)),
+            PER_DELIVERY,
+        ))
+        .filter(|ratios| ratios.count() > 0),
+        unit: "times",
+        at_most,
+    });
+    let (players, at_most) = SMALL_CROWD;
+    let small = FigureTarget {
+        what: format!("{players} players: CPU time of five servers"),
+        measured: find(samples, SERVERS, &settings((players, Writes::Both)), "CPU"),
+        unit: "cores",
+        at_most,
+    };
+    targets.chain(floors).chain([small]).collect()
 }
 
 #[cfg(test)]

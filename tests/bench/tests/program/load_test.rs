@@ -191,3 +191,12 @@ fn a_full_server_fails_the_measurement_and_skips_larger_counts() {
         error_text(&output)
     );
 }
+
+#[test]
+fn the_relay_and_the_players_report_their_time_per_delivery() {
+    let arguments = "--servers 1 --players 3 --live-hz 20 --seconds 2 --relay".split(' ');
+    let printed = Printout::of(synced_bench(&folder("relay")).args(arguments));
+    for subject in ["relay's loop", "relay's clients", "all players"] {
+        assert!(printed.value(subject, "per delivery") > 0.0, "{subject}");
+    }
+}

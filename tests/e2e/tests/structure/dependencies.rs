@@ -127,9 +127,14 @@ const RESERVED: [(&str, &[&str], &str); 8] = [
     ),
     (
         "quinn",
-        // The attackers of the harness bypass the transport. HTTP/3 runs on the
-        // connections that the transport hands over.
-        &["synced-transport", "synced-api", "synced-harness"],
+        // The attackers of the harness and the bare relay of the benchmarks bypass the transport.
+        // HTTP/3 runs on the connections that the transport hands over.
+        &[
+            "synced-transport",
+            "synced-api",
+            "synced-harness",
+            "synced-bench",
+        ],
         "other crates must not depend on the transport protocol",
     ),
     (
