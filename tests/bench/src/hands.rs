@@ -180,7 +180,10 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         }
         targets.push(absolute(cases[0], "overshoot p99", "mm", OVERSHOOT_MM_MAX));
     }
-    targets.push(relative(Case::WiFi, STUTTER, 0.5));
+    targets.extend([
+        relative(Case::WiFi, ERRORS[0], 0.6),
+        relative(Case::WiFi, STUTTER, 0.4),
+    ]);
     Ok(Chapter {
         title: "Hands",
         text: format!("{ABOUT}\n\n{}", table(samples)),

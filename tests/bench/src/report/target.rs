@@ -6,6 +6,11 @@ use synced_harness::distribution::Distribution;
 
 use super::samples::{Sample, find};
 
+/// On a busier machine, latencies include waits for a core.
+pub(crate) const BUSY_PERCENT_MAX: f64 = 80.0;
+/// Takes the place of a ratio whose baseline was measured on a busier machine.
+pub(crate) const INCONCLUSIVE: &str = "inconclusive ratio";
+
 /// The upper limit of the samples with this subject, figure and unit.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Limit {
@@ -41,7 +46,7 @@ pub(crate) struct FigureTarget {
     /// A description of the metric.
     pub(crate) what: String,
     /// The values from all repetitions, or `None` if the metric was not measured. Their median is
-    /// compared with the limit.
+    /// compared with the limit. Without any values, the measurement was inconclusive.
     pub(crate) measured: Option<Distribution>,
     /// The unit of the metric and the limit.
     pub(crate) unit: &'static str,
@@ -58,7 +63,10 @@ impl FigureTarget {
             .unwrap_or_default();
         let target = |limit: &Limit| Self {
             what: format!("{topic} ({settings}): {}, {}", limit.subject, limit.figure),
-            measured: find(samples, limit.subject, &settings, limit.figure),
+            measured: find(samples, limit.subject, &settings, limit.figure).or_else(|| {
+                find(samples, limit.subject, &settings, INCONCLUSIVE)
+                    .map(|_| Distribution::from_iter([]))
+            }),
             unit: limit.unit,
             at_most: limit.at_most,
         };
@@ -86,6 +94,12 @@ impl fmt::Display for FigureTarget {
         let Some(measured) = measured else {
             return write!(f, "| {what} | | {target} | not measured |");
         };
+        if measured.count() == 0 {
+            return write!(
+                f,
+                "| {what} | | {target} | inconclusive: the baseline was saturated |"
+            );
+        }
         write!(f, "| {what} | {measured} {unit} | {target} | ")?;
         let over = 100.0 * (measured.median() / at_most - 1.0);
         if self.is_met() {
@@ -101,6 +115,14 @@ impl fmt::Display for FigureTarget {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_ratio_with_a_saturated_baseline_is_not_met() {
+        let samples = [Sample::new("flood", INCONCLUSIVE, "", 1.2)];
+        let targets =
+            FigureTarget::list("rooms", &samples, &[Limit::new("flood", "ratio", "", 2.0)]);
+        assert!(!targets[0].is_met() && targets[0].to_string().contains("inconclusive"));
+    }
 
     #[test]
     fn a_target_is_judged_by_the_median() {

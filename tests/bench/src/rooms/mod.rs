@@ -5,9 +5,14 @@ mod player;
 mod players;
 mod section;
 
-use std::{thread, time::Duration};
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
 
-use synced_harness::{Outcome, cluster::SyncedCluster};
+use synced_harness::{
+    Outcome, cluster::SyncedCluster, distribution::Distribution, meter::idle_time,
+};
 use synced_protocol::{
     id::ServerId,
     room::{Password, RoomOptions, RoomRequest},
@@ -15,7 +20,10 @@ use synced_protocol::{
 
 use self::{options::RoomsMeasurement, player::Writing, players::RoomPlayers};
 use crate::{
-    report::samples::{LatencyHistogram, Sample},
+    report::{
+        samples::{LatencyHistogram, Sample},
+        target::{BUSY_PERCENT_MAX, INCONCLUSIVE},
+    },
     setup::Setup,
     usage::ClusterUsage,
 };
@@ -34,6 +42,9 @@ const FLOODING: Writing = Writing {
     bytes: 1_024,
 };
 const FLOODING_PLAYERS: usize = 4;
+/// One stall decides a p99, so the flood is compared in many short rounds.
+const FLOOD_ROUND_TIME: Duration = Duration::from_secs(1);
+const FLOOD_ROUNDS_PER_SECOND: u32 = 2;
 /// The time in which rooms reach their final pace.
 const SETTLING_TIME: Duration = Duration::from_secs(5);
 /// The time in which a restarted server catches up and gets its share of the leaders back.
@@ -169,7 +180,7 @@ impl Run<'_> {
             vec![Sample::new("rooms in play", "CPU", "cores", cores)],
             Sample::counted_times("rooms in play", &calm),
             self.capacities(fixed, room_cores),
-            self.flood(&calm)?,
+            self.flood()?,
             self.kill_servers()?,
         ];
         Ok(samples.concat())
@@ -188,16 +199,37 @@ impl Run<'_> {
         ]
     }
 
-    /// Floods one more room, and compares the latency in the others with the `calm` one.
-    fn flood(&mut self, calm: &LatencyHistogram) -> Outcome<Vec<Sample>> {
-        self.players
-            .join(vec![join_or_create("flood"); FLOODING_PLAYERS], FLOODING)?;
-        let (_, flooded) = self.measure()?;
-        self.players.leave_from(self.options.playing as usize)?;
-        let mut samples = Sample::counted_times("beside a flooded room", &flooded);
-        let ratio = flooded.quantile_ms(0.99) / calm.quantile_ms(0.99);
-        let subject = "beside a flooded room / rooms in play";
-        samples.push(Sample::new(subject, "ratio", "", ratio));
+    /// Floods one more room now and then, and compares the latency in the others.
+    fn flood(&mut self) -> Outcome<Vec<Sample>> {
+        let (mut ratios, mut busy_percents, mut all) =
+            (Vec::new(), Vec::new(), LatencyHistogram::default());
+        let idle_seconds = || idle_time().map_or(f64::NAN, |idle| idle.as_secs_f64());
+        for _ in 1..FLOOD_ROUNDS_PER_SECOND * self.options.seconds {
+            let (began, idle_before) = (Instant::now(), idle_seconds());
+            let calm = self.players.play_and_time(FLOOD_ROUND_TIME, PLAYING)?;
+            busy_percents.push(
+                100.0 * (1.0 - (idle_seconds() - idle_before) / began.elapsed().as_secs_f64()),
+            );
+            self.players
+                .join(vec![join_or_create("flood"); FLOODING_PLAYERS], FLOODING)?;
+            let flooded = self.players.play_and_time(FLOOD_ROUND_TIME, PLAYING)?;
+            self.players.leave_from(self.options.playing as usize)?;
+            self.players.play(FLOOD_ROUND_TIME)?;
+            ratios.push(flooded.quantile_ms(0.99) / calm.quantile_ms(0.99));
+            all.merge(&flooded);
+        }
+        let [ratio, busy_percent] =
+            [ratios, busy_percents].map(|values| Distribution::from_iter(values).median());
+        let figure = if busy_percent > BUSY_PERCENT_MAX {
+            INCONCLUSIVE
+        } else {
+            "ratio"
+        };
+        let mut samples = Sample::counted_times("beside a flooded room", &all);
+        samples.extend([
+            Sample::new("rooms in play", "machine busy", "%", busy_percent),
+            Sample::new("beside a flooded room / rooms in play", figure, "", ratio),
+        ]);
         Ok(samples)
     }
 

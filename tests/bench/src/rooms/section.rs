@@ -9,20 +9,20 @@ use crate::{
         bench::Bench,
         samples::{RunSettings, Sample, select, table},
         section::{Chapter, Section},
-        target::{FigureTarget, Limit},
+        target::{FigureTarget, INCONCLUSIVE, Limit},
     },
     setup::Setup,
 };
 
 pub(crate) const SECTION: Section = Section {
     name: "rooms",
-    seconds: 200,
+    seconds: 230,
     measure,
     chapter,
 };
 
 /// The names and units of the figures in the table.
-const FIGURES: [(&str, &str); 7] = [
+const FIGURES: [(&str, &str); 9] = [
     ("p50", "ms"),
     ("p99", "ms"),
     ("CPU", "cores"),
@@ -30,12 +30,16 @@ const FIGURES: [(&str, &str); 7] = [
     ("memory", "kB"),
     ("estimated capacity", "rooms"),
     ("ratio", ""),
+    (INCONCLUSIVE, ""),
+    ("machine busy", "%"),
 ];
-pub(crate) const TARGETS: [Limit; 7] = [
+pub(crate) const TARGETS: [Limit; 9] = [
     Limit::new("empty rooms", "CPU", "cores", 0.15),
     Limit::new("a loaded replica", "memory", "kB", 100.0),
     Limit::new("ten idle players", "CPU", "cores", 0.15),
     Limit::new("create and join", "p99", "ms", 50.0),
+    Limit::new("rooms in play", "p50", "ms", 5.0),
+    Limit::new("rooms in play", "p99", "ms", 50.0),
     Limit::new(super::ADDED_PAUSE, "p99", "ms", 50.0),
     Limit::new("beside a flooded room / rooms in play", "ratio", "", 2.0),
     Limit::new("these servers / three times the servers", "ratio", "", 0.4),
@@ -48,7 +52,9 @@ are the *empty rooms*. CPU time and memory are totals of all servers.
 
 Each of the *playing* rooms has one player, who makes five confirmed writes per second and checks \
 that each is confirmed once and in order. In the flooded room, four players write 500 times 1 KB \
-per second each, and the ratio compares the p99 of the other rooms. For a *pause*, all players \
+per second each, and the ratio compares the p99 of the other rooms. It is the median of \
+several alternating rounds, and inconclusive if the machine was saturated even without the flood. \
+For a *pause*, all players \
 write at the instant at which a server is killed, so it includes the time to work off that burst.
 
 Fifteen servers are not run, because they would compete for this machine's cores. The *estimated \

@@ -9,7 +9,7 @@ use crate::{
         bench::Bench,
         samples::{RunSettings, Sample, select, table},
         section::{Chapter, Section},
-        target::{FigureTarget, Limit},
+        target::{BUSY_PERCENT_MAX, FigureTarget, Limit},
     },
     setup::Setup,
 };
@@ -49,10 +49,7 @@ const ERRORS: [(&str, &str); 9] = [
     ("unpredicted age max", "ms"),
 ];
 const UNPREDICTED_P99: &str = "unpredicted age p99";
-/// On a busier machine, the ages include waits for a core.
-const BUSY_PERCENT_MAX: f64 = 80.0;
-
-pub(crate) const TARGETS: [Limit; 26] = [
+pub(crate) const TARGETS: [Limit; 31] = [
     Limit::new("room", "received max", "IP kB/s", 80.0),
     Limit::new("room", UNPREDICTED_P99, "ms", 20.0),
     Limit::new("room", "error mean", "mm", 5.0),
@@ -63,6 +60,11 @@ pub(crate) const TARGETS: [Limit; 26] = [
     Limit::new("rooms", UNPREDICTED_P99, "ms", 25.0),
     Limit::new("rooms", "server CPU", "cores", 1.0),
     Limit::new("rooms", "machine busy", "%", BUSY_PERCENT_MAX),
+    Limit::new("hall", "age p50", "ms", 140.0),
+    Limit::new("hall: four nearest", "age p99", "ms", 25.0),
+    Limit::new("crowd", "age p50", "ms", 260.0),
+    Limit::new("crowd: four nearest", "age p99", "ms", 25.0),
+    Limit::new("crowd", "server CPU", "cores", 0.4),
     Limit::new("crowd", "received max", "IP kB/s", 56.0),
     Limit::new("crowd", "not shown", "%", 0.0),
     Limit::new("talking crowd", "received max", "IP kB/s", 77.0),
