@@ -78,7 +78,7 @@ fn with_20_ms_of_jitter_the_error_is_below_the_distance_moved_in_1_ms() {
             let max = motion.speed_max();
             assert!(millimetres < max, "{motion:?}: {millimetres} mm");
             assert!(degrees < 0.5, "{motion:?}: {degrees} degrees");
-            assert!(leap < max, "{motion:?}: {leap} mm");
+            assert!(leap < 3.0, "{motion:?}: {leap} mm");
         }
     }
 }

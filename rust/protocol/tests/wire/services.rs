@@ -2,7 +2,8 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    services::{PeerControl, UnreliableCall},
+    services::{PeerControl, TouchNotice, UnreliableCall},
+    time::Micros,
     value::Value,
 };
 
@@ -32,4 +33,15 @@ fn control_messages_of_the_peer_follow_a_zero() {
     assert_frame(&PeerControl::Guest(PlayerId(5), 9), "06 05 09");
     assert_no_tag::<PeerControl>("07");
     assert_eq!(PeerControl::Bye(9).to_bytes(), hex("00 04 09"));
+}
+
+#[test]
+fn a_touch_notice_names_the_body_its_former_mover_the_time_and_the_motion() {
+    let notice = TouchNotice {
+        node: NodeId(7),
+        former: PlayerId(2),
+        at: Micros(9),
+        motion: Value::Vector3([0.5, -1.0, 0.0]),
+    };
+    assert_frame(&notice, "07 02 09  0d 09 0000003f 000080bf 00000000");
 }

@@ -74,3 +74,12 @@ fn a_return_costs_the_difference_and_misses_as_often_as_epsilon_says() {
         assert!(range.contains(&value), "{figure} of {subject}: {value}");
     }
 }
+
+/// The report judges the figures. On a busy machine, one round shows only that games can be played.
+#[test]
+fn bots_return_and_catch_balls_at_150_ms_with_loss() {
+    let printed = measure("rally", "dedicated --rounds=1");
+    for figure in ["returns lost", "catches lost"] {
+        assert!(printed.value("SyncedNode", figure) < 70.0, "{printed:?}");
+    }
+}
