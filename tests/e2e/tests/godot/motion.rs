@@ -283,10 +283,8 @@ world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0
         let changes = values.windows(3);
         let changes = changes.map(|it| (it[2] - 2.0 * it[1] + it[0]).abs());
         // At 72 fps, using the frame's time would make two of every five steps uneven.
-        // On a busy machine, a clock can also take a second to settle again, so the best 90 count.
-        let is_uneven: Vec<_> = changes.map(|change| usize::from(change > 0.2)).collect();
-        let fewest = is_uneven.windows(90).map(|it| it.iter().sum()).min();
-        assert!(fewest.unwrap_or(usize::MAX) < 90 / 5, "{name}: {values:?}");
+        let uneven = changes.filter(|change| *change > 0.2).count();
+        assert!(uneven < values.len() / 5, "{name}: {values:?}");
         assert!(largest(&values) > values[0] + 60.0, "{name} stood still");
     }
     session.end([ann, ben])

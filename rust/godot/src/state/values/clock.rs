@@ -36,6 +36,10 @@ pub(crate) struct SessionClock {
     display_delay: Micros,
     players: BTreeMap<PlayerId, PlayoutClock>,
     ticks: SmoothTickClock,
+    /// Stamps the values that ticks change. `ticks` lags for a while after a hitch, and receivers
+    /// would mistake that lag for network delay, so this clock jumps instead.
+    stamps: SmoothTickClock,
+
     /// The number of the last physics tick.
     last_tick: u64,
     /// The local time at which that tick was due, if it ran in this frame.
@@ -171,13 +175,13 @@ impl SessionClock {
         let due = due_at.shifted(self.estimate.offset_us);
         self.ticks.measure(tick, due, length);
         let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;
-        let smooth = self.ticks.time(tick).filter(|_| has_ticked);
-        // Clamp the time, because the smooth clock lags after a hitch, and receivers would mistake
-        // that lag for network delay.
-        self.ticked_at = smooth.map(|time| {
-            let local = time.shifted(self.estimate.offset_us.saturating_neg());
-            local.clamp(due_at - length, due_at + length)
-        });
+        let is_off = |stamp: Micros| stamp.0.abs_diff(due.0) > length.0;
+        if self.stamps.time(tick).is_some_and(is_off) {
+            self.stamps = SmoothTickClock::default();
+        }
+        self.stamps.measure(tick, due, length);
+        let stamp = self.stamps.time(tick).filter(|_| has_ticked);
+        self.ticked_at = stamp.map(|time| time.shifted(self.estimate.offset_us.saturating_neg()));
     }
 
     /// The timestamps for this frame's live values. `now` is the local time at which its scripts
@@ -301,6 +305,23 @@ mod tests {
         assert_eq!(clock.display_delay(), DISPLAY_DELAY_MAX);
         clock.jump_to_recorded(START);
         assert_eq!(clock.predicted_at(ANN), clock.shown_at(ANN));
+    }
+
+    #[test]
+    fn a_hitch_makes_only_one_step_between_timestamps_uneven() {
+        const LENGTH: Micros = Micros(16_667);
+        let mut clock = begun();
+        let stamps = (1..300).map(|tick| {
+            let hitch = if tick < 100 { 0 } else { 300_000 };
+            let due_at = START + Micros(tick * LENGTH.0 + tick % 5 * 3_000 + hitch);
+            clock.ticks_done(tick, due_at, LENGTH);
+            clock.frame_time(due_at).tick.unwrap()
+        });
+        let stamps: Vec<_> = stamps.collect();
+        let errors = stamps
+            .windows(2)
+            .map(|pair| (pair[1] - pair[0]).0.abs_diff(LENGTH.0));
+        assert_eq!(errors.filter(|error| *error > LENGTH.0 / 50).count(), 1);
     }
 
     #[test]
