@@ -62,8 +62,9 @@ impl<L: Logic, C: ConnectionGroup<L>, P: ConnectionGroup<L>> Driver<L, C, P> {
     }
 
     /// Runs until the logic is finished or a stop is signalled, then closes every connection
-    /// gracefully.
-    pub(crate) async fn run(mut self, waker: Waker, stop: StopSignal) -> L {
+    /// gracefully. The logic is returned in a box, because the runtime copies the result of every
+    /// poll, also while it is pending.
+    pub(crate) async fn run(mut self, waker: Waker, stop: StopSignal) -> Box<L> {
         let (mut stopped, stop_gate) = (pin!(stop.stopped()), PollGate::new());
         self.send();
         poll_fn(|cx| {
@@ -99,7 +100,7 @@ impl<L: Logic, C: ConnectionGroup<L>, P: ConnectionGroup<L>> Driver<L, C, P> {
         self.peers.finish_shutdown();
         let until = clock::quic_deadline(Some(clock::quic_now() + limits::DRAIN_TIMEOUT));
         self.wind_down(Activity::Idle, until).await;
-        self.logic
+        Box::new(self.logic)
     }
 
     /// Events come before the deadline. After a stall, the logic would otherwise time out peers

@@ -24,9 +24,9 @@ pub struct DriverHandle<L> {
 #[derive(Debug)]
 enum Runner<L> {
     /// A dedicated thread.
-    Thread(JoinHandle<L>),
+    Thread(JoinHandle<Box<L>>),
     /// A task in a shared thread.
-    Task(task::JoinHandle<L>, ClientThread),
+    Task(task::JoinHandle<Box<L>>, ClientThread),
 }
 
 impl<L> DriverHandle<L> {
@@ -75,7 +75,7 @@ impl<L> DriverHandle<L> {
             Some(Runner::Thread(thread)) => thread.join().ok(),
             Some(Runner::Task(task, thread)) => thread.runtime().block_on(task).ok(),
         };
-        logic.ok_or(TransportError::Panicked)
+        Ok(*logic.ok_or(TransportError::Panicked)?)
     }
 }
 
@@ -106,7 +106,7 @@ pub(crate) fn spawn<L, F>(
 ) -> Result<DriverHandle<L>, TransportError>
 where
     L: Send + 'static,
-    F: Future<Output = L> + Send + 'static,
+    F: Future<Output = Box<L>> + Send + 'static,
 {
     let (runtime, stop) = (runtime()?, StopSignal::new());
     let running = {
@@ -178,7 +178,7 @@ impl ClientThread {
         &self,
         stop: StopSignal,
         stats: Arc<TransportStats>,
-        running: impl Future<Output = L> + Send + 'static,
+        running: impl Future<Output = Box<L>> + Send + 'static,
     ) -> DriverHandle<L> {
         let thread = self.clone();
         let task = self.0.runtime.spawn(async move {

@@ -66,7 +66,7 @@ impl ClientEndpoint {
         waker: Waker,
         stop: StopSignal,
     ) -> Result<L, TransportError> {
-        Ok(self.into_driver(logic)?.run(waker, stop).await)
+        Ok(*self.into_driver(logic)?.run(waker, stop).await)
     }
 
     /// Like [`run`](Self::run), but on a new thread with its own runtime.

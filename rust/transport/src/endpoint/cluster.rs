@@ -113,7 +113,7 @@ impl ClusterEndpoint {
         waker: Waker,
         stop: StopSignal,
     ) -> Result<L, TransportError> {
-        Ok(self.into_driver(logic, disk)?.run(waker, stop).await)
+        Ok(*self.into_driver(logic, disk)?.run(waker, stop).await)
     }
 
     /// Like [`run`](Self::run), but on a new thread with its own runtime.

@@ -171,7 +171,7 @@ impl ServerEndpoint {
         waker: Waker,
         stop: StopSignal,
     ) -> Result<L, TransportError> {
-        Ok(self.into_driver(logic, NoPeers)?.run(waker, stop).await)
+        Ok(*self.into_driver(logic, NoPeers)?.run(waker, stop).await)
     }
 
     /// Like [`run`](Self::run), but on a new thread with its own runtime.

@@ -1,9 +1,10 @@
 //! Collects the packets of many connections, so that they share system calls.
 
-use std::{array, collections::VecDeque, mem};
+use std::{collections::VecDeque, mem};
 
 use quinn::udp::{self, EcnCodepoint};
 use quinn_proto::Transmit;
+use smallvec::SmallVec;
 
 use super::udp::{Socket, TRANSMITS_MAX};
 
@@ -45,12 +46,11 @@ impl SendBatch {
 
     /// Sends as much as the socket takes.
     pub(crate) fn flush(&mut self, socket: &dyn Socket) {
-        while let Some(last) = self.queued.len().checked_sub(1) {
-            let view = |index: usize| view(&self.queued[index.min(last)]);
-            let sent = if last == 0 {
-                socket.send(&[view(0)])
-            } else {
-                socket.send(&array::from_fn::<_, TRANSMITS_MAX, _>(view)[..=last])
+        while !self.queued.is_empty() {
+            let sent = {
+                let mut transmits = SmallVec::<[_; TRANSMITS_MAX]>::new();
+                transmits.extend(self.queued.iter().map(view));
+                socket.send(&transmits)
             };
             if sent == 0 {
                 return;

@@ -4,7 +4,7 @@
 #![expect(unsafe_code, reason = "the system call takes pointers")]
 
 use std::{
-    array, io, mem,
+    io, mem,
     net::{IpAddr, UdpSocket},
     os::fd::AsRawFd,
 };
@@ -14,6 +14,7 @@ use nix::{
     sys::socket::{SockaddrLike, SockaddrStorage},
 };
 use quinn::udp::Transmit;
+use smallvec::SmallVec;
 
 use super::udp::TRANSMITS_MAX;
 
@@ -84,29 +85,33 @@ impl Control {
 
 /// Sends the first transmits, and returns how many. An error concerns the first one.
 pub(super) fn sendmmsg(socket: &UdpSocket, transmits: &[Transmit<'_>]) -> io::Result<usize> {
-    let mut messages: [_; TRANSMITS_MAX] = array::from_fn(|index| {
-        transmits.get(index).map(|transmit| Message {
-            address: transmit.destination.into(),
-            contents: libc::iovec {
-                iov_base: transmit.contents.as_ptr().cast_mut().cast(),
-                iov_len: transmit.contents.len(),
-            },
-            control: Control::of(transmit),
-        })
-    });
+    let mut messages = SmallVec::<[_; TRANSMITS_MAX]>::new();
+    messages.extend(
+        transmits
+            .iter()
+            .take(TRANSMITS_MAX)
+            .map(|transmit| Message {
+                address: transmit.destination.into(),
+                contents: libc::iovec {
+                    iov_base: transmit.contents.as_ptr().cast_mut().cast(),
+                    iov_len: transmit.contents.len(),
+                },
+                control: Control::of(transmit),
+            }),
+    );
+    let mut headers = SmallVec::<[libc::mmsghdr; TRANSMITS_MAX]>::new();
     // SAFETY: A header consists of integers and pointers, for which zero is valid.
-    let mut headers: [libc::mmsghdr; TRANSMITS_MAX] = unsafe { mem::zeroed() };
-    let mut count = 0;
-    for (header, message) in headers.iter_mut().zip(messages.iter_mut().flatten()) {
+    headers.resize(messages.len(), unsafe { mem::zeroed() });
+    for (header, message) in headers.iter_mut().zip(&mut messages) {
         let header = &mut header.msg_hdr;
         header.msg_name = message.address.as_ptr().cast_mut().cast();
         header.msg_namelen = message.address.len();
         (header.msg_iov, header.msg_iovlen) = (&raw mut message.contents, 1);
         header.msg_control = message.control.bytes.as_mut_ptr().cast();
         header.msg_controllen = message.control.length as _;
-        count += 1;
     }
-    // SAFETY: The first `count` headers point into `messages` and `transmits`, which outlive the
+    let count = headers.len() as _;
+    // SAFETY: All `count` headers point into `messages` and `transmits`, which outlive the
     // call, with their true lengths. The system writes only to the headers.
     let sent = unsafe { libc::sendmmsg(socket.as_raw_fd(), headers.as_mut_ptr(), count, 0) };
     usize::try_from(sent).map_err(|_| io::Error::last_os_error())

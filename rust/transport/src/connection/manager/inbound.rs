@@ -90,9 +90,14 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     }
 
     fn receive_packets(&mut self, cx: &Context<'_>, local: Micros) {
+        let packets_max = if local.since(self.timeout_at) < limits::STALL_MIN {
+            limits::PACKETS_RECEIVED_PER_TURN
+        } else {
+            limits::PACKETS_RECEIVED_AFTER_STALL
+        };
         if let Some(waker) = self.socket_gate.open(cx)
             && self
-                .read_socket(&mut Context::from_waker(&waker))
+                .read_socket(&mut Context::from_waker(&waker), packets_max)
                 .is_ready()
         {
             waker.wake();
@@ -105,9 +110,10 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     }
 
     /// Returns `Ready` if packets are left for the next turn.
-    fn read_socket(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let mut memory = mem::take(&mut self.receive_buffer);
+    fn read_socket(&mut self, cx: &mut Context<'_>, packets_max: usize) -> Poll<()> {
+        let (mut memory, mut metas) = mem::take(&mut self.receive_buffer);
         if memory.is_empty() {
+            metas = vec![RecvMeta::default(); BATCH_SIZE];
             memory =
                 vec![0; BATCH_SIZE * self.socket.max_receive_segments() * MAX_UDP_PAYLOAD_BYTES];
         }
@@ -115,9 +121,9 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
         let mut chunks = memory.chunks_mut(size);
         let mut buffers: [_; BATCH_SIZE] =
             array::from_fn(|_| IoSliceMut::new(chunks.next().unwrap_or_default()));
-        let (mut metas, mut packets) = ([RecvMeta::default(); BATCH_SIZE], 0);
+        let mut packets = 0;
         let result = loop {
-            if packets >= limits::PACKETS_RECEIVED_PER_TURN {
+            if packets >= packets_max {
                 break Poll::Ready(());
             }
             let count = match self.socket.poll_recv(cx, &mut buffers, &mut metas) {
@@ -135,7 +141,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
                 segments.for_each(|packet| self.on_packet(now, meta, packet));
             }
         };
-        self.receive_buffer = memory;
+        self.receive_buffer = (memory, metas);
         result
     }
 

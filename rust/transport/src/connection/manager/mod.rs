@@ -18,6 +18,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use quinn::udp::RecvMeta;
 use quinn_proto::{
     ClientConfig, ConnectError, ConnectionHandle, Endpoint, EndpointConfig, ServerConfig,
 };
@@ -48,7 +49,7 @@ pub(crate) struct ConnectionManager<I: Copy + Ord + Display> {
     policy: &'static ConnectionPolicy,
     socket: Arc<dyn Socket>,
     socket_gate: PollGate,
-    receive_buffer: Vec<u8>,
+    receive_buffer: (Vec<u8>, Vec<RecvMeta>),
     batch: SendBatch,
     endpoint: Endpoint,
     table: ConnectionTable<I>,
@@ -75,7 +76,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             policy,
             socket,
             socket_gate: PollGate::new(),
-            receive_buffer: Vec::new(),
+            receive_buffer: Default::default(),
             batch: SendBatch::default(),
             endpoint: Endpoint::new(Arc::new(config), None, false, None),
             table: ConnectionTable::new(),
