@@ -127,8 +127,12 @@ impl fmt::Display for Refusal {
                 reason, minutes, ..
             } => {
                 f.write_str("this player was kicked")?;
-                if *minutes > 0 {
-                    write!(f, " (banned for {minutes} more minutes)")?;
+                match *minutes {
+                    0 => {}
+                    1 => f.write_str(" (banned for one more minute)")?,
+                    2..120 => write!(f, " (banned for {minutes} more minutes)")?,
+                    120..2_880 => write!(f, " (banned for {} more hours)", minutes.div_ceil(60))?,
+                    _ => write!(f, " (banned for {} more days)", minutes.div_ceil(24 * 60))?,
                 }
                 match reason.as_str() {
                     "" => Ok(()),

@@ -95,7 +95,7 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
     ann.until("journal.count(\"session_failed\") == 1")?;
     let (_, text): (String, String) = ann.get("journal.last(\"session_failed\")")?;
     assert!(
-        text.ends_with("(banned for 720 more minutes): Be kind."),
+        text.ends_with("(banned for 12 more hours): Be kind."),
         "{text}"
     );
     assert_eq!(
