@@ -305,8 +305,10 @@ impl<'a> Play<'a> {
                     next.spawner().unwrap_or_default(),
                     client.session_time(now),
                 );
+                // The dealer's view depends on its secret place, which its requests would reveal.
+                let world = self.referee.world(seat.room).unwrap_or(view);
                 moves.push(Move::Propose(self.dealer.request(
-                    view,
+                    world,
                     next,
                     &mut self.random,
                 )));

@@ -76,6 +76,10 @@ struct Actor {
 }
 
 impl Referee {
+    pub(super) fn world(&self, room: RoomCode) -> Option<&World> {
+        self.rooms.get(&room)
+    }
+
     /// Whether all transactions between rooms have ended.
     pub(super) fn is_idle(&self) -> bool {
         self.rooms.values().all(|world| world.intents().is_idle())
