@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::synced_property::PropertyKey;
-use crate::engine::property::PropertyTarget;
+use crate::{engine::property::PropertyTarget, state::nodes::node_map::IdHasher};
 
 /// One stream for each property that another player has changed since it was last confirmed.
 ///
@@ -20,7 +20,7 @@ use crate::engine::property::PropertyTarget;
 #[derive(Debug, Default)]
 pub(crate) struct LiveStreams {
     streams: Vec<LiveStream>,
-    indices: HashMap<PropertyKey, usize>,
+    indices: HashMap<PropertyKey, usize, IdHasher>,
     /// The number of streams that move a platform. Most games have none.
     platforms: usize,
     budget: StreamBudget,
