@@ -38,7 +38,6 @@ mod late_reporter;
 pub mod limits;
 pub mod messages;
 mod observers;
-pub mod physics;
 mod player_reports;
 pub mod playout;
 mod presence;

@@ -5,6 +5,7 @@ use godot::{
     classes::{Node, PhysicsBody2D, PhysicsBody3D},
     prelude::*,
 };
+use synced_physics::PENETRATION_M;
 
 use super::{
     math::{meters, pixels, vec3, vector3},
@@ -12,21 +13,10 @@ use super::{
     viewpoint,
 };
 
-/// A rolling body sinks into the ground by up to this many meters, which must not block its way.
-const PENETRATION_M: f32 = 0.025;
-/// A faster collider carries what lies on it, in meters per second.
-const CARRIER_SPEED_MIN: f32 = 0.1;
-
 impl RigidBody {
     const fn rid(&self) -> Rid {
         let (Self::Flat(.., rid) | Self::Solid(.., rid)) = self;
         *rid
-    }
-
-    /// Whether a node is the body or one of its descendants.
-    pub(crate) fn contains(&self, node: &Gd<Node>) -> bool {
-        let own = self.node();
-        own == *node || own.is_ancestor_of(node)
     }
 
     /// The acceleration by gravity, in m/s².
@@ -38,8 +28,8 @@ impl RigidBody {
     }
 
     /// Whether the body touches something that moves, such as a platform.
-    pub(crate) fn is_carried(&self) -> bool {
-        self.find_contact(|velocity| velocity.length() > CARRIER_SPEED_MIN)
+    pub(crate) fn has_carrier(&self, speed_m_s: f32) -> bool {
+        self.find_contact(|velocity| velocity.length() > speed_m_s)
             .is_some()
     }
 
@@ -48,6 +38,7 @@ impl RigidBody {
         let space = self.space();
         let (from, to) = (space.point(from), space.point(to));
         let (motion, normal) = (to - from, self.find_contact(|_| true).unwrap_or_default());
+        // A rolling body sinks into the ground, which must not block its way.
         let from = from + normal * PENETRATION_M;
         let arguments = match self {
             Self::Flat(body, ..) => {
@@ -68,27 +59,26 @@ impl RigidBody {
 
     /// Whether the body's mask includes a layer of another body.
     pub(crate) fn can_collide_with(&self, other: &Self) -> bool {
-        other.rid() != self.rid()
-            && match (self, other) {
-                (Self::Flat(body, ..), Self::Flat(other, ..)) => {
-                    body.get_collision_mask() & other.get_collision_layer() != 0
-                }
-                (Self::Solid(body, ..), Self::Solid(other, ..)) => {
-                    body.get_collision_mask() & other.get_collision_layer() != 0
-                }
-                _ => false,
+        match (self, other) {
+            (Self::Flat(body, ..), Self::Flat(other, ..)) => {
+                body.get_collision_mask() & other.get_collision_layer() != 0
             }
+            (Self::Solid(body, ..), Self::Solid(other, ..)) => {
+                body.get_collision_mask() & other.get_collision_layer() != 0
+            }
+            _ => false,
+        }
     }
 
-    /// Lets the body pass through the bodies at and below `roots` that are within a sphere, and
+    /// Lets the body pass through the bodies at and below `root` that are within a sphere, and
     /// appends them to `ignored`. The game's own exceptions are left out, so that they last.
-    pub(crate) fn ignore_colliders<'a>(
+    pub(crate) fn ignore_colliders(
         &self,
-        roots: impl Iterator<Item = &'a Gd<Node>>,
+        root: Gd<Node>,
         (center, radius): (Vec3, f32),
         ignored: &mut Vec<Rid>,
     ) {
-        let mut stack: Vec<_> = roots.cloned().collect();
+        let mut stack = vec![root];
         while let Some(node) = stack.pop() {
             stack.extend(node.get_children().iter_shared());
             let other = match self {

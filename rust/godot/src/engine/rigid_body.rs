@@ -8,7 +8,7 @@ use godot::{
     },
     prelude::*,
 };
-use synced_client::physics::{BodyOffset, Velocities};
+use synced_physics::{BodyOffset, DETERMINANT_MIN, ObjectId, REPORTED_COLLISIONS, Velocities};
 use synced_protocol::value::{BodyState, Value};
 
 use super::{
@@ -16,10 +16,6 @@ use super::{
     physics_interpolation,
     space::{Isometry, root},
 };
-
-/// The number of contacts to report, enough to detect who touches a body. The engine reports none
-/// by default, and a flat floor alone takes four or more.
-const CONTACTS: i32 = 16;
 
 #[derive(Debug, Clone)]
 pub(crate) enum RigidBody {
@@ -116,7 +112,7 @@ impl RigidBody {
                 server.body_set_collision_mask(*rid, bits(body.get_collision_mask()));
             }
         }
-        self.set_velocities(&BodyState::default());
+        self.set_velocities(Velocities::default());
         self.set_frozen(is_suspended);
     }
 
@@ -166,40 +162,40 @@ impl RigidBody {
     }
 
     pub(crate) fn state(&self) -> BodyState {
-        self.to_shared(Isometry::state, self.global_state())
+        self.to_shared(Isometry::state, self.global_state().0)
     }
 
-    fn global_state(&self) -> BodyState {
+    /// Returns `None` if the transform is singular, which a state cannot express.
+    pub(super) fn regular_state(&self) -> Option<BodyState> {
+        let (state, determinant) = self.global_state();
+        (determinant.abs() >= DETERMINANT_MIN).then(|| self.to_shared(Isometry::state, state))
+    }
+
+    /// Also returns the determinant of the basis.
+    fn global_state(&self) -> (BodyState, f32) {
         match self {
             Self::Flat(body, ..) => {
                 let transform = body.get_global_transform();
                 let velocity = body.get_linear_velocity();
-                BodyState {
+                let state = BodyState {
                     position: meters(transform.origin),
                     rotation: Quat::from_rotation_z(transform.rotation()).to_array(),
                     linear_velocity: meters(velocity),
                     angular_velocity: [0.0, 0.0, body.get_angular_velocity()],
-                }
+                };
+                (state, transform.determinant())
             }
             Self::Solid(body, ..) => {
-                let pose = pose(body.get_global_transform());
-                BodyState {
+                let transform = body.get_global_transform();
+                let pose = pose(transform);
+                let state = BodyState {
                     position: pose.position.into(),
                     rotation: pose.orientation.to_array(),
                     linear_velocity: vec3(body.get_linear_velocity()).into(),
                     angular_velocity: vec3(body.get_angular_velocity()).into(),
-                }
+                };
+                (state, transform.basis.determinant())
             }
-        }
-    }
-
-    /// The state from which the next step begins, with the impulses since the last one.
-    pub(crate) fn state_for_step(&self) -> BodyState {
-        let Velocities { linear, angular } = self.server_velocities();
-        BodyState {
-            linear_velocity: linear.into(),
-            angular_velocity: angular.into(),
-            ..self.state()
         }
     }
 
@@ -278,20 +274,20 @@ impl RigidBody {
         self.to_shared(Isometry::velocities, global)
     }
 
-    pub(crate) fn set_velocities(&mut self, state: &BodyState) {
-        let state = if root::is_displaced() {
-            &self.space().state(*state)
+    pub(crate) fn set_velocities(&mut self, velocities: Velocities) {
+        let Velocities { linear, angular } = if root::is_displaced() {
+            self.space().velocities(velocities)
         } else {
-            state
+            velocities
         };
         match self {
             Self::Flat(body, ..) => {
-                body.set_linear_velocity(pixels(state.linear_velocity.into()));
-                body.set_angular_velocity(state.angular_velocity[2]);
+                body.set_linear_velocity(pixels(linear));
+                body.set_angular_velocity(angular.z);
             }
             Self::Solid(body, ..) => {
-                body.set_linear_velocity(vector3(state.linear_velocity.into()));
-                body.set_angular_velocity(vector3(state.angular_velocity.into()));
+                body.set_linear_velocity(vector3(linear));
+                body.set_angular_velocity(vector3(angular));
             }
         }
     }
@@ -334,7 +330,7 @@ impl RigidBody {
             Self::Flat(body, server, rid) => set_flat(server, *rid, body.get_global_transform()),
             Self::Solid(body, server, rid) => set_solid(server, *rid, body.get_global_transform()),
         }
-        self.set_velocities(&BodyState::default());
+        self.set_velocities(Velocities::default());
         self.set_sleeping(true);
     }
 
@@ -354,40 +350,29 @@ impl RigidBody {
     /// Enables contact reporting, unless the game has set a higher limit.
     pub(crate) fn report_contacts(&self) {
         match self {
-            Self::Flat(body, server, rid) if body.get_max_contacts_reported() < CONTACTS => {
+            Self::Flat(body, server, rid)
+                if body.get_max_contacts_reported() < REPORTED_COLLISIONS =>
+            {
                 server
                     .clone()
-                    .body_set_max_contacts_reported(*rid, CONTACTS);
+                    .body_set_max_contacts_reported(*rid, REPORTED_COLLISIONS);
             }
-            Self::Solid(body, server, rid) if body.get_max_contacts_reported() < CONTACTS => {
+            Self::Solid(body, server, rid)
+                if body.get_max_contacts_reported() < REPORTED_COLLISIONS =>
+            {
                 server
                     .clone()
-                    .body_set_max_contacts_reported(*rid, CONTACTS);
+                    .body_set_max_contacts_reported(*rid, REPORTED_COLLISIONS);
             }
             _ => {}
         }
     }
 
-    /// Whether anything touched the body in the last tick.
-    pub(crate) fn has_contacts(&self) -> bool {
-        let count = match self {
-            Self::Flat(_, server, rid) => server
-                .clone()
-                .body_get_direct_state(*rid)
-                .map(|state| state.get_contact_count()),
-            Self::Solid(_, server, rid) => server
-                .clone()
-                .body_get_direct_state(*rid)
-                .map(|state| state.get_contact_count()),
-        };
-        count.is_some_and(|count| count > 0)
-    }
-
-    /// Appends the colliders that touched the body in the last tick.
-    pub(crate) fn contacts(&self, contacts: &mut Vec<InstanceId>) {
+    /// Visits the collider of each contact point in the last step.
+    pub(crate) fn colliders(&self, visit: &mut dyn FnMut(ObjectId)) {
         let mut add = |id: u64| {
             if id != 0 {
-                contacts.push(InstanceId::from_i64(id.cast_signed()));
+                visit(ObjectId(id));
             }
         };
         match self {

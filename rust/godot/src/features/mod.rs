@@ -9,7 +9,6 @@ pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
 pub(crate) mod levels;
-pub(crate) mod outcomes;
 pub(crate) mod physics;
 pub(crate) mod tracking;
 pub(crate) mod view;

@@ -2,6 +2,7 @@
 //! where the nodes that it moves are, and which nearby scene nodes the session may lack.
 
 use glam::Vec3;
+use synced_physics::Mover;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
@@ -14,9 +15,7 @@ use super::{grab::Grabs, held::is_holdable};
 use crate::{
     engine::viewpoint,
     scene::{declaration, report, view},
-    state::{
-        BodyRole, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState, Shared,
-    },
+    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState, Shared},
 };
 
 /// The number of nodes of each kind that a frame checks.
@@ -176,7 +175,7 @@ fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
             state.is_authority(id, me)
         }
     };
-    let is_responsible = is_mine || (ownership.body_role(me) == BodyRole::Free && stands_in());
+    let is_responsible = is_mine || (ownership.mover(me) == Mover::Nobody && stands_in());
     if !is_responsible {
         return Tracking::Idle;
     }

@@ -2,6 +2,7 @@
 
 use godot::prelude::*;
 
+use synced_physics::{BodyEvent, Mover};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Limit, Rejection},
@@ -21,7 +22,7 @@ use crate::{
         view,
     },
     state::{
-        BodyRole, NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
+        NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
         SessionState,
     },
 };
@@ -284,7 +285,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         OptimisticChange::Rest(node) => session.with(|state| {
             let node = state.scene.get_mut(node);
             if let Some(body) = node.and_then(SceneNode::body_mut) {
-                body.rest_refused();
+                body.handle(BodyEvent::RestRefused);
             }
         }),
         OptimisticChange::Reshape(node) => session.with(|state| {
@@ -357,7 +358,7 @@ fn ownership_denied(session: &SessionHandle, id: NodeId, is_signaled: bool) {
         if let Some(binding) = node.binding_mut() {
             binding.mark_lost();
         }
-        if node.body_role(me) != Some(BodyRole::Own)
+        if node.mover(me) != Some(Mover::Me)
             && !node.is_streamed_by(me)
             && let Some(channel) = state.connection.channel()
         {

@@ -2,6 +2,7 @@
 
 use godot::prelude::*;
 use synced_client::event::{EndReason, SessionEvent};
+use synced_physics::ContactReport;
 use synced_protocol::{id::NodeId, mutation::Origin, time::Micros};
 use synced_transport::clock;
 
@@ -15,7 +16,7 @@ use crate::{
         confirm::{self, ConfirmedProperty, ReadBack},
         shift,
     },
-    state::{ContactReport, PropertyKey, SessionHandle, SessionState},
+    state::{PropertyKey, SessionHandle, SessionState},
 };
 
 /// The number of cheap events between two clock readings.
@@ -80,7 +81,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
     if pass.now <= pass.deadline {
         reparents.caught_up();
     }
-    session.with(|state| state.simulators.applied(clock::now()));
+    session.with(|state| state.simulators().applied(clock::now()));
     if session.with(|state| state.waiting.outdated_mut().take_postponed_join()) {
         lifecycle::finish_join(session);
     }
@@ -310,12 +311,12 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         ),
         SessionEvent::MaintenanceCancelled => session.emit("maintenance_canceled", &[]),
         SessionEvent::CommitsSkipped => {
-            session.with(|state| state.contacts.clear());
+            session.with(|state| state.contacts().clear());
             lifecycle::changes_skipped(session);
         }
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         SessionEvent::PlaybackJumped(at) => {
-            session.with(|state| state.contacts.clear());
+            session.with(|state| state.contacts().clear());
             replay::jumped(session, at);
         }
         SessionEvent::Played(point) => replay::played(session, point),

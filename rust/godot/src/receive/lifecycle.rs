@@ -271,7 +271,7 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
         state.peer().forget(player);
         state.roster.remove_player(clock::now(), player);
         state.clock.remove_player(player);
-        state.simulators.remove(player);
+        state.simulators().remove(player);
     });
 }
 

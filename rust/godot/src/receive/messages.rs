@@ -1,11 +1,15 @@
 //! Delivers the messages of other players to scripts.
 
 use godot::prelude::*;
+use synced_physics::receive_notice;
 use synced_protocol::{id::PlayerId, messaging::Service, time::Micros};
 use synced_transport::clock;
 
-use super::{rpc_call, touch_notice};
-use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
+use super::rpc_call;
+use crate::{
+    scene::physics::PhysicsScene,
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+};
 
 /// Delivers the messages that have arrived, until a budget of time is used up.
 pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
@@ -24,7 +28,14 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
         if message.channel.service == Service::Call {
             rpc_call::run_unreliable(session, message.from, &message.bytes);
         } else if message.channel.service == Service::Touch {
-            session.with(|state| touch_notice::apply(state, message.from, &message.bytes));
+            session.with(|state| {
+                receive_notice(
+                    &mut PhysicsScene::new(state),
+                    message.from,
+                    &message.bytes,
+                    clock::now(),
+                )
+            });
         } else {
             let bytes = PackedByteArray::from(&message.bytes[..]);
             let (from, channel) = (i64::from(message.from.0), i64::from(message.channel.number));

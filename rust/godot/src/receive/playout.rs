@@ -6,7 +6,7 @@ use godot::{
     obj::InstanceId,
     prelude::*,
 };
-use synced_client::physics::BodyOffset;
+use synced_physics::{BodyOffset, NodeOwnership};
 use synced_protocol::{
     id::NodeId,
     input::InputFrame,
@@ -19,9 +19,7 @@ use crate::{
         math, physics_interpolation, pose, property::PropertyWrite, raw, rigid_body::RigidBody,
         space, variant,
     },
-    state::{
-        NodeHandle, NodeOwnership, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody,
-    },
+    state::{NodeHandle, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody},
     tracker::{Tracker, openxr},
 };
 
@@ -136,7 +134,7 @@ impl PlayoutPass {
             if stream.is_body() && is_simulated(&state.scene, stream.node()) {
                 // The stream of a catch begins when the body has reached the hand.
                 let body = state.scene.get(stream.node()).and_then(SceneNode::body);
-                if body.is_some_and(SharedBody::is_caught) {
+                if body.is_some_and(|body| body.logic().is_caught()) {
                     continue;
                 }
                 stream.left_to_scene();

@@ -1,6 +1,7 @@
 //! Applies events that run no script. These are the most frequent, so they are applied in batches.
 
-use synced_client::{event::SessionEvent, physics::BodyMotion};
+use synced_client::event::SessionEvent;
+use synced_physics::{BodyEvent, BodyMotion};
 use synced_protocol::{id::NodeId, time::Micros, value::Value};
 
 use crate::{
@@ -63,7 +64,7 @@ pub(super) fn apply(
         }
         SessionEvent::CommitEnd(end) => {
             state.replicated.set_log_index(end.log_index);
-            state.contacts.commit_ended(end.log_index);
+            state.contacts().commit_ended(end.log_index);
 
             state.frame_stats.commit_applied(now - end.received_at);
             let runs_scripts = end.own.is_some() || state.roster.has_new_host();
@@ -120,11 +121,15 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         BodyMotion::Held
     };
     if let Some(body) = node.body_mut().filter(|_| is_body) {
-        body.received(sender, stamp, motion);
+        body.handle(BodyEvent::Received {
+            sender,
+            stamp,
+            motion,
+        });
         if let Some(position) = position {
-            body.set_caught_at(position);
+            body.handle(BodyEvent::CaughtAt(position));
         }
-        state.simulators.record_activity(sender, now);
+        state.simulators().record_activity(sender, now);
     }
 }
 

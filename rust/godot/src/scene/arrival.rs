@@ -3,10 +3,8 @@
 //! Its confirmed pose is where it last rested. If it is moving, only its stream tells where it is,
 //! and no area may detect it until then.
 
-use synced_protocol::{
-    id::{LogIndex, NodeId, PlayerId},
-    value::BodyState,
-};
+use synced_physics::Velocities;
+use synced_protocol::id::{LogIndex, NodeId, PlayerId};
 use synced_transport::clock;
 
 use crate::{
@@ -44,7 +42,7 @@ pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3
     let keeps_load = is_in_snapshot || known.visibility().radius_cm > 0;
     if let Some(mut body) = RigidBody::of(node.root()).filter(|_| node.body().is_some()) {
         // The velocity is that of the spawn, or of the time before the session.
-        body.set_velocities(&BodyState::default());
+        body.set_velocities(Velocities::default());
         // An owned body may well be resting.
         if known.owner() != PlayerId::SERVER && !keeps_load && !was_moving {
             return None;

@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use godot::prelude::*;
-use synced_protocol::{id::NodeId, value::BodyState, view::Audience};
+use synced_physics::Velocities;
+use synced_protocol::{id::NodeId, view::Audience};
 
 use super::{instantiate, returning};
 use crate::{
@@ -213,7 +214,7 @@ fn restore_values(session: &SessionHandle, node: &AuthoredNode) {
         if is_alive(node)
             && let Some(mut body) = RigidBody::of(&node.root)
         {
-            body.set_velocities(&BodyState::default());
+            body.set_velocities(Velocities::default());
             body.set_sleeping(false);
             let id = node.node.class().id();
             session.with(|state| state.scene.get_mut(id?).map(SceneNode::reset_body));

@@ -1,6 +1,7 @@
 //! Binds `SyncedNode`s in the scene to nodes of the session.
 
 use godot::{classes::Node, prelude::*};
+use synced_physics::{BodyEvent, NodeOwnership};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     simulation::Simulator,
@@ -20,9 +21,7 @@ use crate::{
         raw::EngineValue,
         variant,
     },
-    state::{
-        NodeOwnership, OptimisticChange, PropertyKey, SessionHandle, SessionState, SyncedProperty,
-    },
+    state::{OptimisticChange, PropertyKey, SessionHandle, SessionState, SyncedProperty},
 };
 
 /// The point at which a binding pass runs, relative to the received commits.
@@ -385,8 +384,8 @@ fn attach(
     // The simulator's updates were not tracked while the node was outside the scene, so restart the
     // simulator's timeout.
     state
-        .simulators
-        .record_activity(replicated.simulator().player, clock::now());
+        .simulators()
+        .record_activity(ownership.simulator().player, clock::now());
     let Some(node) = state.scene.get_mut(id) else {
         return;
     };
@@ -400,7 +399,7 @@ fn attach(
     node.set_governed(is_governed);
     node.apply_authority(me);
     if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
-        body.confirmed();
+        body.handle(BodyEvent::Confirmed);
     }
     if let Some(body) = node.body_mut().filter(|_| state.connection.is_replaying()) {
         body.follow_recording();

@@ -1,6 +1,7 @@
 //! Applies confirmations and rejections to the properties of nodes in the scene.
 
 use godot::prelude::*;
+use synced_physics::{BodyEvent, Mover, NodeOwnership};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     mutation::Mutation,
@@ -16,8 +17,8 @@ use crate::{
         variant,
     },
     state::{
-        BodyRole, LiveProperty, NodeHandle, NodeOwnership, OptimisticChange, PropertyKey,
-        PropertyState, Proposal, SceneNode, SessionState, SharedBody, SyncedProperty,
+        LiveProperty, NodeHandle, OptimisticChange, PropertyKey, PropertyState, Proposal,
+        SceneNode, SessionState, SharedBody, SyncedProperty,
     },
 };
 
@@ -103,12 +104,11 @@ pub(crate) fn confirm_value(
         let write = is_jump.then(|| property.write(shown));
         let body = node.body_mut()?;
         if is_own_write {
-            body.own_write_confirmed();
-        } else if is_jump || !is_pose || !body.is_thrown(state.clock.now()) {
-            body.confirmed();
-        }
-        if is_jump {
-            body.jump_confirmed();
+            body.handle(BodyEvent::OwnPoseConfirmed);
+        } else if is_jump {
+            body.handle(BodyEvent::JumpConfirmed);
+        } else if !is_pose || !body.logic().is_thrown(state.clock.now()) {
+            body.handle(BodyEvent::Confirmed);
         }
         return write;
     }
@@ -255,7 +255,7 @@ pub(crate) fn change_owner(
         tracker.forget_remote();
     }
     node.apply_authority(me);
-    let is_still_sent = node.body_role(me) == Some(BodyRole::Own);
+    let is_still_sent = node.mover(me) == Some(Mover::Me);
     if !is_still_sent && let Some(channel) = state.connection.channel() {
         channel.forget_live(id);
     }

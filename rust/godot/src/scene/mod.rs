@@ -17,6 +17,7 @@ pub(crate) mod instance;
 pub(crate) mod instantiate;
 pub(crate) mod levels;
 pub(crate) mod owner_only;
+pub(crate) mod physics;
 pub(crate) mod pool;
 mod pool_name;
 pub(crate) mod report;

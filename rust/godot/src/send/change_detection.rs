@@ -27,7 +27,7 @@ use crate::{
     scene::{confirm, owner_only, report, unseen},
     state::{
         LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey, PropertyState,
-        Proposal, SceneNode, SessionHandle, SessionState, SharedBody, SyncedProperty, WatchList,
+        Proposal, SceneNode, SessionHandle, SessionState, SyncedProperty, WatchList,
         WatchedProperty,
     },
 };
@@ -222,7 +222,9 @@ impl WriteRights {
             needs_role: matches!(node.config().policy.write, Access::Role(_)),
             is_held: node.is_streamed_by(me.player),
             is_owner: ownership.is_owned_by(me.player) || ownership.stands_in(),
-            is_simulated: node.body().is_some_and(SharedBody::is_simulated_by_me)
+            is_simulated: node
+                .body()
+                .is_some_and(|body| body.logic().is_simulated_by_me())
                 || ownership.announcer().is_some(),
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),

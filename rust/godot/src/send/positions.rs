@@ -6,7 +6,7 @@ use synced_protocol::{id::PlayerId, time::Micros};
 
 use crate::{
     engine::viewpoint,
-    state::{SceneNode, SessionState, SharedBody, SyncedProperty},
+    state::{SceneNode, SessionState, SyncedProperty},
     tracker::CaptureMode,
 };
 
@@ -42,7 +42,10 @@ impl PositionPass {
 }
 
 fn is_streaming(node: &SceneNode, me: PlayerId) -> bool {
-    if node.body().is_some_and(SharedBody::is_simulated_by_me) {
+    if node
+        .body()
+        .is_some_and(|body| body.logic().is_simulated_by_me())
+    {
         return node.is_body_awake();
     }
     let mut properties = node

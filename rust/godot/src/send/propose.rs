@@ -1,6 +1,7 @@
 //! Turns a script's calls on a `SyncedNode` into proposals.
 
 use godot::{classes::Node, prelude::*};
+use synced_physics::BodyEvent;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     mutation::{Guard, Mutation, Transaction},
@@ -98,12 +99,14 @@ fn request(
     let sequence = propose(session, node, "request_ownership", |node, state| {
         let to = state.connection.me();
         let mut proposal = Proposal::new(Mutation::TransferOwnership { node, to }, change(node));
-        if let Some(body) = state.scene.get_mut(node).and_then(|it| it.body_mut()) {
-            body.add_touch();
-        }
-        let is_body = state.scene.get(node).is_some_and(|it| it.body().is_some());
-        if let Some(at) = grabbed_at.filter(|_| is_body) {
-            let time = state.touch_time(node, at);
+        let Some(shared) = state.scene.get_mut(node).and_then(|node| node.bound_body()) else {
+            return proposal;
+        };
+        shared.body.handle(BodyEvent::Requested);
+        if let Some(at) = grabbed_at {
+            let time = shared
+                .ownership
+                .touch_time(state.clock.session_time(at), state.replicated.log_index());
             let (nodes, claim) = (vec![node], SimulationClaim::Grab { time });
             let steps = &mut proposal.transaction.steps;
             steps.push(Mutation::Simulate { nodes, claim });

@@ -1,6 +1,7 @@
 //! The per-frame passes. The session's events are applied before the game's scripts run, and local
 //! changes are sent afterwards.
 
+use synced_physics::PhysicsPass;
 use synced_protocol::time::Micros;
 use synced_transport::clock;
 
@@ -14,8 +15,7 @@ use crate::{
         inherited::InheritedPass,
         lan,
         levels::LevelPass,
-        outcomes::{self, OutcomePass},
-        physics::{BodyList, PhysicsPass},
+        physics::BodyPass,
         tracking::TrackingPass,
         view::ViewPass,
         voice::VoicePass,
@@ -28,7 +28,9 @@ use crate::{
     scene::{
         arrival, authored,
         binding::{self, BindingTime},
-        carried, departure, reshape, returning, shift,
+        carried, departure,
+        physics::PhysicsScene,
+        reshape, returning, shift,
     },
     send::{change_detection::ChangeDetector, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
@@ -46,8 +48,7 @@ pub(crate) struct EarlyFrame {
     reparents: ReparentLimit,
     playout: PlayoutPass,
     xr_trackers: XrTrackerPass,
-    physics: PhysicsPass,
-    outcomes: OutcomePass,
+    physics: BodyPass,
 }
 
 /// The passes after the game's scripts.
@@ -61,7 +62,6 @@ pub(crate) struct LateFrame {
     changes: ChangeDetector,
     grips: GripDetector,
     positions: PositionPass,
-    bodies: BodyList,
     retries: RetryPass,
     levels: LevelPass,
     view: ViewPass,
@@ -125,14 +125,13 @@ impl EarlyFrame {
         session.with(arrival::run);
         self.playout.run_physics(session);
         self.physics.run(session, delta);
-        self.outcomes.run(session, delta);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
     /// Runs after the physics ticks of a frame, before any script of the frame.
     pub(crate) fn after_physics(&mut self, session: &SessionHandle, features: &Features) {
         follow_world_root(session, features);
-        self.physics.after_step(session);
+        session.with(|state| PhysicsPass::after_steps(&mut PhysicsScene::new(state)));
         self.playout.after_physics(session);
         features.held.with(|held| held.show(session));
     }
@@ -144,8 +143,7 @@ impl LateFrame {
         let meter = CostMeter::start();
         follow_world_root(session, features);
         session.with(|state| {
-            self.bodies.detect_pushes(state, clock::now());
-            outcomes::collect_touches(state);
+            PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now());
             state.frame_stats.tick_done(meter.cost(0));
         });
     }

@@ -5,18 +5,14 @@
 //! (setting a property, adding a node, emitting a signal) is returned to the caller, which performs
 //! it after releasing the borrow.
 
-mod bodies;
 mod diagnostics;
 mod link;
 mod nodes;
-mod outcomes;
 mod session_handle;
 mod session_state;
 mod shared;
 mod values;
 
-pub(crate) use bodies::shared_body::{BodyUpdate, Placement, SharedBody, Tick};
-pub(crate) use bodies::surroundings::Surroundings;
 pub(crate) use diagnostics::debug_log::LoggedRejection;
 pub(crate) use diagnostics::frame_stats::FrameCost;
 pub(crate) use diagnostics::reported::NodeError;
@@ -36,18 +32,16 @@ pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
 pub(crate) use nodes::outdated::UpdateStage;
-pub(crate) use nodes::ownership::{BodyRole, NodeOwnership};
 pub(crate) use nodes::replicated::ReplicatedNode;
 pub(crate) use nodes::replication_config::ReplicationConfig;
 pub(crate) use nodes::scene::SceneNodes;
 pub(crate) use nodes::scene_node::{NodeBinding, SceneNode};
+pub(crate) use nodes::shared_body::SharedBody;
 pub(crate) use nodes::transitions::{
     Departure, DetachedNode, HomeLocation, PooledScene, ReturnedScene, SceneInstance,
     SpawnedInstance,
 };
 pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
-pub(crate) use outcomes::local::CONTACT_PAUSE;
-pub(crate) use outcomes::report::{Contact, ContactReport};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;

@@ -8,22 +8,22 @@ use godot::{
 };
 use synced_client::{
     MessageQueue, ReceivedMessage,
-    event::{ClockEstimate, Joined},
+    event::{ClockEstimate, Joined, MethodCall},
     limits::MESSAGES_COLLECTED_BYTES_MAX,
     stats::ClientStats,
 };
+use synced_physics::{ContactRecords, ContactReport, NodeOwnership, SimulatorActivity};
 use synced_protocol::{
-    id::{ClientSeq, LogIndex, NodeId, PlayerId, SpawnerId},
+    id::{ClientSeq, NodeId, PlayerId, SpawnerId},
     messaging::Service,
     short_text::Role,
-    simulation::{Simulator, TouchTime},
+    simulation::Simulator,
     time::Micros,
 };
 use synced_transport::clock as process_clock;
 use synced_world::Proposer;
 
 use super::{
-    bodies::simulators::SimulatorActivity,
     diagnostics::{
         debug_log::DebugLog, frame_stats::FrameStats, link_meter::LinkMeter,
         reported::ReportedErrors,
@@ -49,7 +49,6 @@ use super::{
         waiting::WaitingNodes,
         watch_list::{WatchList, WatchListSlot},
     },
-    outcomes::records::ContactRecords,
     values::{
         clock::SessionClock,
         live_streams::LiveStreams,
@@ -92,8 +91,8 @@ pub(crate) struct SessionState {
     pub view: LocalView,
     pub arrivals: Arrivals,
     pub authored: AuthoredScene,
-    pub simulators: SimulatorActivity,
-    pub contacts: ContactRecords,
+    simulators: SimulatorActivity,
+    contacts: ContactRecords,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
     pub reported: ReportedErrors,
@@ -212,7 +211,7 @@ impl SessionState {
 
     /// A node's playout time in this frame.
     pub(crate) fn shown_at(&self, node: &SceneNode) -> Micros {
-        if let Some(lag) = node.body().and_then(|it| it.lag()) {
+        if let Some(lag) = node.body().and_then(|it| it.logic().lag()) {
             return self.clock.now() - lag;
         }
         let me = self.connection.me();
@@ -455,6 +454,30 @@ impl SessionState {
         }
     }
 
+    pub(crate) const fn simulators(&mut self) -> &mut SimulatorActivity {
+        &mut self.simulators
+    }
+
+    pub(crate) const fn contacts(&mut self) -> &mut ContactRecords {
+        &mut self.contacts
+    }
+
+    /// Returns `None` until the contacts of a body are recorded.
+    pub(crate) fn last_toucher(&self, id: NodeId) -> Option<PlayerId> {
+        self.contacts.last_toucher(id)
+    }
+
+    /// Returns a report of contacts if its sender moves the body at this position of the log.
+    pub(crate) fn admit_contacts(&mut self, call: &MethodCall) -> Option<ContactReport> {
+        self.scene
+            .get(call.node)
+            .filter(|node| node.config().confirms_contacts)?;
+        let node = self.replicated.get(call.node)?;
+        let sender = NodeOwnership::new(node.owner(), node.simulator()).sender();
+        self.contacts
+            .admit(call, self.connection.me(), sender, self.roster.simulators())
+    }
+
     /// Stores the new simulator of a body. `now` is local time.
     pub(crate) fn set_simulator(&mut self, id: NodeId, to: Simulator, now: Micros) {
         self.replicated.set_simulator(id, to);
@@ -561,21 +584,6 @@ impl SessionState {
         self.scene
             .get(id)
             .is_some_and(|node| node.is_writable_by(self.myself()))
-    }
-
-    /// The time of a touch or grab that this player makes at the local time `now`.
-    pub(crate) fn touch_time(&self, body: NodeId, now: Micros) -> TouchTime {
-        // A touch that answers an announced one does not conflict with it.
-        let ownership = self.scene.get(body).and_then(SceneNode::ownership);
-        let is_answer = ownership.is_some_and(|it| it.announcer().is_some());
-        TouchTime {
-            at: self.clock.session_time(now),
-            seen: if is_answer {
-                LogIndex(u64::MAX)
-            } else {
-                self.replicated.log_index()
-            },
-        }
     }
 
     /// Sends a proposal. Returns `None` without a session.

@@ -485,6 +485,30 @@ fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
 }
 
 #[test]
+fn a_copy_with_an_invalid_state_is_reported_once_and_returns_to_its_pose() -> Outcome {
+    let session = GameSession::begin("physics-invalid")?;
+    let mut both = session.join_all(["ann", "ben"], "tower")?;
+    wait_for_identical_rest(&mut both)?;
+    for harm in [
+        "linear_velocity = Vector3(0, NAN, 0)",
+        "position = Vector3(0, 1e12, 0)",
+        // A push makes the guest the simulator first.
+        "linear_velocity = Vector3(-1, 5, 0); await seconds(0.4); \
+         thing(\"Ball\").linear_velocity.x = NAN",
+    ] {
+        both[1].run(&format!(
+            "thing(\"Ball\").sleeping = false; thing(\"Ball\").{harm}; await seconds(0.3)"
+        ))?;
+        wait_for_identical_rest(&mut both)?;
+    }
+    let [mut ann, ben] = both;
+    assert!(!ann.get::<bool>(TOWER_HAS_FALLEN)?);
+    assert_eq!(ben.count_in_log("reset to its last resting position"), 1);
+    ben.kill()?;
+    session.end([ann])
+}
+
+#[test]
 fn claiming_and_releasing_every_frame_does_not_block_other_grabs() -> Outcome {
     let session = GameSession::begin("physics-flapping")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;

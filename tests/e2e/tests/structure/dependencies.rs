@@ -67,6 +67,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         &["synced-client", "synced-transport", "synced-protocol"],
     ),
     ("synced-voice", &["synced-protocol"]),
+    ("synced-physics", &["synced-client", "synced-protocol"]),
     ("synced-posture", &[]),
     (
         "synced-godot",
@@ -74,6 +75,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "synced-events",
             "synced-voice",
             "synced-posture",
+            "synced-physics",
             "synced-capture",
             "synced-client",
             "synced-transport",
@@ -86,6 +88,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "simulator",
         &[
+            "synced-physics",
             "synced-events",
             "synced-client",
             "synced-server-core",

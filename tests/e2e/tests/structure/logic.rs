@@ -5,13 +5,14 @@ use std::{collections::BTreeSet, path::Path};
 use crate::workspace::{self, assert_none};
 
 /// The crates without I/O.
-const LOGIC: [&str; 8] = [
+const LOGIC: [&str; 9] = [
     "rust/protocol",
     "rust/world",
     "rust/consensus",
     "rust/server_core",
     "rust/client",
     "rust/voice",
+    "rust/physics",
     "rust/posture",
     "tests/testbed",
 ];

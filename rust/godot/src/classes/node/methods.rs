@@ -26,8 +26,7 @@ impl SyncedNode {
     /// who joins later learns it shortly afterwards. Requires [member confirm_contacts].
     #[func]
     fn get_last_toucher(&self) -> i64 {
-        let find =
-            |state: &mut SessionState| Some(state.contacts.get(self.id?)?.confirmed.last_toucher());
+        let find = |state: &mut SessionState| state.last_toucher(self.id?);
         context::session()
             .with(find)
             .map_or(0, |player| player.0.into())

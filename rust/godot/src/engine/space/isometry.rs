@@ -2,7 +2,7 @@
 
 use glam::{DQuat, DVec3, Quat, Vec3};
 use godot::prelude::*;
-use synced_client::physics::{BodyOffset, Velocities};
+use synced_physics::{BodyOffset, Velocities};
 use synced_protocol::value::BodyState;
 
 use crate::engine::math::{self, meters, pixels, vec3, vector3};

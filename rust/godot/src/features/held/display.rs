@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use glam::{Quat, Vec3};
 use godot::{classes::Node3D, prelude::*};
+use synced_physics::Mover;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     input::Pose,
@@ -19,7 +20,7 @@ use super::{
 use crate::{
     engine::{math, physics_interpolation, pose},
     features::blocking::Blocks,
-    state::{BodyRole, SceneNode, SessionHandle, SessionState, SharedBody},
+    state::{SceneNode, SessionHandle, SessionState, SharedBody},
 };
 
 /// The time in which an object moves between its own stream and a hand.
@@ -179,7 +180,7 @@ impl HeldObject {
 fn followed(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
     let node = state.scene.get(id)?;
     let is_followed = node.receives_live()
-        && node.body_role(state.connection.me())? != BodyRole::Own
+        && node.mover(state.connection.me())? != Mover::Me
         && !state.connection.is_replaying();
     is_followed.then(|| geometry::object(state, id))?
 }

@@ -1,17 +1,7 @@
-//! Physics bodies shared by all players: one player simulates each body, and the others follow.
-//!
-//! [`PhysicsPass`] runs in each physics tick, before the game's scripts. The decision logic is in
-//! `synced_client::physics`.
+//! Runs the logic of shared bodies, which is in `synced_physics`, in each physics tick.
 
-mod anchors;
-mod body_list;
-mod edge;
-mod notices;
+mod areas;
 mod pass;
 mod rest;
-mod stall;
-mod touch;
 
-pub(crate) use body_list::BodyList;
-pub(crate) use pass::PhysicsPass;
-pub(crate) use touch::player_of;
+pub(crate) use pass::BodyPass;

@@ -1,5 +1,6 @@
 //! Confirms the resting poses of bodies, and moves the bodies to them.
 
+use synced_physics::{BodyEvent, Deferred, Placement, RESTS_PER_TRANSACTION};
 use synced_protocol::{
     id::{NodeId, PropertyId},
     mutation::{Mutation, Transaction},
@@ -15,29 +16,35 @@ use crate::{
     },
     scene::confirm,
     state::{
-        OptimisticChange, Placement, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState,
+        OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState,
         SyncedProperty,
     },
 };
 
-/// The number of bodies confirmed in one transaction. If one of them has moved again, all are
-/// proposed again.
-const BODIES_PER_TRANSACTION: usize = 16;
-
 /// Proposes the current transforms of bodies that have come to rest.
-pub(super) fn confirm(session: &SessionHandle, rested: &mut Vec<NodeId>) {
-    for bodies in rested.chunks(BODIES_PER_TRANSACTION) {
-        let steps = bodies
-            .iter()
-            .filter_map(|id| transform_of(session, *id))
-            .collect();
-        let transaction = Transaction {
-            guards: Vec::new(),
-            steps,
-        };
-        let changes = bodies.iter().copied().map(OptimisticChange::Rest);
-        let changes = changes.collect();
-        if !transaction.steps.is_empty() {
+pub(super) fn confirm(session: &SessionHandle, deferred: &mut Deferred) {
+    for bodies in deferred.rested.chunks(RESTS_PER_TRANSACTION) {
+        let (mut steps, mut changes) = (Vec::new(), Vec::new());
+        for &node in bodies {
+            if let Some(step) = transform_of(session, node) {
+                steps.push(step);
+                changes.push(OptimisticChange::Rest(node));
+            } else {
+                // The server would refuse the poses of the other bodies along with this one.
+                session.with(|state| {
+                    state
+                        .scene
+                        .get_mut(node)
+                        .map(|node| node.tell_body(BodyEvent::Invalid))
+                });
+                deferred.invalid.push(node);
+            }
+        }
+        if !steps.is_empty() {
+            let transaction = Transaction {
+                guards: Vec::new(),
+                steps,
+            };
             session.with(|state| {
                 state.propose(Proposal {
                     transaction,
@@ -46,9 +53,10 @@ pub(super) fn confirm(session: &SessionHandle, rested: &mut Vec<NodeId>) {
             });
         }
     }
-    rested.clear();
+    deferred.rested.clear();
 }
 
+/// Returns `None` if the transform is not valid for a body.
 fn transform_of(session: &SessionHandle, node: NodeId) -> Option<Mutation> {
     let values = targets(session, node).into_iter();
     let values = values.map(|(property, target)| (property, target.get()));
@@ -57,7 +65,7 @@ fn transform_of(session: &SessionHandle, node: NodeId) -> Option<Mutation> {
         let values = values.into_iter();
         let sent = values.map(|(property, value)| {
             let value = variant::to_value(&value, &state.directory).ok()?;
-            Some((property, value))
+            value.is_valid_for_body().then_some((property, value))
         });
         sent.collect::<Option<Vec<(PropertyId, Value)>>>()
     })?;
@@ -97,10 +105,10 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
     let placement = session.with(|state| {
         let node = state.scene.get_mut(id).and_then(SceneNode::body_mut);
         node.map_or(Placement::Later, |body| {
-            body.placed(&before, &confirmed, tick)
+            body.place(&before, &confirmed, tick)
         })
     });
-    if placement != Placement::Stays {
+    if placement != Placement::Exact {
         set_exactly(
             &mut body,
             writes.iter().map(|(_, write)| write).zip(&previous),

@@ -4,6 +4,7 @@ use godot::{
     classes::{Node, Node3D, RigidBody3D},
     prelude::*,
 };
+use synced_physics::BodyEvent;
 use synced_protocol::id::PlayerId;
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
 use crate::{
     features::grab::{OwnershipStatus, can_be_taken},
     send::propose,
-    state::{SceneNode, SessionHandle, Shared, SharedBody},
+    state::{SceneNode, SessionHandle, Shared},
 };
 
 /// Performs the next action for a pickable. Returns whether the pickable must be checked again in
@@ -111,7 +112,7 @@ fn deny(tools: &Shared<XrTools>, pickable: &mut Pickable, owner: PlayerId, by: O
 pub(super) fn picked_up(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
     tools.with(|tools| tools.mark(pickable.instance_id_unchecked()));
     with_node(session, tools, pickable, |node| {
-        node.body_mut().into_iter().for_each(SharedBody::taken);
+        node.tell_body(BodyEvent::Taken);
     });
 }
 

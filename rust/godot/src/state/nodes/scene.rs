@@ -113,8 +113,8 @@ impl SceneNodes {
         &self.confirming
     }
 
-    pub(crate) fn for_each_confirming(&mut self, mut f: impl FnMut(NodeId, &mut SceneNode)) {
-        for id in &self.confirming {
+    pub(crate) fn for_each_body(&mut self, mut f: impl FnMut(NodeId, &mut SceneNode)) {
+        for id in &self.bodies {
             if let Some(node) = self.nodes.get_mut(id) {
                 f(*id, node);
             }

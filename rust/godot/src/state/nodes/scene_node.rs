@@ -6,21 +6,16 @@ use godot::{
     prelude::*,
 };
 use synced_client::teleport::TeleportMark;
+use synced_physics::{BodyEvent, BodyMut, Mover, NodeOwnership};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    time::Micros,
     value::Value,
 };
 use synced_world::Proposer;
 
-use super::{
-    handles::NodeHandle,
-    ownership::{BodyRole, NodeOwnership},
-    replication_config::ReplicationConfig,
-};
+use super::{handles::NodeHandle, replication_config::ReplicationConfig, shared_body::SharedBody};
 use crate::{
-    engine::property::PropertyTarget,
-    state::{bodies::shared_body::SharedBody, values::synced_property::SyncedProperty},
+    engine::property::PropertyTarget, state::values::synced_property::SyncedProperty,
     tracker::Tracker,
 };
 
@@ -306,6 +301,22 @@ impl SceneNode {
         self.body.as_mut()
     }
 
+    /// The parts of the body, if the node is bound.
+    pub(crate) fn bound_body(&mut self) -> Option<BodyMut<'_>> {
+        Some(
+            self.body
+                .as_mut()?
+                .with(&mut self.binding.as_mut()?.ownership),
+        )
+    }
+
+    /// Passes an event to the body, if the node has one.
+    pub(crate) fn tell_body(&mut self, event: BodyEvent) {
+        if let Some(body) = &mut self.body {
+            body.handle(event);
+        }
+    }
+
     /// The body, unless it was freed. The root is not necessarily an ancestor of its `SyncedNode`.
     fn living_body(&mut self) -> Option<&mut SharedBody> {
         let is_alive = |_: &&mut SharedBody| self.root.is_instance_valid();
@@ -327,7 +338,7 @@ impl SceneNode {
     /// Records that the body is attached to a holder that exists in every player's scene, such as a
     /// snap zone.
     pub(crate) fn body_seated(&mut self) {
-        self.body.iter_mut().for_each(SharedBody::seated);
+        self.tell_body(BodyEvent::Seated);
         let properties = self
             .binding
             .iter_mut()
@@ -341,9 +352,9 @@ impl SceneNode {
 
     /// Records that no local node holds the body any more.
     pub(crate) fn body_let_go(&mut self, me: PlayerId) {
-        let is_held_elsewhere = matches!(self.body_role(me), Some(BodyRole::Owned(_)));
+        let mover = self.mover(me).unwrap_or(Mover::Nobody);
         if let Some(body) = self.living_body() {
-            body.let_go(is_held_elsewhere);
+            body.let_go(mover);
         }
     }
 
@@ -354,7 +365,7 @@ impl SceneNode {
             binding.mark = binding.mark.next();
             binding.teleported_in = Some(Engine::singleton().get_process_frames());
         }
-        self.body.iter_mut().for_each(SharedBody::teleported);
+        self.tell_body(BodyEvent::Teleported);
         self.tracker.iter_mut().for_each(Tracker::teleported);
     }
 
@@ -378,30 +389,19 @@ impl SceneNode {
         }
     }
 
-    /// The shared position in meters at which a streamed value puts a body that is moving here.
+    /// The shared position in meters at which a streamed value puts a body that is flying here.
     pub(crate) fn streamed_position(&self, property: PropertyId, value: &Value) -> Option<Vec3> {
         let body = self
             .body
             .as_ref()
-            .filter(|it| it.is_fast() && self.is_alive())?;
+            .filter(|it| it.logic().lag().is_some() && self.is_alive())?;
         let is_global = self.config.position_is_global(property.0.into())?;
         body.engine_body().position_at(value, is_global)
     }
 
-    /// Stops following an announced touch whose claim is overdue at the local time `now`.
-    pub(crate) fn expire_notice(&mut self, me: PlayerId, now: Micros) {
-        if let (Some(NodeBinding { ownership, .. }), Some(body)) =
-            (&mut self.binding, &mut self.body)
-            && let Some(announcer) = ownership.announcer()
-            && body.revoke_overdue(announcer, ownership.mover(me) == me, now)
-        {
-            ownership.set_announcer(None);
-        }
-    }
-
     /// The player who moves the node's body.
-    pub(crate) fn body_role(&self, me: PlayerId) -> Option<BodyRole> {
-        self.ownership().map(|ownership| ownership.body_role(me))
+    pub(crate) fn mover(&self, me: PlayerId) -> Option<Mover> {
+        self.ownership().map(|ownership| ownership.mover(me))
     }
 
     pub(crate) fn property_id(&self, path: &str) -> Option<PropertyId> {

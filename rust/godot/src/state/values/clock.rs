@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use synced_client::{
     event::ClockEstimate,
-    physics::SmoothTickClock,
     playout::{DelaySlew, predicted_time},
 };
+use synced_physics::SmoothTickClock;
 use synced_protocol::{id::PlayerId, time::Micros};
 
 use crate::engine::tick_stamp::FrameTime;

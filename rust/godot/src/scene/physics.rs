@@ -1,0 +1,230 @@
+//! The scene and the session as the logic of shared bodies sees them.
+
+use glam::Vec3;
+use godot::{
+    classes::{CharacterBody2D, CharacterBody3D, Node, XrOrigin3D},
+    prelude::*,
+};
+use synced_physics::{
+    AnchorKind, AnchorNode, BodyMut, Collider, ContactRecords, NodeOwnership, ObjectId, Request,
+    Scene, SimulatorActivity, VIEW_EDGE_M,
+};
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId},
+    limits::MAX_NAME_BYTES,
+    mutation::{Mutation, ParentRef, Policy},
+    time::Micros,
+    value::Value,
+};
+
+use super::{tree, view};
+use crate::{
+    engine::{
+        driven_body::{node_in_tree, object_id},
+        viewpoint,
+    },
+    state::{OptimisticChange, Proposal, SessionState, SharedBody, SyncedProperty},
+};
+
+pub(crate) struct PhysicsScene<'a> {
+    state: &'a mut SessionState,
+}
+
+impl<'a> PhysicsScene<'a> {
+    pub(crate) const fn new(state: &'a mut SessionState) -> Self {
+        Self { state }
+    }
+}
+
+impl Scene for PhysicsScene<'_> {
+    fn me(&self) -> PlayerId {
+        self.state.connection.me()
+    }
+
+    fn players(&self) -> impl Iterator<Item = PlayerId> {
+        self.state.roster.simulators()
+    }
+
+    fn log_index(&self) -> LogIndex {
+        self.state.replicated.log_index()
+    }
+
+    fn session_time(&self, local: Micros) -> Micros {
+        self.state.clock.session_time(local)
+    }
+
+    fn shown_at(&self, player: PlayerId, local: Micros) -> Micros {
+        self.state.clock.shown_at_time(player, local)
+    }
+
+    fn is_behind(&self) -> bool {
+        self.state.proposals.has(&OptimisticChange::CatchUp)
+    }
+
+    fn generation(&self) -> u64 {
+        self.state.scene.generation()
+    }
+
+    fn bodies(&self) -> impl Iterator<Item = NodeId> {
+        self.state.scene.bodies()
+    }
+
+    fn body(&mut self, id: NodeId) -> Option<BodyMut<'_>> {
+        self.state.scene.get_mut(id)?.bound_body()
+    }
+
+    fn for_each_body(&mut self, mut visit: impl FnMut(BodyMut<'_>)) {
+        self.state.scene.for_each_body(|_, node| {
+            if let Some(body) = node.bound_body() {
+                visit(body);
+            }
+        });
+    }
+
+    fn ownership(&self, id: NodeId) -> Option<&NodeOwnership> {
+        self.state.scene.get(id)?.ownership()
+    }
+
+    fn policy(&self, id: NodeId) -> Option<Policy> {
+        Some(self.state.scene.get(id)?.config().policy)
+    }
+
+    fn movable(&self) -> impl Iterator<Item = NodeId> {
+        let trackers = self.state.scene.trackers().map(|(id, ..)| id);
+        trackers.chain(self.state.scene.movable().map(|(id, _)| id))
+    }
+
+    fn anchor(&self, id: NodeId) -> Option<AnchorNode> {
+        let (player, node) = (self.state.accepted_owner(id)?, self.state.scene.get(id)?);
+        let kind = if node.tracker().is_some() {
+            AnchorKind::Tracker
+        } else if node.body().is_some_and(SharedBody::is_simulated) {
+            AnchorKind::Loose
+        } else {
+            AnchorKind::Moved
+        };
+        Some(AnchorNode {
+            player,
+            kind,
+            object: object_id(node.root()),
+        })
+    }
+
+    fn position(&self, id: NodeId) -> Option<Vec3> {
+        viewpoint::position(self.state.scene.alive(id)?.root()).map(Vec3::from)
+    }
+
+    fn collider(&self, object: ObjectId) -> Collider {
+        let Some(collider) = node_in_tree(object) else {
+            return Collider::Other;
+        };
+        for node in std::iter::successors(Some(collider.clone()), |node| node.get_parent()) {
+            if let Some(id) = self.state.directory.id_of(node.instance_id()) {
+                return Collider::Synced(id);
+            }
+            if is::<XrOrigin3D>(&node) {
+                return Collider::Own;
+            }
+        }
+        if is::<CharacterBody3D>(&collider) || is::<CharacterBody2D>(&collider) {
+            Collider::Own
+        } else {
+            Collider::Other
+        }
+    }
+
+    fn path_of(&self, object: ObjectId) -> Option<ParentRef> {
+        let target = tree::parent_ref(self.state, &node_in_tree(object)?);
+        // A generated name may belong to a different node on another machine.
+        (target.path.len() <= MAX_NAME_BYTES && !target.path.contains('@')).then_some(target)
+    }
+
+    fn is_public(&self, id: NodeId) -> bool {
+        let mut settings = self
+            .state
+            .replicated
+            .ancestry(id)
+            .map(|node| node.visibility());
+        settings.all(|visibility| visibility.is_public && visibility.radius().is_none())
+    }
+
+    fn is_at_edge(&self, id: NodeId) -> bool {
+        let state = &*self.state;
+        let radii = state
+            .replicated
+            .ancestry(id)
+            .filter_map(|node| node.visibility().radius());
+        radii.last().is_some_and(|radius| {
+            let inner = radius - VIEW_EDGE_M.min(radius / 2.0);
+            !view::is_complete(state)
+                && state
+                    .scene
+                    .alive(id)
+                    .is_some_and(|node| !state.view.is_near(node.root(), inner))
+        })
+    }
+
+    fn may_simulate(&self, id: NodeId) -> bool {
+        self.policy(id)
+            .is_some_and(|policy| self.state.myself().may_simulate_unowned(policy))
+    }
+
+    fn is_responsible(&self, id: NodeId) -> bool {
+        let (roster, me) = (&self.state.roster, self.me());
+        // Without host rights, the first player may not see the body, so all who do step in.
+        roster.first_near(me) == Some(me)
+            || (roster.acting_host() == PlayerId::SERVER && !self.is_public(id))
+    }
+
+    fn activity(&mut self) -> &mut SimulatorActivity {
+        self.state.simulators()
+    }
+
+    fn records(&mut self) -> &mut ContactRecords {
+        self.state.contacts()
+    }
+
+    fn send(&mut self, request: Request) {
+        let state = &mut *self.state;
+        match request {
+            Request::Claim(nodes, claim) => {
+                let changes = nodes
+                    .iter()
+                    .map(|id| OptimisticChange::Simulate(*id, claim))
+                    .collect();
+                let transaction = Mutation::Simulate { nodes, claim }.into();
+                state.propose(Proposal {
+                    transaction,
+                    changes,
+                });
+            }
+            Request::CatchUp(barrier) => {
+                state.propose(Proposal::new(barrier, OptimisticChange::CatchUp));
+            }
+            Request::Report(call) => {
+                state.propose(Proposal::new(call, OptimisticChange::Contacts));
+            }
+            Request::Notice(message) => {
+                state.connection.send_message(message);
+            }
+            Request::Stream {
+                node,
+                property,
+                at,
+                mark,
+                state: motion,
+            } => {
+                if let Some(channel) = state.connection.channel() {
+                    channel.set_live_marked(node, property, at, mark, Value::Body(motion));
+                }
+                if let Some(node) = state.scene.get_mut(node) {
+                    node.outdate_live(SyncedProperty::is_body);
+                }
+            }
+        }
+    }
+}
+
+fn is<T: Inherits<Node> + GodotClass>(node: &Gd<Node>) -> bool {
+    node.is_class(&T::class_id().to_gstring())
+}

@@ -1,0 +1,243 @@
+//! Begins and feeds the flight of a body. Each step takes the flight out of the body's state, and
+//! puts it back only if it goes on.
+
+use glam::Vec3;
+use synced_protocol::{id::PlayerId, time::Micros, value::BodyState};
+
+use super::{
+    Body,
+    states::{Flying, Holder},
+};
+use crate::{
+    contacts::Party,
+    correction::BodyOffset,
+    engine::{Command, Mode, speed},
+    flight::{Flight, FlightStep},
+    received_motion::BodyMotion,
+    thresholds::{CREEP_M_S, FAST_M_S, PASS_THROUGH_M, PASS_THROUGH_TIME},
+    tick::Step,
+};
+
+/// What a flight does with the stream in one tick.
+enum Intake {
+    /// No state is due, or the next one has to wait.
+    Nothing,
+    /// The state with this session time was applied.
+    State(Micros, BodyState),
+}
+
+impl Body {
+    /// Paces a body that this player simulates. Returns `None` if it is not in flight.
+    pub(super) fn lead_flight(
+        &mut self,
+        flight: Option<Box<Flying>>,
+        step: &mut Step<'_>,
+    ) -> Option<()> {
+        if !self.can_fly(step) {
+            return None;
+        }
+        let local = self.sensed.state.filter(|state| speed(state) >= FAST_M_S)?;
+        // A stroke happens in the present. A bounce off a wall keeps the time that the body has.
+        let is_touched = step.contacts.has_collision_with(Party::Me);
+        let is_struck = |flying: &Flying| {
+            (is_touched && step.contacts.has_impact())
+                || (step.contacts.has_stroke() && flying.filter.is_aimed_at())
+        };
+        let mut flying = match flight.filter(|flying| !is_struck(flying)) {
+            Some(flying) => self.observe(flying, step),
+            None if !step.surroundings.allows_flights() || step.surroundings.has_escort(&local) => {
+                return None;
+            }
+            None => begin(step.tick.me, &step.engine.state_for_step(), step)?,
+        };
+        if is_touched {
+            flying.filter.keep_pace();
+        }
+        let change = flying
+            .filter
+            .step(0.0, &step.surroundings.around(step.engine))?;
+        self.continue_flight(flying, &local, change, step)
+    }
+
+    /// Paces and corrects a body that another player moves. Returns `None` if the body has to
+    /// follow its stream directly.
+    pub(super) fn follow_flight(&mut self, step: &mut Step<'_>) -> Option<()> {
+        let flight = self.motion.take_flight();
+        if !self.can_fly(step) {
+            return None;
+        }
+        if flight
+            .as_ref()
+            .is_none_or(|flying| step.tick.now > flying.passes_until)
+        {
+            step.engine.execute(Command::RestoreCollisions);
+        }
+        let (intake, mut flying) = match flight {
+            Some(flying) => {
+                let mut flying = self.observe(flying, step);
+                (self.take_next(&mut flying, step)?, flying)
+            }
+            None => self.begin_from_stream(step)?,
+        };
+        let delay_s = step.tick.age_s(step.shown_at);
+        let change = flying
+            .filter
+            .step(delay_s, &step.surroundings.around(step.engine))?;
+        let local = match intake {
+            Intake::Nothing => self.state(step.engine),
+            Intake::State(stamp, remote) => {
+                self.received.take_until(stamp, 0.0);
+                self.accept(&remote, step)
+            }
+        };
+        self.continue_flight(flying, &local, change, step)
+    }
+
+    fn can_fly(&self, step: &Step<'_>) -> bool {
+        let can_be_thrown = self.holder == Some(Holder::Stream) && self.sensed.mode == Mode::Frozen;
+        self.config.hides_latency
+            && !self.config.is_vehicle
+            && step.tick.is_real_time()
+            && !self.pushes.is_undecided()
+            && (self.is_dynamic() || can_be_thrown)
+    }
+
+    fn observe(&self, mut flying: Box<Flying>, step: &Step<'_>) -> Box<Flying> {
+        flying.filter.observe(
+            self.state(step.engine),
+            self.sensed.impacts.steady_change(),
+            step.contacts,
+        );
+        flying
+    }
+
+    fn begin_from_stream(&self, step: &mut Step<'_>) -> Option<(Intake, Box<Flying>)> {
+        if !step.surroundings.allows_flights() {
+            return None;
+        }
+        let is_released = self.holder == Some(Holder::Stream);
+        let (stamp, remote) = match self.received.newest_until(step.shown_at)? {
+            (stamp, BodyMotion::Simulated(remote)) => (stamp, remote),
+            // The stream of the held body has already shown the teleport.
+            (stamp, BodyMotion::Teleported(remote)) if is_released => (stamp, remote),
+            _ => return None,
+        };
+        // A hand that has just thrown the body only swings on.
+        if speed(&remote) < FAST_M_S || (!is_released && step.surroundings.has_escort(&remote)) {
+            return None;
+        }
+        let mut flying = begin(self.mover.sender(), &remote, step)?;
+        flying.filter.start_from(self.state(step.engine));
+        self.join(&mut flying, stamp, &remote, step);
+        Some((Intake::State(stamp, remote), flying))
+    }
+
+    /// Applies the state that is due. Returns `None` if that ends the flight.
+    fn take_next(&self, flying: &mut Flying, step: &mut Step<'_>) -> Option<Intake> {
+        let (sender, filter) = (self.mover.sender(), &mut flying.filter);
+        let is_answer = filter.sender() != sender;
+        let own_time = step.tick.session_time - filter.lag();
+        let is_slow = |state: &BodyState| speed(state) < FAST_M_S;
+        if let Some((_, BodyMotion::Simulated(remote))) =
+            self.received.newest_until(step.shown_at.max(own_time))
+            && !is_answer
+            && is_slow(&remote)
+            && is_slow(&self.state(step.engine))
+        {
+            return None;
+        }
+        let next = if is_answer {
+            self.received.oldest()
+        } else {
+            self.received.newest_until(own_time)
+        };
+        let (stamp, remote) = match next {
+            None => return Some(Intake::Nothing),
+            Some((_, BodyMotion::Teleported(_))) => return None,
+            Some((_, BodyMotion::Held)) => {
+                return filter
+                    .flies_to(flying.caught_at?, 1.0)
+                    .then_some(Intake::Nothing);
+            }
+            Some((stamp, BodyMotion::Simulated(remote))) => (stamp, remote),
+        };
+        let space = step.surroundings.around(step.engine);
+        if is_answer && filter.flies_to(filter.place_of_touch(sender, &remote, &space), 0.5) {
+            self.pass_through(flying, remote.position.into(), step);
+            return Some(Intake::Nothing);
+        }
+        // The state may be from just before the same impact, and would undo it.
+        if !is_answer && step.contacts.has_impact() {
+            return Some(Intake::Nothing);
+        }
+        if is_answer || !filter.compare(&remote, step.tick.age_s(stamp)) {
+            self.join(flying, stamp, &remote, step);
+        }
+        Some(Intake::State(stamp, remote))
+    }
+
+    fn join(&self, flying: &mut Flying, stamp: Micros, remote: &BodyState, step: &mut Step<'_>) {
+        self.pass_through(flying, remote.position.into(), step);
+        let space = step.surroundings.around(step.engine);
+        flying
+            .filter
+            .join(self.mover.sender(), remote, step.tick.age_s(stamp), &space);
+    }
+
+    /// Lets the body pass through the sender's colliders around a touch.
+    fn pass_through(&self, flying: &mut Flying, center: Vec3, step: &mut Step<'_>) {
+        if !step.engine.passes_through() {
+            flying.passes_until = step.tick.now + PASS_THROUGH_TIME;
+            for root in step.surroundings.objects_of(self.mover.sender()) {
+                step.engine.execute(Command::PassThrough {
+                    root,
+                    center,
+                    radius_m: PASS_THROUGH_M,
+                });
+            }
+        }
+    }
+
+    fn continue_flight(
+        &mut self,
+        flying: Box<Flying>,
+        local: &BodyState,
+        change: FlightStep,
+        step: &mut Step<'_>,
+    ) -> Option<()> {
+        *self.motion.flight_mut()? = Some(flying);
+        let offset = BodyOffset::between(local, &change.state);
+        if change.is_jump {
+            self.jump = Some(offset);
+        } else if !offset.is_negligible() {
+            step.engine.execute(Command::Shift(offset));
+        }
+        self.set_velocities(&change.state, step);
+        self.sensed.state = Some(change.state);
+        self.correction.clear();
+        self.correction.moved();
+        Some(())
+    }
+}
+
+/// Returns a flight if a body in this state moves freely toward a player.
+fn begin(sender: PlayerId, state: &BodyState, step: &Step<'_>) -> Option<Box<Flying>> {
+    let (engine, surroundings) = (&*step.engine, step.surroundings);
+    let filter = Flight::new(
+        sender,
+        *state,
+        engine.gravity(),
+        step.tick.length.as_secs_f64() as f32,
+    );
+    let is_free = filter.approach(&surroundings.around(engine)).is_some()
+        && !engine.has_carrier(CREEP_M_S)
+        // A player's own avatar or vehicle must keep its pace.
+        && !surroundings.objects_of(sender).any(|object| engine.contains(object));
+    is_free.then(|| {
+        Box::new(Flying {
+            filter,
+            caught_at: None,
+            passes_until: Micros::ZERO,
+        })
+    })
+}

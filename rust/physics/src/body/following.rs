@@ -1,0 +1,115 @@
+//! The step of a body that another player moves.
+
+use synced_protocol::value::BodyState;
+
+use super::{
+    Body,
+    states::{Holder, Motion},
+};
+use crate::{
+    correction::{BodyOffset, nearly_rests_alike},
+    engine::{Command, Mode, Velocities, speed},
+    ownership::Mover,
+    received_motion::BodyMotion,
+    thresholds::THROW_ERROR_MAX_M,
+    tick::Step,
+};
+
+impl Body {
+    /// Applies the stream. Returns `false` if the body rests, and there is nothing to apply.
+    pub(super) fn follow(&mut self, step: &mut Step<'_>) -> bool {
+        if self.follow_flight(step).is_some() {
+            return true;
+        }
+        let time_scale = step.tick.simulated.as_secs_f64() / step.tick.length.as_secs_f64();
+        // The next state may be from just before the same impact, and would undo it.
+        let motion = if step.contacts.has_hard_impact() && matches!(self.mover, Mover::Simulator(_))
+        {
+            None
+        } else {
+            self.received.take_until(step.shown_at, time_scale)
+        };
+        match motion {
+            Some(BodyMotion::Held) => {
+                self.leave_rest();
+                if !self.freeze(step.engine)
+                    && Velocities::from(&step.engine.state()) != Velocities::default()
+                {
+                    // The body has reached the hand, and its node would keep the flight's velocity.
+                    step.engine
+                        .execute(Command::SetVelocities(Velocities::default()));
+                }
+                self.sensed.mode = Mode::Frozen;
+            }
+            Some(BodyMotion::Simulated(remote)) => {
+                let was_held = self.holder == Some(Holder::Stream);
+                let local = self.accept(&remote, step);
+                let offset = BodyOffset::between(&local, &remote);
+                if was_held && self.is_dynamic() && offset.distance.length() > THROW_ERROR_MAX_M {
+                    self.jump_to(&remote, offset, step);
+                } else if !self.pushes.is_undecided() && !nearly_rests_alike(&local, &remote) {
+                    self.correction.aim(&local, &remote);
+                    self.set_velocities(&remote, step);
+                }
+            }
+            Some(BodyMotion::Teleported(remote)) => {
+                let local = self.accept(&remote, step);
+                self.jump_to(&remote, BodyOffset::between(&local, &remote), step);
+            }
+            None if !self.motion.is_moving() && self.received.is_empty() => return false,
+            None => {}
+        }
+        self.correct(step);
+        // Only now, because the first state may be far from where the body was.
+        if motion.is_some() && self.is_dynamic() {
+            self.correction.moved();
+        }
+        true
+    }
+
+    /// Enters the state `Following` for a received state. Returns the body's local state.
+    pub(super) fn accept(&mut self, remote: &BodyState, step: &mut Step<'_>) -> BodyState {
+        if self.unfreeze(step.engine) {
+            self.read_mode(step.tick, step.engine);
+        }
+        self.motion = Motion::Following {
+            flight: None,
+            sent_speed_m_s: Some(speed(remote)),
+        };
+        self.pushes.shown(step.tick.now, remote);
+        self.state(step.engine)
+    }
+
+    fn jump_to(&mut self, remote: &BodyState, offset: BodyOffset, step: &mut Step<'_>) {
+        self.correction.clear();
+        self.set_velocities(remote, step);
+        self.jump = self.is_dynamic().then_some(offset);
+        self.sensed.state = Some(*remote);
+    }
+
+    /// Also wakes the body, which would otherwise count as sleeping until the next tick.
+    pub(super) fn set_velocities(&mut self, from: &BodyState, step: &mut Step<'_>) {
+        let velocities = Velocities::from(from);
+        step.engine.execute(Command::SetVelocities(velocities));
+        self.sensed.state = self.sensed.state.map(|state| velocities.applied_to(state));
+        self.wake(step);
+    }
+
+    /// Moves the body one step toward its target. Returns whether the correction is complete.
+    pub(super) fn correct(&mut self, step: &mut Step<'_>) -> bool {
+        if !self.is_dynamic() {
+            return true;
+        }
+        let Some(offset) = self.correction.step(step.tick.length) else {
+            return true;
+        };
+        if offset.is_far() {
+            self.jump = Some(offset);
+        } else {
+            step.engine.execute(Command::Shift(offset));
+        }
+        // The offset must not look like a teleport if this player takes the body over next.
+        self.sensed.state = self.sensed.state.map(|state| offset.applied_to(&state));
+        false
+    }
+}

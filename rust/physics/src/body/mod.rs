@@ -1,0 +1,450 @@
+//! The state machine of one shared body.
+//!
+//! [Events](BodyEvent) change its state between ticks. In each tick, it first senses the engine,
+//! and then takes one step: it simulates, follows or rests.
+
+mod claims;
+mod flying;
+mod following;
+mod notices;
+mod resting;
+mod sensing;
+mod simulating;
+mod states;
+
+use glam::Vec3;
+use synced_client::teleport::TeleportMark;
+use synced_protocol::{
+    id::{PlayerId, PropertyId},
+    time::Micros,
+    value::BodyState,
+};
+
+use self::{
+    notices::Notices,
+    states::{Holder, Motion},
+};
+use crate::{
+    contacts::{Action, ImpactMeter, LocalPushes},
+    correction::{BodyCorrection, BodyOffset},
+    engine::{Command, EngineBody, Mode, Velocities, speed},
+    ownership::Mover,
+    received_motion::{BodyMotion, ReceivedMotion},
+    rest_detector::RestDetector,
+    send_queue::SendPriority,
+    thresholds::FAST_M_S,
+    tick::Step,
+};
+
+/// The settings of a body.
+#[derive(Debug, Clone, Copy)]
+pub struct BodyConfig {
+    /// The live property whose stream carries the body's state.
+    pub property: PropertyId,
+    /// Whether wheels drive the body. Their impulses are no pushes, and do not wake it.
+    pub is_vehicle: bool,
+    /// Whether the body may have flights.
+    pub hides_latency: bool,
+    /// Whether the body's contacts are reported to the log.
+    pub confirms_contacts: bool,
+}
+
+/// Something that happens to a body between two ticks.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum BodyEvent {
+    /// The log has another player's resting pose, which supersedes the earlier stream.
+    Confirmed,
+    /// The log has another player's teleport.
+    JumpConfirmed,
+    /// The log has a pose that this player proposed. The body may have moved since.
+    OwnPoseConfirmed,
+    /// This player's resting pose was refused, or could not be proposed.
+    RestRefused,
+    /// Another player has streamed the body.
+    Received {
+        /// The player who moves the body.
+        sender: PlayerId,
+        /// The session time of the motion, with its teleport mark.
+        stamp: Micros,
+        /// The state, or the fact that a hand moves the body.
+        motion: BodyMotion,
+    },
+    /// Another player holds the body at this position.
+    CaughtAt(Vec3),
+    /// This player has requested the ownership.
+    Requested,
+    /// A local hand has taken and frozen the body.
+    Taken,
+    /// The body is in a holder that every player has.
+    Seated,
+    /// This player has teleported the body.
+    Teleported,
+    /// The local pose or velocity is unusable, so the body returns to its confirmed pose.
+    Invalid,
+}
+
+/// What happens to a body that has to be at its confirmed pose.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Placement {
+    /// The body is put there, asleep.
+    Exact,
+    /// The body stays where it is. It reaches the pose by corrections, or when it falls asleep.
+    Later,
+    /// The body is moved by this offset, asleep, so that it passes what blocks its way.
+    Glides(BodyOffset),
+}
+
+/// What a body needs after its step.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Need {
+    Stream(BodyState),
+    ConfirmRest,
+    Placement,
+    /// The body moves, but nobody simulates it.
+    Simulator,
+}
+
+/// One player's state of a physics body that all players share.
+#[derive(Debug)]
+pub struct Body {
+    config: BodyConfig,
+    motion: Motion,
+    holder: Option<Holder>,
+    mover: Mover,
+    mover_changed_at: Micros,
+    /// Whether the local motion continues from before a stall of this game.
+    is_stale: bool,
+    sensed: Sensed,
+    pushes: LocalPushes,
+    rivalry: Rivalry,
+    notices: Notices,
+    received: ReceivedMotion,
+    correction: BodyCorrection,
+    rest: RestDetector,
+    priority: SendPriority,
+    /// The body's last teleport since this player began to simulate it.
+    mark: TeleportMark,
+    /// The offset by which the body jumps at the end of this tick.
+    jump: Option<BodyOffset>,
+}
+
+/// The last reading of the engine, with the effects of later commands.
+#[derive(Debug)]
+struct Sensed {
+    mode: Mode,
+    /// `None` unless the mode is dynamic.
+    state: Option<BodyState>,
+    impacts: ImpactMeter,
+    baseline: Baseline,
+    /// The strongest action that is not listed yet, from before the engine's step and after it.
+    early_action: Option<Action>,
+    action: Option<Action>,
+}
+
+/// The velocities that a body has unless a script pushes it.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Baseline {
+    Unwatched,
+    /// A step has run since the last reading. The body's state shows it in the next tick.
+    Stepped,
+    Known(Velocities),
+}
+
+/// The times that keep two players from taking a body from each other in every round trip.
+#[derive(Debug, Default)]
+struct Rivalry {
+    /// When another player took the body from this one.
+    lost_at: Micros,
+    /// While this player keeps pressing against it: the last own contact, and the rival's.
+    press: Option<(Micros, Micros)>,
+}
+
+impl Body {
+    /// Creates a body that nobody moves, and that has no confirmed pose yet.
+    #[must_use]
+    pub fn new(config: BodyConfig, mode: Mode) -> Self {
+        Self {
+            config,
+            motion: Motion::Unattended,
+            holder: None,
+            mover: Mover::Nobody,
+            mover_changed_at: Micros::ZERO,
+            is_stale: false,
+            sensed: Sensed {
+                mode,
+                state: None,
+                impacts: ImpactMeter::default(),
+                baseline: Baseline::Unwatched,
+                early_action: None,
+                action: None,
+            },
+            pushes: LocalPushes::default(),
+            rivalry: Rivalry::default(),
+            notices: Notices::default(),
+            received: ReceivedMotion::default(),
+            correction: BodyCorrection::default(),
+            rest: RestDetector::default(),
+            priority: SendPriority::default(),
+            mark: TeleportMark::default(),
+            jump: None,
+        }
+    }
+
+    /// Changes the state. The engine is told in the next tick.
+    pub fn handle(&mut self, event: BodyEvent) {
+        match event {
+            BodyEvent::Confirmed => {
+                self.received.clear();
+                self.motion = Motion::SETTLING;
+            }
+            BodyEvent::JumpConfirmed => {
+                self.received.jump_confirmed();
+                self.correction.reset();
+                self.motion = Motion::PLACING;
+            }
+            BodyEvent::OwnPoseConfirmed if self.motion.is_moving() => {}
+            BodyEvent::OwnPoseConfirmed => self.motion = Motion::SETTLING,
+            BodyEvent::RestRefused => {
+                self.leave_rest();
+                self.rest.restart();
+            }
+            BodyEvent::Received {
+                sender,
+                stamp,
+                motion,
+            } => {
+                if let BodyMotion::Simulated(state) = &motion {
+                    self.pushes.received(state);
+                }
+                self.received.set_sender(sender);
+                self.received.push(stamp, motion);
+            }
+            BodyEvent::CaughtAt(position) => {
+                if let Some(Some(flying)) = self.motion.flight_mut() {
+                    flying.caught_at = Some(position);
+                }
+            }
+            BodyEvent::Requested => self.add_action(Action::Grab),
+            BodyEvent::Taken if self.is_held_locally() => {}
+            BodyEvent::Taken => {
+                self.holder = Some(Holder::Hand);
+                self.add_action(Action::Grab);
+            }
+            BodyEvent::Seated => (self.holder, self.sensed.action) = (Some(Holder::Seat), None),
+            BodyEvent::Teleported => {
+                self.motion = Motion::moved_by(self.mover, None);
+                self.mark = self.mark.next();
+                // The next tick would otherwise count the same move again.
+                self.sensed.state = None;
+            }
+            BodyEvent::Invalid => {
+                self.forget_local_motion();
+                (self.motion, self.sensed.state) = (Motion::Invalid, None);
+            }
+        }
+    }
+
+    /// Records that no local node holds the body any more. It stays frozen for another owner.
+    pub fn let_go(&mut self, mover: Mover, engine: &mut dyn EngineBody) {
+        self.holder.take_if(|holder| *holder != Holder::Stream);
+        if matches!(mover, Mover::Owner(_)) && self.freeze(engine) {
+            self.motion = Motion::SETTLING;
+        }
+    }
+
+    /// Undoes what was done to the engine's body for the sake of another player's stream.
+    pub fn thaw(&mut self, engine: &mut dyn EngineBody) {
+        engine.execute(Command::RestoreCollisions);
+        self.unfreeze(engine);
+    }
+
+    /// Takes the body out of the simulation, so that a recording can move it at any speed.
+    pub fn follow_recording(&mut self, engine: &mut dyn EngineBody) {
+        if self.holder != Some(Holder::Seat) {
+            self.freeze(engine);
+        }
+        self.sensed.mode = Mode::Frozen;
+    }
+
+    /// Moves the body on by one tick, after it was sensed.
+    pub(crate) fn step(&mut self, step: &mut Step<'_>) -> Option<Need> {
+        let mover = self.mover;
+        let need = match mover {
+            _ if self.holder == Some(Holder::Seat) => None,
+            Mover::Me => self.simulate(step),
+            Mover::Owner(_) | Mover::Simulator(_) if self.follow(step) => None,
+            Mover::Owner(_) if self.is_dynamic() => {
+                // The owner holds the body still, possibly in the air, and streams nothing.
+                self.freeze(step.engine);
+                self.sensed.mode = Mode::Frozen;
+                self.rest(step)
+            }
+            _ => self.rest(step),
+        };
+        if self.motion.flight().is_none() && step.engine.passes_through() {
+            step.engine.execute(Command::RestoreCollisions);
+        }
+        need
+    }
+
+    fn change_mover(&mut self, mover: Mover, now: Micros, engine: &mut dyn EngineBody) {
+        let former = std::mem::replace(&mut self.mover, mover);
+        self.mover_changed_at = now;
+        if former == Mover::Me {
+            self.rivalry.lost_at = now;
+            self.mark = TeleportMark::default();
+        }
+        let has_new_sender = former.sender() != mover.sender();
+        if has_new_sender {
+            self.correction.clear();
+            self.pushes.forget_stream();
+        }
+        // States from the new sender may have arrived before this tick.
+        self.received.keep_only(mover.sender());
+        match self.motion {
+            _ if mover == Mover::Me => {
+                if self.motion.flight().is_some() {
+                    self.notices.announce(former.sender());
+                }
+                self.motion = Motion::moved_by(mover, None);
+                self.rest.restart();
+            }
+            Motion::Following { .. } if !has_new_sender => {}
+            Motion::Unattended
+            | Motion::Simulating { .. }
+            | Motion::Stopping
+            | Motion::Following { .. } => {
+                self.motion = Motion::moved_by(mover, self.motion.take_flight());
+            }
+            _ => {}
+        }
+        match mover {
+            Mover::Me | Mover::Nobody => self.thaw(engine),
+            // The owner held the body still, and has nothing to stream if it stays at rest.
+            Mover::Simulator(_) if !self.motion.is_moving() => self.thaw(engine),
+            Mover::Owner(_) | Mover::Simulator(_) => {}
+        }
+    }
+
+    fn leave_rest(&mut self) {
+        if !self.motion.is_moving() {
+            self.motion = Motion::moved_by(self.mover, None);
+        }
+    }
+
+    /// Lets the next correction be a jump, and keeps the local motion from counting as a push.
+    fn forget_local_motion(&mut self) {
+        self.pushes = LocalPushes::default();
+        (self.sensed.early_action, self.sensed.action) = (None, None);
+        self.motion.take_flight();
+        self.correction.reset();
+    }
+
+    /// Returns `false` if the body is frozen already.
+    fn freeze(&mut self, engine: &mut dyn EngineBody) -> bool {
+        let is_loose = !engine.is_frozen();
+        if is_loose {
+            engine.execute(Command::Freeze);
+            self.holder = Some(Holder::Stream);
+        }
+        is_loose
+    }
+
+    /// Returns `false` if the body was not frozen for a stream.
+    fn unfreeze(&mut self, engine: &mut dyn EngineBody) -> bool {
+        let holder = self.holder.take_if(|holder| *holder == Holder::Stream);
+        holder.inspect(|_| engine.execute(Command::Thaw)).is_some()
+    }
+}
+
+// Queries.
+impl Body {
+    /// Whether a local hand or seat holds the body.
+    #[must_use]
+    pub const fn is_held_locally(&self) -> bool {
+        matches!(self.holder, Some(Holder::Hand | Holder::Seat))
+    }
+
+    /// Whether local physics could move the body in the last tick.
+    #[must_use]
+    pub const fn is_dynamic(&self) -> bool {
+        self.sensed.mode.is_dynamic()
+    }
+
+    /// Whether the local scene moves the body, by physics or with its seat. Otherwise its transform
+    /// is synced like any live property.
+    #[must_use]
+    pub fn is_simulated(&self) -> bool {
+        self.is_dynamic() || self.holder == Some(Holder::Seat)
+    }
+
+    /// Whether physics moves the body, and this player's copy is authoritative.
+    #[must_use]
+    pub fn is_simulated_by_me(&self) -> bool {
+        self.mover == Mover::Me && self.is_dynamic()
+    }
+
+    /// The state at the end of the last tick, if physics moves the body.
+    #[must_use]
+    pub const fn last_state(&self) -> Option<&BodyState> {
+        self.sensed.state.as_ref()
+    }
+
+    /// How far the body is behind the present, if it is in flight.
+    #[must_use]
+    pub fn lag(&self) -> Option<Micros> {
+        Some(self.motion.flight()?.filter.lag())
+    }
+
+    /// Whether another player already holds the body, which is still flying here.
+    #[must_use]
+    pub fn is_caught(&self) -> bool {
+        self.motion.flight().is_some()
+            && matches!(self.received.oldest(), Some((_, BodyMotion::Held)))
+    }
+
+    /// Whether the owner is streaming the body in motion at a session time. A confirmed pose that
+    /// arrives then is from before the throw, and was delayed by a retransmission.
+    #[must_use]
+    pub fn is_thrown(&self, session_time: Micros) -> bool {
+        matches!(self.mover, Mover::Owner(_)) && self.received.is_in_motion(session_time)
+    }
+
+    /// Whether the body is in flight, or fast enough to begin one in this tick.
+    pub(crate) fn is_fast(&self) -> bool {
+        let is_fast = |state: &BodyState| speed(state) >= FAST_M_S;
+        self.motion.flight().is_some()
+            || self.last_state().is_some_and(is_fast)
+            || match self.received.oldest() {
+                Some((_, BodyMotion::Simulated(state) | BodyMotion::Teleported(state))) => {
+                    is_fast(&state)
+                }
+                _ => false,
+            }
+    }
+
+    pub(crate) fn is_awake(&self) -> bool {
+        self.sensed.mode == Mode::Awake && self.holder != Some(Holder::Seat)
+    }
+
+    /// Whether the copy moves as its present mover has sent it.
+    pub(crate) fn is_on_course(&self) -> bool {
+        self.is_awake() && (self.mover == Mover::Nobody || self.motion.sent_speed_m_s().is_some())
+    }
+
+    pub(crate) const fn config(&self) -> BodyConfig {
+        self.config
+    }
+
+    pub(crate) const fn mark(&self) -> TeleportMark {
+        self.mark
+    }
+
+    pub(crate) const fn priority(&mut self) -> &mut SendPriority {
+        &mut self.priority
+    }
+
+    pub(crate) const fn take_jump(&mut self) -> Option<BodyOffset> {
+        self.jump.take()
+    }
+}

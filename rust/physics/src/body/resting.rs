@@ -1,0 +1,130 @@
+//! The step of a body that nobody streams, which belongs at its confirmed pose.
+
+use synced_protocol::{time::Micros, value::BodyState};
+
+use super::{Body, Need, Placement, states::Motion};
+use crate::{
+    correction::BodyOffset,
+    engine::{Velocities, speed},
+    ownership::Mover,
+    thresholds::{LOCAL_FORCE_TIME, SETTLING_ATTEMPTS, SLIP_TIME_MAX, SLOW_M_S},
+    tick::{Step, Tick},
+};
+
+impl Body {
+    pub(super) fn rest(&mut self, step: &mut Step<'_>) -> Option<Need> {
+        let tick = step.tick;
+        // Putting the body to sleep at its confirmed pose would cancel a push.
+        let is_pushed = self.mover == Mover::Nobody && self.pushes.is_new(tick.now);
+        if self.motion.is_misplaced() {
+            if is_pushed && self.is_dynamic() {
+                return Some(Need::Simulator);
+            }
+            return self.correct(step).then_some(Need::Placement);
+        }
+        if !self.is_dynamic() || (matches!(self.motion, Motion::AtRest) && !self.is_awake()) {
+            return None;
+        }
+        let is_still = self
+            .rest
+            .is_at_rest(&self.state(step.engine), tick.simulated);
+        if self.motion.is_resting() {
+            let is_due = if is_still {
+                tick.puts_to_sleep || !self.is_awake()
+            } else {
+                // The body keeps sliding, perhaps because its support lies differently here.
+                tick.puts_to_sleep && self.motion.awake() >= SLIP_TIME_MAX
+            };
+            let need = self.stir(tick, is_due && !is_pushed);
+            if is_still || need.is_some() {
+                return need;
+            }
+        } else if is_still {
+            self.motion = Motion::SETTLING;
+            return None;
+        }
+        self.correction.moved();
+        Some(Need::Simulator)
+    }
+
+    /// Lets a resting body be awake for a tick, or gives it its exact pose if it `may_sleep`. An
+    /// earlier placement would disturb the bodies below and on top of it.
+    pub(super) fn stir(&mut self, tick: &Tick, may_sleep: bool) -> Option<Need> {
+        self.motion = if may_sleep {
+            Motion::PLACING
+        } else {
+            Motion::Stirring {
+                awake: self.motion.awake() + tick.length,
+            }
+        };
+        may_sleep.then_some(Need::Placement)
+    }
+
+    /// Decides how a [misplaced](crate::Deferred::misplaced) body gets from its `local` state to
+    /// the `confirmed` one, in a tick of the given `length`.
+    pub fn place(&mut self, local: &BodyState, confirmed: &BodyState, length: Micros) -> Placement {
+        let offset = BodyOffset::between(local, confirmed);
+        let from = match self.motion {
+            // A long correction would push other bodies out of their resting poses.
+            Motion::Settling { attempts }
+                if self.is_dynamic() && attempts < SETTLING_ATTEMPTS && !offset.is_far() =>
+            {
+                if offset.is_unnoticed() {
+                    self.motion = Motion::Stirring {
+                        awake: Micros::ZERO,
+                    };
+                    self.rest.begin_at(local);
+                } else {
+                    self.motion = Motion::Settling {
+                        attempts: attempts + 1,
+                    };
+                    self.correction.aim(local, confirmed);
+                }
+                return Placement::Later;
+            }
+            Motion::Invalid if self.mover == Mover::Me => {
+                self.motion = Motion::Reset;
+                return Placement::Exact;
+            }
+            Motion::Settling { .. } | Motion::Invalid | Motion::Reset => *local,
+            // Physics may have pushed the body away from its glide.
+            Motion::Placing { glide } => glide.unwrap_or(*local),
+            _ => return Placement::Exact,
+        };
+        // The simulator would stream a glide as new motion.
+        if self.is_dynamic()
+            && self.mover != Mover::Me
+            && let Some(part) = self
+                .correction
+                .glide(&BodyOffset::between(&from, confirmed), length)
+        {
+            let to = part.applied_to(&from);
+            (self.motion, self.sensed.state) = (Motion::Placing { glide: Some(to) }, Some(to));
+            return Placement::Glides(BodyOffset::between(local, &to));
+        }
+        self.motion = Motion::AtRest;
+        self.sensed.state = Some(Velocities::default().applied_to(*confirmed));
+        self.rest.begin_at(confirmed);
+        self.correction.reset();
+        Placement::Exact
+    }
+
+    /// Lets the body return to its confirmed pose through any obstacle.
+    pub(crate) fn put_back(&mut self) {
+        self.motion = Motion::PLACING;
+    }
+
+    /// Whether the body has left its confirmed pose without a script's impulse.
+    pub(crate) fn has_slipped(&self, now: Micros) -> bool {
+        self.motion.is_resting() && !self.pushes.is_recent(now)
+    }
+
+    /// Whether a script has pushed the body. An impulse is detected directly. A force can only be
+    /// inferred from significant motion that no other player sees.
+    pub(crate) fn is_pushed_here(&self, now: Micros) -> bool {
+        let is_moving = self
+            .last_state()
+            .is_some_and(|state| speed(state) > SLOW_M_S);
+        self.pushes.is_recent(now) || (is_moving && self.motion.awake() >= LOCAL_FORCE_TIME)
+    }
+}

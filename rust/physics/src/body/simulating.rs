@@ -1,0 +1,70 @@
+//! The step of a body that this player moves.
+
+use super::{Body, BodyEvent, Need, states::Motion};
+use crate::{
+    engine::{Command, Mode, Velocities},
+    tick::Step,
+};
+
+impl Body {
+    pub(super) fn simulate(&mut self, step: &mut Step<'_>) -> Option<Need> {
+        self.pushes.simulated(step.tick.now, step.tick.log_index);
+        self.received.skip_until(step.shown_at);
+        if matches!(self.motion, Motion::Reset) {
+            // The other copies must follow, and the confirmed pose may be in mid-air.
+            self.handle(BodyEvent::Teleported);
+            self.rest.restart();
+            self.wake(step);
+        }
+        let flight = self.motion.take_flight();
+        // An unowned body that the game has frozen counts as resting.
+        let is_stuck = self.is_pinned() && !step.ownership.is_held_by(step.tick.me);
+        if !self.is_dynamic() && !is_stuck {
+            self.leave_rest();
+            return None;
+        }
+        if self.config.is_vehicle {
+            // Neither engine force nor releasing the brake would wake it.
+            self.wake(step);
+        }
+        let is_asleep = self.sensed.mode == Mode::Asleep;
+        if is_asleep && matches!(self.motion, Motion::Stopping | Motion::AtRest) {
+            return None;
+        }
+        let mut state = self.state(step.engine);
+        if is_stuck {
+            state = Velocities::default().applied_to(state);
+            if !state.is_plausible() {
+                self.handle(BodyEvent::Invalid);
+                return None;
+            }
+        }
+        if !self.rest.is_at_rest(&state, step.tick.simulated) {
+            self.leave_rest();
+            self.correction.moved();
+            self.lead_flight(flight, step);
+            // A sleeping body is streamed too, because a silent simulator counts as disconnected.
+            return Some(Need::Stream(state));
+        }
+        match self.motion {
+            Motion::Stopping => None,
+            Motion::Settling { .. } | Motion::Placing { .. } | Motion::Invalid | Motion::Reset => {
+                Some(Need::Placement)
+            }
+            Motion::AtRest | Motion::Stirring { .. } => {
+                self.stir(step.tick, is_asleep || step.tick.puts_to_sleep)
+            }
+            Motion::Unattended | Motion::Simulating { .. } | Motion::Following { .. } => {
+                self.motion = Motion::Stopping;
+                Some(Need::ConfirmRest)
+            }
+        }
+    }
+
+    pub(super) fn wake(&mut self, step: &mut Step<'_>) {
+        if self.sensed.mode == Mode::Asleep {
+            step.engine.execute(Command::Wake);
+            self.sensed.mode = Mode::Awake;
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Shared physics: what one player decides about a body, and how other players follow.
+//!
+//! Every game simulates every body that is not being held, so interactions take effect at once. One
+//! player's simulation is authoritative and corrects the others. This follows Glenn Fiedler's
+//! "Networked Physics in Virtual Reality" (2018), with the server as the arbiter.
+//!
+//! | type | purpose |
+//! |---|---|
+//! | [`Body`] | the state machine of one body |
+//! | [`PhysicsPass`] | runs all bodies in each tick: senses, steps, claims and reports |
+//! | [`EngineBody`], [`Scene`] | what the extension and the simulator implement |
+//! | [`NodeOwnership`], [`Mover`] | who moves a body |
+//! | [`ContactRecords`] | the contacts that the log has confirmed |
+//!
+//! Positions are in meters in shared space. Times are local unless they are called session times.
+//! All tuned values are in `thresholds.rs`.
+
+mod body;
+mod contacts;
+mod correction;
+mod engine;
+mod flight;
+mod outcomes;
+mod ownership;
+mod pass;
+mod received_motion;
+mod rest_detector;
+mod scene;
+mod send_queue;
+mod smooth_tick_clock;
+mod takeover;
+mod thresholds;
+mod tick;
+mod tick_clock;
+
+pub use body::{Body, BodyConfig, BodyEvent, Placement};
+pub use correction::{BodyOffset, lost_motion};
+pub use engine::{AreaEntry, Command, EngineBody, Mode, ObjectId, Velocities};
+pub use outcomes::{ContactRecords, ContactReport, ReportedContact};
+pub use ownership::{Mover, NodeOwnership};
+pub use pass::{Deferred, PhysicsPass, receive_notice};
+pub use received_motion::BodyMotion;
+pub use scene::{AnchorKind, AnchorNode, BodyMut, Collider, Request, Scene};
+pub use smooth_tick_clock::SmoothTickClock;
+pub use takeover::SimulatorActivity;
+pub use thresholds::{
+    DETERMINANT_MIN, PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION, VIEW_EDGE_M,
+};

@@ -1,0 +1,434 @@
+//! Runs all shared bodies of one player in each physics tick.
+//!
+//! ```text
+//! sense each body -> list of contacts -> step each body -> streams, claims, notices, reports
+//! ```
+
+mod anchors;
+mod notices;
+mod parties;
+mod takeovers;
+
+use std::{collections::BTreeMap, mem, ops::Range};
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::Mutation,
+    simulation::SimulationClaim,
+    time::Micros,
+    value::{BodyState, Value},
+};
+
+pub use self::notices::receive_notice;
+use self::{anchors::Anchors, parties::Parties};
+use crate::{
+    body::{BodyEvent, Need},
+    contacts::{Contact, Contacts, PushContext},
+    correction::BodyOffset,
+    engine::{AreaEntry, speed},
+    flight::Surroundings,
+    outcomes::{Onset, Onsets, ReportedContact},
+    ownership::Mover,
+    scene::{BodyMut, Request, Scene},
+    send_queue::SendQueue,
+    takeover::Interaction,
+    thresholds::{SILENCE_MAX, SLEEP_INTERVAL, SLOW_M_S},
+    tick::{Step, Tick},
+    tick_clock::TickClock,
+};
+
+/// The commands of a tick that may run the game's scripts. The caller drains them in this order.
+#[derive(Debug, Default)]
+pub struct Deferred {
+    /// Move these bodies without drawing the way.
+    pub jumps: Vec<(NodeId, BodyOffset)>,
+    /// Propose the poses of these bodies, and answer with [`BodyEvent::OwnPoseConfirmed`] or
+    /// [`BodyEvent::RestRefused`].
+    pub rested: Vec<NodeId>,
+    /// Call [`Body::place`](crate::Body::place) for these bodies, and carry out its result.
+    pub misplaced: Vec<NodeId>,
+    /// Place these bodies too, and tell the developer that their state was implausible.
+    pub invalid: Vec<NodeId>,
+}
+
+/// The work on all bodies, and its reusable buffers.
+///
+/// A tick calls [`Self::run`], [`Self::before_scripts`] and [`Self::after_scripts`], and then the
+/// engine takes its step. [`Self::after_steps`] follows the last tick of a frame.
+#[derive(Debug, Default)]
+pub struct PhysicsPass {
+    clock: TickClock,
+    /// When the next tick is due, and when resting bodies are next put to sleep.
+    due_at: Option<Micros>,
+    sleep_at: Micros,
+    /// The bodies of this [generation](Scene::generation).
+    generation: Option<u64>,
+    ids: Vec<NodeId>,
+    sensed: Vec<SensedBody>,
+    contacts: Vec<Contact>,
+    parties: Parties,
+    anchors: Anchors,
+    surroundings: Surroundings,
+    interaction: Interaction,
+    onsets: BTreeMap<NodeId, Onsets>,
+    outbox: Outbox,
+}
+
+#[derive(Debug)]
+struct SensedBody {
+    id: NodeId,
+    mover: Mover,
+    /// The body's part of the list of contacts.
+    contacts: Range<usize>,
+}
+
+/// What the steps of a tick want to send.
+#[derive(Debug, Default)]
+struct Outbox {
+    states: SendQueue<NodeId>,
+    /// The number of moving bodies of other players, which share the bandwidth.
+    followed: usize,
+    claims: Vec<(SimulationClaim, NodeId)>,
+    notices: Vec<(NodeId, PlayerId, Value)>,
+    onsets: Vec<(NodeId, Onset)>,
+}
+
+impl PhysicsPass {
+    /// Records a tick without a session, so that the pause does not count as a stall.
+    pub fn skip(&mut self, now: Micros, length: Micros) {
+        self.due_at = Some(now + length);
+    }
+
+    /// Runs a tick of the given `length` at the local time `now`. The engine has `simulated` less
+    /// than that in slow motion, and nothing while the game is paused.
+    pub fn run(
+        &mut self,
+        scene: &mut impl Scene,
+        now: Micros,
+        length: Micros,
+        simulated: Micros,
+        areas: &[AreaEntry],
+        deferred: &mut Deferred,
+    ) {
+        // After such a pause, other players take this player's bodies over.
+        let is_late = self
+            .due_at
+            .replace(now + length)
+            .is_some_and(|due_at| now.since(due_at) >= SILENCE_MAX);
+        let now = self.clock.tick(now, length);
+        let tick = Tick {
+            now,
+            session_time: scene.session_time(now),
+            length,
+            simulated,
+            puts_to_sleep: now >= self.sleep_at,
+            me: scene.me(),
+            log_index: scene.log_index(),
+        };
+        if tick.puts_to_sleep {
+            self.sleep_at = now + SLEEP_INTERVAL;
+        }
+        self.list_bodies(scene);
+        let has_stalled = is_late && scene.players().nth(1).is_some();
+        let is_any_stale = (has_stalled || scene.is_behind()) && Self::mark_stale(scene, now);
+        if has_stalled && is_any_stale {
+            // An empty event queue proves nothing, because the network thread may have stalled too.
+            // The answer to this empty claim follows all earlier commits.
+            let claim = SimulationClaim::Takeover { from: tick.me };
+            scene.send(Request::CatchUp(Mutation::Simulate {
+                nodes: Vec::new(),
+                claim,
+            }));
+        }
+        self.sense(scene, &tick, areas, deferred);
+        let is_behind = scene.is_behind();
+        for index in 0..self.sensed.len() {
+            self.step(scene, &tick, index, is_behind, deferred);
+        }
+        for (id, state) in self
+            .outbox
+            .states
+            .take(length, mem::take(&mut self.outbox.followed))
+        {
+            stream(scene, id, now, state);
+        }
+        self.claim(scene, &tick);
+        for (id, former, motion) in self.outbox.notices.drain(..) {
+            notices::send(scene, &tick, id, former, motion);
+        }
+        // A report must follow the claim that entitles this player to it.
+        self.report(scene, &tick);
+    }
+
+    /// Starts to watch for pushes, after the [deferred](Deferred) commands.
+    pub fn before_scripts(scene: &mut impl Scene) {
+        scene.for_each_body(|shared| shared.body.watch_pushes(shared.engine));
+    }
+
+    /// Detects the pushes by the scripts of a tick, at the local time `now`.
+    pub fn after_scripts(scene: &mut impl Scene, now: Micros) {
+        let (me, log_index) = (scene.me(), scene.log_index());
+        scene.for_each_body(|shared| {
+            let rival = shared.ownership.rival(me);
+            let context = PushContext {
+                now,
+                log_index,
+                me,
+                rival,
+            };
+            shared.body.after_scripts(shared.engine, context);
+        });
+    }
+
+    /// Starts to watch for pushes by the scripts of a frame.
+    pub fn after_steps(scene: &mut impl Scene) {
+        scene.for_each_body(|shared| shared.body.after_step(shared.engine));
+    }
+
+    /// Replaces [`Self::run`] while a recording is played.
+    pub fn follow_recording(scene: &mut impl Scene) {
+        scene.for_each_body(|shared| {
+            if shared.engine.is_alive() {
+                shared.body.follow_recording(shared.engine);
+            }
+        });
+    }
+
+    fn list_bodies(&mut self, scene: &mut impl Scene) {
+        if self.generation.replace(scene.generation()) != self.generation {
+            self.ids.clear();
+            self.ids.extend(scene.bodies());
+            self.onsets.retain(|id, _| {
+                scene
+                    .body(*id)
+                    .is_some_and(|shared| shared.body.config().confirms_contacts)
+            });
+            self.parties.forget();
+        }
+    }
+
+    /// Returns whether any body was moving when this game fell behind.
+    fn mark_stale(scene: &mut impl Scene, now: Micros) -> bool {
+        scene.activity().restart(now);
+        let mut is_any_stale = false;
+        scene.for_each_body(|shared| {
+            is_any_stale |= shared.engine.is_alive() && shared.body.mark_stale(shared.engine)
+        });
+        is_any_stale
+    }
+
+    /// Reads the bodies, their contacts and their surroundings.
+    fn sense(
+        &mut self,
+        scene: &mut impl Scene,
+        tick: &Tick,
+        areas: &[AreaEntry],
+        deferred: &mut Deferred,
+    ) {
+        let Tick {
+            now, log_index, me, ..
+        } = *tick;
+        self.sensed.clear();
+        self.contacts.clear();
+        self.surroundings.clear();
+        let mut is_any_moving = false;
+        for &id in &self.ids {
+            let Some(BodyMut {
+                body,
+                engine,
+                ownership,
+            }) = scene.body(id).filter(|shared| shared.engine.is_alive())
+            else {
+                continue;
+            };
+            body.detect_push(
+                engine,
+                PushContext {
+                    now,
+                    log_index,
+                    me,
+                    rival: ownership.rival(me),
+                },
+            );
+            body.expire_notice(tick, engine, ownership);
+            if body.config().confirms_contacts {
+                self.onsets.entry(id).or_default();
+            }
+            let first = self.contacts.len();
+            if !body.sense(tick, engine, ownership, areas, &mut self.contacts) {
+                deferred.invalid.push(id);
+                continue;
+            }
+            let is_fast = body.is_fast();
+            if is_fast {
+                self.surroundings.add_fast_body();
+            } else if let Some(position) = body.last_state().map(|state| state.position) {
+                self.surroundings.add_obstacle(position.into(), engine.id());
+            }
+            is_any_moving = is_any_moving
+                || is_fast
+                || body
+                    .last_state()
+                    .is_some_and(|state| speed(state) > SLOW_M_S);
+            self.sensed.push(SensedBody {
+                id,
+                mover: ownership.mover(me),
+                contacts: first..self.contacts.len(),
+            });
+        }
+        self.parties.fill_in(scene, &mut self.contacts);
+        if !self.ids.is_empty() {
+            self.anchors.choose(scene, now);
+        }
+        let all = Contacts(&self.contacts);
+        if is_any_moving || all.has_stroke() || all.has_hard_impact() {
+            self.anchors.survey(scene, tick, &mut self.surroundings);
+        }
+    }
+
+    /// Steps one body. While this game `is_behind`, its physics justifies no claim and no pose.
+    fn step(
+        &mut self,
+        scene: &mut impl Scene,
+        tick: &Tick,
+        index: usize,
+        is_behind: bool,
+        deferred: &mut Deferred,
+    ) -> Option<()> {
+        let SensedBody {
+            id,
+            mover,
+            ref contacts,
+        } = self.sensed[index];
+        let shown_at = scene.shown_at(mover.sender(), tick.now);
+        let BodyMut {
+            body,
+            engine,
+            ownership,
+        } = scene.body(id)?;
+        let (contacts, outbox) = (Contacts(&self.contacts[contacts.clone()]), &mut self.outbox);
+        let step = &mut Step {
+            tick,
+            engine,
+            ownership,
+            contacts,
+            surroundings: &self.surroundings,
+            shown_at,
+        };
+
+        let touch = body
+            .claim_by_touch(step, &mut self.interaction)
+            .filter(|_| !is_behind);
+        if touch.is_some() {
+            body.touched(tick.now);
+        }
+        // The former simulator's stream would undo the touch.
+        let is_followed = matches!(mover, Mover::Simulator(_));
+        let need = if touch.is_some() && is_followed {
+            None
+        } else {
+            body.step(step)
+        };
+        let push = body
+            .decide_push(tick.now)
+            .map(|since| SimulationClaim::Contact { since });
+        let mut claim = touch.or(push);
+        if let Some(onsets) = self.onsets.get_mut(&id) {
+            onsets.select(body, step, |onset| outbox.onsets.push((id, onset)));
+            outbox.onsets.extend(claim.map(|_| (id, Onset::Touch)));
+        }
+        if is_followed || (mover == Mover::Nobody && need == Some(Need::Simulator)) {
+            claim = claim.or_else(|| body.claim_by_contact(step));
+        }
+        if let Some((former, motion)) = body.take_notice(step.engine) {
+            outbox.notices.push((id, former, motion));
+        }
+        deferred
+            .jumps
+            .extend(body.take_jump().map(|offset| (id, offset)));
+        outbox.followed += usize::from(mover.sender() != PlayerId::SERVER && body.is_awake());
+        match need {
+            Some(Need::Stream(state)) => outbox.states.add(body.priority().grow(&state), id, state),
+            Some(Need::ConfirmRest) if is_behind => body.handle(BodyEvent::RestRefused),
+            Some(Need::ConfirmRest) => deferred.rested.push(id),
+            Some(Need::Placement) => deferred.misplaced.push(id),
+            Some(Need::Simulator) | None => {}
+        }
+
+        if claim.is_none()
+            && (is_followed || need == Some(Need::Simulator) || ownership.is_interrupted())
+        {
+            claim = takeovers::claim(scene, tick, id, need, &mut deferred.misplaced);
+        }
+        outbox.claims.push((claim.filter(|_| !is_behind)?, id));
+        Some(())
+    }
+
+    /// Proposes the claims, the equal ones together.
+    fn claim(&mut self, scene: &mut impl Scene, tick: &Tick) {
+        let claims = &mut self.outbox.claims;
+        claims.sort_unstable();
+        for alike in claims.chunk_by(|(one, _), (next, _)| one == next) {
+            let claim = match (alike[0].0, scene.ownership(alike[0].1)) {
+                (SimulationClaim::Touch { since }, Some(ownership)) => {
+                    SimulationClaim::TimedTouch {
+                        since,
+                        time: ownership.touch_time(tick.session_time, tick.log_index),
+                    }
+                }
+                (claim, _) => claim,
+            };
+            scene.send(Request::Claim(
+                alike.iter().map(|(_, id)| *id).collect(),
+                claim,
+            ));
+        }
+        // The other players wait for the new course, so it does not wait for the next tick.
+        for (claim, id) in claims.drain(..) {
+            if matches!(claim, SimulationClaim::Touch { .. })
+                && let Some(state) = scene.body(id).map(|shared| shared.engine.state_for_step())
+                && state.is_plausible()
+            {
+                stream(scene, id, tick.now, state);
+            }
+        }
+    }
+
+    fn report(&mut self, scene: &mut impl Scene, tick: &Tick) {
+        for (id, onset) in self.outbox.onsets.drain(..) {
+            let contact = match onset {
+                Onset::Touch => ReportedContact::Touch,
+                Onset::Hit(object) => ReportedContact::Hit(scene.path_of(object)),
+                Onset::AreaEntry(object) => ReportedContact::AreaEntry(scene.path_of(object)),
+            };
+            scene.records().meet(id, contact);
+        }
+        for &id in self.onsets.keys() {
+            let course = scene
+                .body(id)
+                .map(|shared| (shared.ownership.mover(tick.me), shared.body.is_on_course()));
+            if let Some((mover, is_on_course)) = course
+                && let Some(report) = scene.records().end_tick(id, tick, mover, is_on_course)
+            {
+                scene.send(Request::Report(report.into_call(id)));
+            }
+        }
+        if let Some((id, report)) = scene.records().take_answer(tick) {
+            scene.send(Request::Report(report.into_call(id)));
+        }
+    }
+}
+
+fn stream(scene: &mut impl Scene, node: NodeId, at: Micros, state: BodyState) {
+    if let Some(BodyMut { body, .. }) = scene.body(node) {
+        body.priority().sent();
+        let (property, mark) = (body.config().property, body.mark());
+        scene.send(Request::Stream {
+            node,
+            property,
+            at,
+            mark,
+            state,
+        });
+    }
+}

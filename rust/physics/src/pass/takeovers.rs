@@ -1,0 +1,89 @@
+//! Claims the bodies that move, or would fall, without a working simulator.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    simulation::SimulationClaim,
+    time::Micros,
+};
+
+use crate::{
+    body::Need,
+    engine::Command,
+    ownership::Mover,
+    scene::{BodyMut, Scene},
+    takeover::takes_over,
+    tick::Tick,
+};
+
+/// Returns this player's claim for a body that it has not touched. `need` is the result of the
+/// body's step. A body that has to be put back instead is added to `misplaced`.
+pub(super) fn claim(
+    scene: &mut impl Scene,
+    tick: &Tick,
+    id: NodeId,
+    need: Option<Need>,
+    misplaced: &mut Vec<NodeId>,
+) -> Option<SimulationClaim> {
+    let BodyMut {
+        body, ownership, ..
+    } = scene.body(id)?;
+    let is_interrupted = ownership.is_interrupted() && body.is_dynamic();
+    let mut claim = match ownership.mover(tick.me) {
+        Mover::Simulator(from) if body.depends_on_stream() && ownership.announcer().is_none() => {
+            replace_silent(scene, from)
+        }
+        Mover::Nobody if is_interrupted => resume(scene, id, tick.now),
+        _ => None,
+    };
+    if claim.is_none() && need == Some(Need::Simulator) {
+        claim = adopt(scene, id, tick.now, misplaced);
+    }
+    if claim.is_some() && is_interrupted {
+        // The body may be asleep at a confirmed pose in mid-air.
+        scene.body(id)?.engine.execute(Command::Wake);
+    }
+    claim
+}
+
+/// Claims a body whose simulator has sent nothing for too long.
+fn replace_silent(scene: &mut impl Scene, from: PlayerId) -> Option<SimulationClaim> {
+    let silence = scene.activity().silence(from);
+    takes_over(scene.me(), from, silence, scene.players())
+        .then_some(SimulationClaim::Takeover { from })
+}
+
+/// Claims a body whose mover has left before it came to rest.
+fn resume(scene: &mut impl Scene, id: NodeId, now: Micros) -> Option<SimulationClaim> {
+    let (from, silence) = (
+        PlayerId::SERVER,
+        now.since(scene.body(id)?.body.mover_changed_at()),
+    );
+    if !takes_over(scene.me(), from, silence, scene.players())
+        || !scene.may_simulate(id)
+        || scene.is_at_edge(id)
+    {
+        return None;
+    }
+
+    Some(SimulationClaim::Takeover { from })
+}
+
+/// Claims a body that moves although nobody simulates it, or puts it back.
+fn adopt(
+    scene: &mut impl Scene,
+    id: NodeId,
+    now: Micros,
+    misplaced: &mut Vec<NodeId>,
+) -> Option<SimulationClaim> {
+    let is_at_edge = scene.is_at_edge(id);
+    let body = scene.body(id)?.body;
+    // The fall is only local if the support is outside the view, and must not be streamed.
+    if is_at_edge && body.has_slipped(now) {
+        body.put_back();
+        misplaced.push(id);
+        return None;
+    }
+    (body.is_pushed_here(now) || scene.is_responsible(id)).then_some(SimulationClaim::Takeover {
+        from: PlayerId::SERVER,
+    })
+}

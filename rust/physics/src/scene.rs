@@ -1,0 +1,143 @@
+//! What the logic needs from one player's scene and session.
+
+use glam::Vec3;
+use synced_client::{OutgoingMessage, teleport::TeleportMark};
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
+    mutation::{Mutation, ParentRef, Policy},
+    simulation::SimulationClaim,
+    time::Micros,
+    value::BodyState,
+};
+
+use crate::{
+    body::Body,
+    engine::{EngineBody, ObjectId},
+    outcomes::ContactRecords,
+    ownership::NodeOwnership,
+    takeover::SimulatorActivity,
+};
+
+/// The parts of a shared body.
+pub struct BodyMut<'a> {
+    /// The state machine.
+    pub body: &'a mut Body,
+    /// The local copy, which the game may have deleted.
+    pub engine: &'a mut dyn EngineBody,
+    /// Who may move the body.
+    pub ownership: &'a mut NodeOwnership,
+}
+
+/// What a collider belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Collider {
+    /// A synced node or one of its descendants.
+    Synced(NodeId),
+    /// This player's hand or character, which is not synced.
+    Own,
+    /// A wall, or anything else.
+    Other,
+}
+
+/// What moves a node that a player owns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AnchorKind {
+    /// A headset or a controller.
+    Tracker,
+    /// A script or a hand.
+    Moved,
+    /// Physics. Such a node is a ball, unless its owner has no other anchor.
+    Loose,
+}
+
+/// A node from which its owner may touch bodies.
+#[derive(Debug, Clone, Copy)]
+pub struct AnchorNode {
+    /// The owner.
+    pub player: PlayerId,
+    /// What moves the node.
+    pub kind: AnchorKind,
+    /// The node in the engine.
+    pub object: ObjectId,
+}
+
+/// Something that this player sends to the session.
+#[derive(Debug)]
+pub enum Request {
+    /// Propose to simulate bodies, and record that with [`NodeOwnership::claim`].
+    Claim(Vec<NodeId>, SimulationClaim),
+    /// Propose a mutation without an effect. [`Scene::is_behind`] holds until its answer.
+    CatchUp(Mutation),
+    /// Propose a call that reports contacts.
+    Report(Mutation),
+    /// Send the notice of a touch.
+    Notice(OutgoingMessage),
+    /// Send a body's state on the live lane.
+    Stream {
+        /// The body's node.
+        node: NodeId,
+        /// The property that carries the state.
+        property: PropertyId,
+        /// The local time of the state.
+        at: Micros,
+        /// The body's last teleport.
+        mark: TeleportMark,
+        /// The pose and the velocities.
+        state: BodyState,
+    },
+}
+
+/// One player's scene and session. No method may run a script of the game.
+pub trait Scene {
+    /// This player.
+    fn me(&self) -> PlayerId;
+    /// All players, in the order in which they take bodies over.
+    fn players(&self) -> impl Iterator<Item = PlayerId>;
+    /// The last log entry that was applied.
+    fn log_index(&self) -> LogIndex;
+    /// Converts a local time.
+    fn session_time(&self, local: Micros) -> Micros;
+    /// The session time that a player's streams show at a local time.
+    fn shown_at(&self, player: PlayerId, local: Micros) -> Micros;
+    /// Whether a [`Request::CatchUp`] is unanswered.
+    fn is_behind(&self) -> bool;
+
+    /// A number that changes whenever nodes are added or removed.
+    fn generation(&self) -> u64;
+    /// The nodes that are shared bodies.
+    fn bodies(&self) -> impl Iterator<Item = NodeId>;
+    /// Returns `None` unless the node is a body in the session.
+    fn body(&mut self, id: NodeId) -> Option<BodyMut<'_>>;
+    /// Visits each node for which [`Self::body`] has a result.
+    fn for_each_body(&mut self, visit: impl FnMut(BodyMut<'_>));
+    /// Returns `None` unless the node is in the session.
+    fn ownership(&self, id: NodeId) -> Option<&NodeOwnership>;
+    /// The access settings of a node in the scene.
+    fn policy(&self, id: NodeId) -> Option<Policy>;
+    /// The nodes with a live position, trackers first.
+    fn movable(&self) -> impl Iterator<Item = NodeId>;
+    /// Returns `None` unless a player has accepted the ownership of the node.
+    fn anchor(&self, id: NodeId) -> Option<AnchorNode>;
+    /// Where a node is on this screen.
+    fn position(&self, id: NodeId) -> Option<Vec3>;
+    /// Finds out what a collider belongs to. The result is kept while the contact lasts.
+    fn collider(&self, object: ObjectId) -> Collider;
+    /// The path by which other players find a node, if it has one.
+    fn path_of(&self, object: ObjectId) -> Option<ParentRef>;
+
+    /// Whether every player sees the node.
+    fn is_public(&self, id: NodeId) -> bool;
+    /// Whether the body's support may be outside this player's view.
+    fn is_at_edge(&self, id: NodeId) -> bool;
+    /// Whether this player has the right to simulate the body while it is unowned.
+    fn may_simulate(&self, id: NodeId) -> bool;
+    /// Whether this player is the one to simulate the body if it moves by itself.
+    fn is_responsible(&self, id: NodeId) -> bool;
+
+    /// When other players have last streamed a body.
+    fn activity(&mut self) -> &mut SimulatorActivity;
+    /// The contacts of the bodies that confirm them.
+    fn records(&mut self) -> &mut ContactRecords;
+    /// Sends a request at once.
+    fn send(&mut self, request: Request);
+}
