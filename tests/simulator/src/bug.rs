@@ -29,10 +29,16 @@ pub enum InjectedBug {
     WrongView,
     /// A player does not run the calls that it receives.
     LostCall,
+    /// A game does not notice that it has stalled, and trusts its old copies of bodies.
+    UnnoticedStall,
+    /// A game takes a body whose mover has left for one that rests.
+    LostInterruption,
+    /// A game admits reports of contacts by its own prediction of the mover, not by the log.
+    PredictedReporter,
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 12] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 15] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -45,6 +51,9 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 12] = [
     (InjectedBug::LostOutcome, "lost-outcome"),
     (InjectedBug::WrongView, "wrong-view"),
     (InjectedBug::LostCall, "lost-call"),
+    (InjectedBug::UnnoticedStall, "unnoticed-stall"),
+    (InjectedBug::LostInterruption, "lost-interruption"),
+    (InjectedBug::PredictedReporter, "predicted-reporter"),
 ];
 
 impl FromStr for InjectedBug {

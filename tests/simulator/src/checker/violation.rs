@@ -42,6 +42,14 @@ pub enum Invariant {
     /// Session time stays near the true time whatever the wall clocks show, so nothing expires
     /// early.
     TrueTime,
+    /// A moving body soon has exactly one player who simulates it.
+    OneMover,
+    /// No screen shows a body take a step above the bound, unless news of a touch came late.
+    SmoothMotion,
+    /// All copies of a body come to rest at its confirmed pose.
+    SameRest,
+    /// All players get the same confirmed contacts, in the same order.
+    SameContacts,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -67,6 +75,10 @@ impl fmt::Display for Invariant {
             Self::Authorization => "authorization",
             Self::Budget => "budget",
             Self::TrueTime => "true time",
+            Self::OneMover => "one mover",
+            Self::SmoothMotion => "smooth motion",
+            Self::SameRest => "same rest",
+            Self::SameContacts => "same contacts",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",

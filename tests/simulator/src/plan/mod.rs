@@ -3,6 +3,7 @@
 
 mod bank;
 mod fault;
+mod physics;
 mod validation;
 
 use serde::Deserialize;
@@ -12,6 +13,7 @@ pub use bank::{BANK_PLAYERS_MAX, BankPlan};
 pub use fault::{
     DataLoss, FaultKind, FaultTarget, FaultTiming, PartitionShape, PlannedFault, Procedure,
 };
+pub use physics::{PhysicsGame, PhysicsPlan};
 pub use validation::{DRIFT_PPM_MAX, PROBABILITY_MAX, PlanError};
 use validation::{probability, within};
 
@@ -36,6 +38,8 @@ pub struct FaultPlan {
     pub bank: Option<BankPlan>,
     /// The adversary, if the run is an attack instead of a series of faults.
     pub adversary: Option<AdversaryPlan>,
+    /// The physics game, if the run is one. It uses no other section.
+    pub physics: Option<PhysicsPlan>,
     /// The injected faults.
     pub faults: Vec<PlannedFault>,
 }
@@ -206,6 +210,7 @@ struct PlanFile {
     /// Whether the faults of the plan `all` are injected as well.
     #[serde(default)]
     all_faults: bool,
+    physics: Option<PhysicsPlan>,
     adversary: Option<AdversaryPlan>,
     bank: Option<BankPlan>,
     #[serde(default)]
@@ -244,6 +249,7 @@ impl FaultPlan {
         let mut plan = Self {
             bank: file.bank,
             adversary: file.adversary,
+            physics: file.physics,
             cluster: file.cluster,
             players: file.players,
             network: file.network,
@@ -277,6 +283,14 @@ impl FaultPlan {
                 ));
             }
             None => {}
+        }
+        if let Some(physics) = &self.physics {
+            physics.check()?;
+            if self.adversary.is_some() || self.bank.is_some() || !self.faults.is_empty() {
+                return Err(PlanError::new(
+                    "a plan with a [physics] section cannot have an adversary, a bank or faults",
+                ));
+            }
         }
         if let Some(adversary) = self.adversary {
             within(

@@ -39,6 +39,7 @@ pub use self::{crash_point::TRANSACTION_CRASH_POINTS, environment::SimulationCon
 use crate::{
     adversary,
     checker::{Invariant, Violation},
+    physics,
     report::RunReport,
     system::is_join_request,
     trace::RaftTrace,
@@ -55,11 +56,15 @@ const CONVERGENCE_CHECK_INTERVAL: Micros = Micros::from_millis(20);
 /// Runs a simulation. If there is a `trace`, adds all steps of the replicas to it and returns it.
 pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Option<RaftTrace>) {
     synced_protocol::internal_error::make_fatal();
+    let mut report = RunReport {
+        seed: config.seed,
+        ..RunReport::default()
+    };
+    if let Some(plan) = config.plan.physics {
+        report.violation = catch_panic(|| physics::run(&config, plan, &mut report)).err();
+        return (report, trace);
+    }
     if let Some(plan) = config.plan.adversary {
-        let mut report = RunReport {
-            seed: config.seed,
-            ..RunReport::default()
-        };
         report.violation = catch_panic(|| adversary::run(&config, plan, &mut report)).err();
         return (report, trace);
     }

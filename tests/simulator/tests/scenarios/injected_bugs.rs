@@ -59,3 +59,30 @@ fn a_server_that_lost_entries_must_not_restart_as_the_same_replica() {
     ];
     assert_found("power-losses", InjectedBug::WrongRestart, &expected);
 }
+
+#[test]
+fn a_game_that_ignores_its_stall_makes_bodies_jump() {
+    assert_found(
+        "bodies",
+        InjectedBug::UnnoticedStall,
+        &[Invariant::SmoothMotion],
+    );
+}
+
+#[test]
+fn a_body_whose_interruption_is_lost_hangs_in_the_air() {
+    assert_found(
+        "bodies",
+        InjectedBug::LostInterruption,
+        &[Invariant::SameRest],
+    );
+}
+
+#[test]
+fn contacts_that_are_admitted_by_prediction_differ_between_players() {
+    assert_found(
+        "bodies",
+        InjectedBug::PredictedReporter,
+        &[Invariant::SameContacts],
+    );
+}

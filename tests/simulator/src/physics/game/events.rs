@@ -1,0 +1,247 @@
+//! Applies the session's events, as `rust/godot/src/receive` does.
+
+use synced_client::{
+    event::{MethodCall, SessionEvent, SpawnedNode},
+    playout::{DelaySlew, Meaning, ValueStream},
+};
+use synced_physics::{
+    Body, BodyConfig, BodyEvent, BodyMotion, Command, EngineBody, Mode, Mover, NodeOwnership,
+    ObjectId, Scene, receive_notice,
+};
+use synced_protocol::{
+    id::{ClientSeq, NodeId, PlayerId},
+    mutation::Lane,
+    simulation::Simulator,
+    time::Micros,
+    value::Value,
+};
+
+use super::{Ball, ConfirmedContact, Game, POSITION, Paddle, Pending, position_in};
+use crate::{bug::InjectedBug, physics::engine::Sphere};
+
+const BALL: BodyConfig = BodyConfig {
+    property: POSITION,
+    is_vehicle: false,
+    hides_latency: true,
+    confirms_contacts: true,
+};
+
+impl Game {
+    pub(super) fn receive(&mut self) {
+        while let Some(event) = self.channel.next_event() {
+            self.apply(event);
+        }
+        self.activity.applied(self.now);
+        while let Some(message) = self.channel.next_message() {
+            receive_notice(self, message.from, &message.bytes, self.now);
+        }
+    }
+
+    fn apply(&mut self, event: SessionEvent) -> Option<()> {
+        match event {
+            SessionEvent::Joined(joined) => {
+                (self.me, self.joined_at) = (joined.player, Some(joined.log_index))
+            }
+            SessionEvent::Clock(estimate) => self.clock_offset_us = estimate.offset_us,
+            SessionEvent::PlayerJoined(player) => {
+                self.players.insert(player.player);
+            }
+            SessionEvent::PlayerLeft(player) => {
+                self.players.remove(&player);
+                self.activity.remove(player);
+            }
+            SessionEvent::PlayoutDelay { player, delay } => {
+                let now = self.session_time(self.now);
+                self.delays
+                    .entry(player)
+                    .or_insert(DelaySlew::new(delay))
+                    .aim(now, delay);
+            }
+            SessionEvent::Spawned(node) => self.add(&node)?,
+            SessionEvent::Despawned { node } => {
+                self.paddles.remove(&node);
+            }
+            SessionEvent::PropertySet { node, value, .. } => self.set_confirmed(node, &value)?,
+            SessionEvent::OwnerChanged { node, to, .. } => {
+                let ball = self.balls.get_mut(&node)?;
+                ball.ownership.set_owner(to);
+                ball.stream = None;
+                if ball.ownership.mover(self.me) != Mover::Me {
+                    self.channel.forget_live(node);
+                }
+            }
+            SessionEvent::SimulatorChanged { node, to } => {
+                let to = self.as_read(to);
+                self.activity.record_activity(to.player, self.now);
+                self.balls.get_mut(&node)?.ownership.set_simulator(to);
+            }
+            SessionEvent::LiveValue {
+                node, stamp, value, ..
+            } => self.set_live(node, stamp, value)?,
+            SessionEvent::Called(call) => self.confirm_contacts(&call)?,
+            SessionEvent::CommitEnd(end) => {
+                self.log_index = end.log_index;
+                self.records.commit_ended(end.log_index);
+                self.resolve(end.own?);
+            }
+            SessionEvent::Rejected { seq, .. } => self.undo(seq)?,
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn as_read(&self, simulator: Simulator) -> Simulator {
+        match (self.bug, simulator) {
+            (Some(InjectedBug::LostInterruption), Simulator::INTERRUPTED) => Simulator::default(),
+            _ => simulator,
+        }
+    }
+
+    fn add(&mut self, node: &SpawnedNode) -> Option<()> {
+        let simulator = self.as_read(node.simulator);
+        let (id, property) = (node.spawn.node, node.spawn.properties.first()?);
+        let (position, ownership) = (
+            position_in(&property.value)?,
+            NodeOwnership::new(node.spawn.owner, simulator),
+        );
+        if property.lane == Lane::Live {
+            let stream = ValueStream::new(Meaning::default());
+            self.paddles.insert(
+                id,
+                Paddle {
+                    ownership,
+                    position,
+                    before: position,
+                    stream,
+                },
+            );
+            return Some(());
+        }
+        let (mut body, sphere) = (
+            Body::new(BALL, Mode::Asleep),
+            Sphere::new(ObjectId(id.0), position),
+        );
+        if ownership.owner() != PlayerId::SERVER || simulator == Simulator::default() {
+            body.handle(BodyEvent::Confirmed);
+        }
+        self.activity.record_activity(simulator.player, self.now);
+        self.balls.insert(
+            id,
+            Ball {
+                body,
+                sphere,
+                ownership,
+                confirmed: position,
+                stream: None,
+                jump: Default::default(),
+            },
+        );
+        Some(())
+    }
+
+    fn set_confirmed(&mut self, id: NodeId, value: &Value) -> Option<()> {
+        let now = self.session_time(self.now);
+        let ball = self.balls.get_mut(&id)?;
+        ball.confirmed = position_in(value)?;
+        let is_own = self
+            .pending
+            .values()
+            .any(|pending| *pending == Pending::Pose(id));
+        if !ball.body.is_simulated() {
+            if !ball.ownership.is_held_by(self.me) {
+                ball.stream = None;
+                ball.sphere.move_to(ball.confirmed);
+            }
+        } else if is_own {
+            ball.body.handle(BodyEvent::OwnPoseConfirmed);
+        } else if !ball.body.is_thrown(now) {
+            ball.body.handle(BodyEvent::Confirmed);
+        }
+        Some(())
+    }
+
+    fn set_live(&mut self, id: NodeId, stamp: Micros, value: Value) -> Option<()> {
+        if let Some(paddle) = self.paddles.get_mut(&id) {
+            paddle.stream.push(stamp, value);
+            return Some(());
+        }
+        let ball = self
+            .balls
+            .get_mut(&id)
+            .filter(|ball| !ball.ownership.is_held_by(self.me))?;
+        let motion = match (value, &mut ball.stream) {
+            (Value::Body(_), _) if ball.ownership.announcer().is_some() => return None,
+            (Value::Body(state), _) => BodyMotion::Simulated(state),
+            (value, Some(stream)) => {
+                stream.push(stamp, value);
+                return Some(());
+            }
+            (value, stream) => {
+                ball.body.handle(BodyEvent::CaughtAt(position_in(&value)?));
+                stream
+                    .insert(ValueStream::new(Meaning::default()))
+                    .push(stamp, value);
+                BodyMotion::Held
+            }
+        };
+        let sender = ball.ownership.sender();
+        ball.body.handle(BodyEvent::Received {
+            sender,
+            stamp,
+            motion,
+        });
+        self.activity.record_activity(sender, self.now);
+        Some(())
+    }
+
+    fn confirm_contacts(&mut self, call: &MethodCall) -> Option<()> {
+        let ownership = self.balls.get(&call.node)?.ownership;
+        let sender = match self.bug {
+            Some(InjectedBug::PredictedReporter) => ownership.mover(self.me).player(self.me),
+            _ => ownership.sender(),
+        };
+        let report = self
+            .records
+            .admit(call, self.me, sender, self.players.iter().copied())?;
+        for contact in &report.contacts {
+            if self
+                .records
+                .confirm(call, self.me, &report, contact)
+                .is_some()
+            {
+                self.confirmed.push(ConfirmedContact {
+                    after: self.log_index,
+                    seen: report.seen,
+                    ball: call.node,
+                    reporter: call.caller,
+                    contact: contact.clone(),
+                });
+            }
+        }
+        Some(())
+    }
+
+    fn resolve(&mut self, seq: ClientSeq) -> Option<Pending> {
+        self.balls
+            .values_mut()
+            .for_each(|ball| ball.ownership.resolve(seq));
+        self.pending.remove(&seq)
+    }
+
+    fn undo(&mut self, seq: ClientSeq) -> Option<()> {
+        match self.resolve(seq)? {
+            Pending::Pose(id) => self.balls.get_mut(&id)?.body.handle(BodyEvent::RestRefused),
+            Pending::Grab(id) => {
+                let ball = self.balls.get_mut(&id)?;
+                if self.held.take_if(|held| *held == id).is_some() {
+                    ball.sphere.execute(Command::Thaw);
+                }
+                self.channel.forget_live(id);
+                ball.body
+                    .let_go(ball.ownership.mover(self.me), &mut ball.sphere);
+            }
+            Pending::CatchUp => {}
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,291 @@
+//! One player's game, which takes the place of Godot and the extension around the shipped logic.
+
+mod actions;
+mod events;
+mod scene;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glam::Vec3;
+use synced_client::{
+    SessionChannel,
+    playout::{DelaySlew, ValueStream},
+};
+use synced_physics::{
+    Body, ContactRecords, Deferred, EngineBody, Mode, Mover, NodeOwnership, ObjectId, PhysicsPass,
+    Placement, ReportedContact, Scene, SimulatorActivity,
+};
+use synced_protocol::{
+    id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
+    time::Micros,
+    value::{BodyState, Value},
+};
+use synced_testbed::builders;
+
+use super::engine::{Obstacle, Sphere};
+use crate::bug::InjectedBug;
+
+/// Where a ball is held, relative to the paddle. A dropped ball rolls off the paddle.
+pub(super) const GRIP: Vec3 = Vec3::new(0.1, 0.3, 0.0);
+/// The only property of balls and paddles.
+const POSITION: PropertyId = PropertyId(0);
+
+pub(super) struct Game {
+    channel: SessionChannel,
+    bug: Option<InjectedBug>,
+    /// The local time of this tick, and the length of a tick.
+    now: Micros,
+    length: Micros,
+    me: PlayerId,
+    players: BTreeSet<PlayerId>,
+    /// The log index at the join, and the present one.
+    joined_at: Option<LogIndex>,
+    log_index: LogIndex,
+    clock_offset_us: i64,
+    delays: BTreeMap<PlayerId, DelaySlew>,
+    pending: BTreeMap<ClientSeq, Pending>,
+    balls: BTreeMap<NodeId, Ball>,
+    paddles: BTreeMap<NodeId, Paddle>,
+    /// The ball that this player holds.
+    held: Option<NodeId>,
+    activity: SimulatorActivity,
+    records: ContactRecords,
+    confirmed: Vec<ConfirmedContact>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Pending {
+    Pose(NodeId),
+    Grab(NodeId),
+    CatchUp,
+}
+
+struct Ball {
+    body: Body,
+    sphere: Sphere,
+    ownership: NodeOwnership,
+    confirmed: Vec3,
+    /// The positions from another player's hand.
+    stream: Option<ValueStream>,
+    /// How far the logic has moved the ball in this tick, without drawing the way.
+    jump: Vec3,
+}
+
+struct Paddle {
+    ownership: NodeOwnership,
+    /// The positions in this tick and in the last one.
+    position: Vec3,
+    before: Vec3,
+    stream: ValueStream,
+}
+
+/// A ball as one screen shows it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Shown {
+    pub(super) id: NodeId,
+    pub(super) position: Vec3,
+    pub(super) velocity: Vec3,
+    pub(super) mode: Mode,
+    pub(super) mover: Mover,
+    pub(super) confirmed: Vec3,
+    /// The movements of this tick that are not the engine's.
+    pub(super) shift: Vec3,
+    pub(super) jump: Vec3,
+}
+
+/// A signal that the extension would emit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct ConfirmedContact {
+    /// The last log entry before the report, and the last one that its sender had applied.
+    pub(super) after: LogIndex,
+    pub(super) seen: LogIndex,
+    pub(super) ball: NodeId,
+    pub(super) reporter: PlayerId,
+    pub(super) contact: ReportedContact,
+}
+
+impl Game {
+    pub(super) fn new(channel: SessionChannel, length: Micros, bug: Option<InjectedBug>) -> Self {
+        Self {
+            channel,
+            bug,
+            now: Micros::ZERO,
+            length,
+            me: PlayerId::SERVER,
+            players: BTreeSet::new(),
+            joined_at: None,
+            log_index: LogIndex::ZERO,
+            clock_offset_us: 0,
+            delays: BTreeMap::new(),
+            pending: BTreeMap::new(),
+            balls: BTreeMap::new(),
+            paddles: BTreeMap::new(),
+            held: None,
+            activity: SimulatorActivity::default(),
+            records: ContactRecords::default(),
+            confirmed: Vec::new(),
+        }
+    }
+
+    /// Runs one frame with one physics tick, in Godot's order. `script` is the game's own code.
+    pub(super) fn frame(
+        &mut self,
+        pass: &mut PhysicsPass,
+        now: Micros,
+        script: impl FnOnce(&mut Self),
+    ) {
+        self.now = now;
+        if self.joined_at.is_some() {
+            let (mut deferred, length) = (Deferred::default(), self.length);
+            if self.bug == Some(InjectedBug::UnnoticedStall) {
+                pass.skip(now, length);
+            }
+            pass.run(self, now, length, length, &[], &mut deferred);
+            self.execute(&deferred);
+            PhysicsPass::before_scripts(self);
+            script(self);
+            PhysicsPass::after_scripts(self, now);
+            self.step();
+            PhysicsPass::after_steps(self);
+        }
+        self.receive();
+        self.play_streams();
+        self.channel.flush();
+    }
+
+    pub(super) const fn length(&self) -> Micros {
+        self.length
+    }
+
+    pub(super) const fn joined_at(&self) -> Option<LogIndex> {
+        self.joined_at
+    }
+
+    pub(super) fn confirmed(&self) -> &[ConfirmedContact] {
+        &self.confirmed
+    }
+
+    /// The paddles of the other players.
+    pub(super) fn rivals(&self) -> impl Iterator<Item = Vec3> {
+        let others = self
+            .paddles
+            .values()
+            .filter(|paddle| !paddle.ownership.is_owned_by(self.me));
+        others.map(|paddle| paddle.position)
+    }
+
+    pub(super) fn balls(&self) -> impl Iterator<Item = Shown> {
+        self.balls.iter().map(|(&id, ball)| Shown {
+            id,
+            position: ball.sphere.position(),
+            velocity: ball.sphere.velocity(),
+            mode: ball.sphere.mode(),
+            mover: ball.ownership.mover(self.me),
+            confirmed: ball.confirmed,
+            shift: ball.sphere.shift(),
+            jump: ball.jump,
+        })
+    }
+
+    /// Logs the balls and their state machines, for `--log simulator::physics=trace`.
+    pub(super) fn trace(&self, now: Micros) {
+        for (ball, Ball { body, .. }) in self.balls().zip(self.balls.values()) {
+            tracing::trace!(now = now.0, player = self.me.0, ?ball, ?body);
+        }
+    }
+
+    fn execute(&mut self, deferred: &Deferred) {
+        for (id, ball) in &mut self.balls {
+            let sphere = &mut ball.sphere;
+            let before = sphere.position();
+            for (_, offset) in deferred.jumps.iter().filter(|(jumper, _)| jumper == id) {
+                sphere.move_to(before + offset.distance);
+            }
+            if deferred.misplaced.contains(id) || deferred.invalid.contains(id) {
+                let confirmed = BodyState {
+                    position: ball.confirmed.into(),
+                    ..sphere.state()
+                };
+                match ball.body.place(&sphere.state(), &confirmed, self.length) {
+                    Placement::Exact => sphere.sleep_at(ball.confirmed),
+                    Placement::Glides(offset) => {
+                        sphere.sleep_at(sphere.position() + offset.distance)
+                    }
+                    Placement::Later => {}
+                }
+            }
+            ball.jump = sphere.position() - before;
+        }
+        deferred.rested.iter().for_each(|id| self.confirm_pose(*id));
+    }
+
+    pub(super) fn confirm_pose(&mut self, id: NodeId) {
+        let position = Value::Vector3(self.balls[&id].sphere.position().into());
+        let seq = self.channel.propose(builders::set(id, POSITION, position));
+        self.pending.insert(seq, Pending::Pose(id));
+    }
+
+    fn step(&mut self) {
+        let seconds = self.length.as_secs_f64() as f32;
+        let paddles = self.paddles.iter_mut().map(|(id, paddle)| {
+            let moved = paddle.position - std::mem::replace(&mut paddle.before, paddle.position);
+            // A paddle that jumps after a stall is teleported, and does not strike.
+            let velocity = if moved.length() < 0.2 {
+                moved / seconds
+            } else {
+                Vec3::ZERO
+            };
+            Obstacle {
+                id: ObjectId(id.0),
+                position: paddle.position,
+                velocity,
+                firmness: 1.0,
+            }
+        });
+        let spheres: Vec<_> = paddles
+            .chain(self.balls.values().map(|ball| ball.sphere.as_obstacle()))
+            .collect();
+        self.balls
+            .values_mut()
+            .for_each(|ball| ball.sphere.step(seconds, &spheres));
+    }
+
+    fn play_streams(&mut self) {
+        let now = self.session_time(self.now);
+        let play = |stream: &mut ValueStream, ownership: &NodeOwnership| {
+            position_in(&stream.play(shown_at(&self.delays, ownership.sender(), now))?)
+        };
+        for paddle in self.paddles.values_mut() {
+            paddle.position =
+                play(&mut paddle.stream, &paddle.ownership).unwrap_or(paddle.position);
+        }
+        for ball in self.balls.values_mut() {
+            if ball.body.is_simulated() {
+                ball.stream.take_if(|_| !ball.body.is_caught());
+            } else if let Some(position) = ball
+                .stream
+                .as_mut()
+                .and_then(|stream| play(stream, &ball.ownership))
+            {
+                ball.sphere.move_to(position);
+            }
+        }
+    }
+}
+
+fn shown_at(
+    delays: &BTreeMap<PlayerId, DelaySlew>,
+    player: PlayerId,
+    session_time: Micros,
+) -> Micros {
+    delays
+        .get(&player)
+        .map_or(session_time, |delay| delay.shown_at(session_time))
+}
+
+fn position_in(value: &Value) -> Option<Vec3> {
+    match *value {
+        Value::Vector3(position) => Some(position.into()),
+        _ => None,
+    }
+}

@@ -1,0 +1,163 @@
+//! The game as the logic of shared bodies sees it. Every player sees every node.
+
+use glam::Vec3;
+use synced_physics::{
+    AnchorKind, AnchorNode, BodyMut, Collider, ContactRecords, NodeOwnership, ObjectId, Request,
+    Scene, SimulatorActivity,
+};
+use synced_protocol::{
+    id::{LogIndex, NodeId, PlayerId},
+    mutation::{Mutation, ParentRef, Policy},
+    time::Micros,
+    value::Value,
+};
+use synced_testbed::builders;
+
+use super::{Ball, Game, Pending, shown_at};
+
+fn parts(ball: &mut Ball) -> BodyMut<'_> {
+    BodyMut {
+        body: &mut ball.body,
+        engine: &mut ball.sphere,
+        ownership: &mut ball.ownership,
+    }
+}
+
+impl Scene for Game {
+    fn me(&self) -> PlayerId {
+        self.me
+    }
+
+    fn players(&self) -> impl Iterator<Item = PlayerId> {
+        self.players.iter().copied()
+    }
+
+    fn log_index(&self) -> LogIndex {
+        self.log_index
+    }
+
+    fn session_time(&self, local: Micros) -> Micros {
+        local.shifted(self.clock_offset_us)
+    }
+
+    fn shown_at(&self, player: PlayerId, local: Micros) -> Micros {
+        shown_at(&self.delays, player, self.session_time(local))
+    }
+
+    fn is_behind(&self) -> bool {
+        self.pending
+            .values()
+            .any(|pending| *pending == Pending::CatchUp)
+    }
+
+    fn generation(&self) -> u64 {
+        self.balls.len() as u64
+    }
+
+    fn bodies(&self) -> impl Iterator<Item = NodeId> {
+        self.balls.keys().copied()
+    }
+
+    fn body(&mut self, id: NodeId) -> Option<BodyMut<'_>> {
+        self.balls.get_mut(&id).map(parts)
+    }
+
+    fn for_each_body(&mut self, visit: impl FnMut(BodyMut<'_>)) {
+        self.balls.values_mut().map(parts).for_each(visit);
+    }
+
+    fn ownership(&self, id: NodeId) -> Option<&NodeOwnership> {
+        self.balls
+            .get(&id)
+            .map(|ball| &ball.ownership)
+            .or_else(|| Some(&self.paddles.get(&id)?.ownership))
+    }
+
+    fn policy(&self, _: NodeId) -> Option<Policy> {
+        Some(Policy::default())
+    }
+
+    fn movable(&self) -> impl Iterator<Item = NodeId> {
+        self.paddles.keys().copied()
+    }
+
+    fn anchor(&self, id: NodeId) -> Option<AnchorNode> {
+        let player = self.paddles.get(&id)?.ownership.owner();
+        Some(AnchorNode {
+            player,
+            kind: AnchorKind::Moved,
+            object: ObjectId(id.0),
+        })
+    }
+
+    fn position(&self, id: NodeId) -> Option<Vec3> {
+        Some(self.paddles.get(&id)?.position)
+    }
+
+    fn collider(&self, object: ObjectId) -> Collider {
+        let id = NodeId(object.0);
+        self.ownership(id)
+            .map_or(Collider::Other, |_| Collider::Synced(id))
+    }
+
+    fn path_of(&self, object: ObjectId) -> Option<ParentRef> {
+        Some(builders::under(NodeId(object.0)))
+    }
+
+    fn is_public(&self, _: NodeId) -> bool {
+        true
+    }
+
+    fn is_at_edge(&self, _: NodeId) -> bool {
+        false
+    }
+
+    fn may_simulate(&self, _: NodeId) -> bool {
+        true
+    }
+
+    fn is_responsible(&self, _: NodeId) -> bool {
+        self.players.first() == Some(&self.me)
+    }
+
+    fn activity(&mut self) -> &mut SimulatorActivity {
+        &mut self.activity
+    }
+
+    fn records(&mut self) -> &mut ContactRecords {
+        &mut self.records
+    }
+
+    fn send(&mut self, request: Request) {
+        match request {
+            Request::Claim(nodes, claim) => {
+                let seq = self.channel.propose(Mutation::Simulate {
+                    nodes: nodes.clone(),
+                    claim,
+                });
+                for id in nodes {
+                    self.balls
+                        .entry(id)
+                        .and_modify(|ball| ball.ownership.claim(seq, claim, self.me));
+                }
+            }
+            Request::CatchUp(barrier) => {
+                self.pending
+                    .insert(self.channel.propose(barrier), Pending::CatchUp);
+            }
+            Request::Report(call) => {
+                self.channel.propose(call);
+            }
+            Request::Notice(message) => self.channel.send_message(message),
+            Request::Stream {
+                node,
+                property,
+                at,
+                mark,
+                state,
+            } => self
+                .channel
+                .set_live_marked(node, property, at, mark, Value::Body(state)),
+        }
+    }
+}

@@ -1,0 +1,315 @@
+//! Physics games: players throw, hit and catch balls, each in a small engine of its own.
+//!
+//! The server, the sessions and the bodies' state machines are the shipped ones. A run checks that
+//! - a body has one mover;
+//! - no screen shows a step above the bound, except for jumps after late news;
+//! - all copies come to rest at the confirmed pose;
+//! - all players get the same confirmed contacts.
+
+mod bot;
+mod engine;
+mod game;
+mod referee;
+
+use glam::Vec3;
+use synced_client::{NetworkSession, Session, SessionConfig, session_channel};
+use synced_consensus::RaftConfig;
+use synced_physics::{Mover, PhysicsPass, Scene};
+use synced_protocol::{
+    id::{ReplicaId, ServerId},
+    link::{Event, Logic},
+    message::{self, JoinKey},
+    time::Micros,
+};
+use synced_server_core::{ClusterConfig, Server, ServerConfig};
+use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, initial_group};
+
+use self::{
+    bot::Bot,
+    engine::RADIUS_M,
+    game::Game,
+    referee::{Referee, check_contacts, check_rest},
+};
+use crate::{
+    checker::{Invariant, Violation},
+    plan::PhysicsPlan,
+    report::RunReport,
+    simulation::environment::SimulationConfig,
+};
+
+/// The players join and the balls are spawned within this time.
+const WARM_UP: Micros = Micros::from_secs(2);
+/// All balls must rest within this many seconds after the players have stopped.
+const REST_SECONDS_MAX: usize = 20;
+const TICK_RATES: [u64; 3] = [60, 72, 90];
+
+struct Player {
+    client: usize,
+    game: Game,
+    pass: PhysicsPass,
+    bot: Bot,
+    /// The virtual time of the next frame, and of the first one after the join or the last stall.
+    frame_at: Micros,
+    running_since: Option<Micros>,
+}
+
+struct Match<'a> {
+    config: &'a SimulationConfig,
+    plan: PhysicsPlan,
+    net: EventLoop<Server, NetworkSession>,
+    random: Random,
+    seats: usize,
+    balls: usize,
+    tick: Micros,
+    ends_at: Micros,
+    players: Vec<Player>,
+    /// The games of the players who have left.
+    former: Vec<Game>,
+    referee: Referee,
+}
+
+/// Plays one seed, and adds its counts to `report`.
+pub(crate) fn run(
+    config: &SimulationConfig,
+    plan: PhysicsPlan,
+    report: &mut RunReport,
+) -> Result<(), Violation> {
+    let mut play = Match::start(config, plan)?;
+    let result = play.play(report).and_then(|()| play.finish(report));
+    report.time = play.net.now();
+    result.map_err(|violation| Violation {
+        at: report.time,
+        ..violation
+    })
+}
+
+impl<'a> Match<'a> {
+    fn start(config: &'a SimulationConfig, plan: PhysicsPlan) -> Result<Self, Violation> {
+        let mut random = Random::new(config.seed, Purpose::Players);
+        let round_trip = Micros::from_millis(random.between(plan.round_trip_ms));
+        let conditions = NetworkConditions {
+            delay: Micros(round_trip.0 / 4),
+            jitter: Micros(round_trip.0 / 15),
+            loss_ppm: 10_000 * random.between(plan.loss_percent) as u32,
+            ..NetworkConditions::CALM
+        };
+        let mut net = EventLoop::new(
+            config.seed,
+            conditions,
+            Timeouts {
+                idle: WARM_UP,
+                connect: WARM_UP,
+            },
+        );
+        // QUIC repeats a lost packet after about two round trips to the server.
+        net.set_client_retransmission(round_trip);
+        let (id, groups) = (ServerId(1), vec![initial_group(1)]);
+        net.add_server(groups.clone());
+        let cluster = ClusterConfig::new("court", RaftConfig::new(ReplicaId::new(id, 0)));
+        let server = Server::clustered(
+            ServerConfig::new(game_id()),
+            cluster,
+            groups,
+            [7; 32],
+            net.local(id),
+        )
+        .map_err(|error| Violation::new(Invariant::Sanity, error.to_string()))?;
+        net.start_with(id, |_, _| server);
+        let mut play = Self {
+            config,
+            plan,
+            seats: random.between(plan.players) as usize,
+            balls: random.between(plan.balls) as usize,
+            tick: Micros(1_000_000 / random.pick(&TICK_RATES)),
+            ends_at: net.now() + WARM_UP + config.time,
+            net,
+            random,
+            players: Vec::new(),
+            former: Vec::new(),
+            referee: Referee::default(),
+        };
+        play.players = (0..play.seats).map(|seat| play.join(seat)).collect();
+        Ok(play)
+    }
+
+    fn join(&mut self, seat: usize) -> Player {
+        let (seed, now) = (self.random.next_u64(), self.net.now());
+        let session = Session::new(
+            SessionConfig::new(game_id(), "player"),
+            JoinKey(u128::from(seed).to_le_bytes()),
+            seed,
+        );
+        let (channel, network) = session_channel(session, || {});
+        let clock_ahead = Micros(self.random.below(100_000_000));
+        Player {
+            client: self
+                .net
+                .add_client(network, [198, 51, 100, seat as u8], clock_ahead),
+            game: Game::new(channel, self.tick, self.config.bug),
+            pass: PhysicsPass::default(),
+            bot: Bot::new(self.plan.game, seat, self.seats, now + WARM_UP),
+            frame_at: now + Micros(self.random.below(self.tick.0)),
+            running_since: None,
+        }
+    }
+
+    fn play(&mut self, report: &mut RunReport) -> Result<(), Violation> {
+        let mut fault_at = self.net.now() + WARM_UP;
+        while let Some(ms) = self.plan.fault_every_ms
+            && fault_at < self.ends_at
+        {
+            // The last fault strikes as the players stop, so that no later touch repairs its harm.
+            fault_at = self
+                .ends_at
+                .min(fault_at + self.random.exponential(Micros::from_millis(ms)));
+            self.run_until(fault_at, report)?;
+            self.inject_fault(report);
+        }
+        self.run_until(self.ends_at, report)
+    }
+
+    fn inject_fault(&mut self, report: &mut RunReport) {
+        let seat = self.random.index(self.seats);
+        match self.random.below(8) {
+            0 => (0..self.seats).for_each(|seat| self.replace(seat, report)),
+            1..=2 => self.replace(seat, report),
+            3 => self.players[seat].bot.fumble(),
+            _ => {
+                self.interrupt(seat);
+                let (player, longest_ms) =
+                    (&mut self.players[seat], self.random.pick(&[400, 5_000]));
+                player.frame_at =
+                    self.net.now() + Micros::from_millis(self.random.between([50, longest_ms]));
+                player.running_since = player.running_since.and(Some(player.frame_at));
+                report.count("stalls");
+            }
+        }
+    }
+
+    fn replace(&mut self, seat: usize, report: &mut RunReport) {
+        self.interrupt(seat);
+        self.players[seat].game.leave();
+        self.wake(seat);
+        let successor = self.join(seat);
+        self.former
+            .push(std::mem::replace(&mut self.players[seat], successor).game);
+        report.count("players replaced");
+    }
+
+    /// Tells the referee that other players have to continue a player's balls.
+    fn interrupt(&mut self, seat: usize) {
+        for ball in self.players[seat]
+            .game
+            .balls()
+            .filter(|ball| ball.mover == Mover::Me)
+        {
+            self.referee.disturb(ball.id, self.net.now());
+        }
+    }
+
+    fn finish(&mut self, report: &mut RunReport) -> Result<(), Violation> {
+        let mut rest = Ok(());
+        for _ in 0..REST_SECONDS_MAX {
+            let resumed_at = self
+                .players
+                .iter()
+                .map(|player| player.frame_at)
+                .fold(self.net.now(), Micros::max);
+            self.run_until(resumed_at + Micros::from_secs(1), report)?;
+            rest = self
+                .players
+                .iter()
+                .try_for_each(|player| check_rest(&player.game, &self.players[0].game, self.balls));
+            if rest.is_ok() {
+                break;
+            }
+        }
+        let games = || {
+            self.players
+                .iter()
+                .map(|player| &player.game)
+                .chain(&self.former)
+        };
+        for game in games() {
+            games().try_for_each(|other| check_contacts(game, other))?;
+            game.confirmed()
+                .iter()
+                .for_each(|_| report.count("confirmed contacts"));
+            game.balls()
+                .for_each(|ball| report.mix_into_hash(ball.position.x.to_bits().into()));
+            report.entries = report.entries.max(game.log_index().0);
+        }
+        rest
+    }
+
+    fn run_until(&mut self, end: Micros, report: &mut RunReport) -> Result<(), Violation> {
+        loop {
+            let (at, seat) = (0..self.seats)
+                .map(|seat| (self.players[seat].frame_at, seat))
+                .min()
+                .unwrap_or_default();
+            while self.net.step(at.min(end)) {
+                report.events += 1;
+            }
+            if at > end {
+                return Ok(());
+            }
+            self.frame(seat, report)?;
+            self.wake(seat);
+            let running = self
+                .players
+                .iter()
+                .filter(|player| player.frame_at <= at + self.tick);
+            self.referee
+                .check_movers(running.map(|player| &player.game), at)?;
+        }
+    }
+
+    fn frame(&mut self, seat: usize, report: &mut RunReport) -> Result<(), Violation> {
+        let Player {
+            client,
+            game,
+            pass,
+            bot,
+            frame_at,
+            running_since,
+        } = &mut self.players[seat];
+        let (now, mut result) = (self.net.now(), Ok(()));
+        *frame_at = now + self.tick;
+        game.frame(pass, self.net.client_time(*client), |game| {
+            let since = *running_since.get_or_insert_with(|| {
+                game.spawn_paddle(bot.paddle());
+                for number in (0..self.balls as u32).filter(|_| *client == 0) {
+                    game.spawn_ball(number, Vec3::new(0.0, RADIUS_M, 0.4 * number as f32));
+                }
+                now
+            });
+            game.trace(now);
+            result = self
+                .referee
+                .check_steps(game, bot.paddle(), since, now, report);
+            if now >= self.ends_at {
+                bot.retire(game);
+            } else if let Some((ball, action)) = bot.play(game, now, &mut self.random) {
+                self.referee.disturb(ball, now);
+                report.count(action);
+            }
+        });
+        result
+    }
+
+    /// Lets a player's network thread take the commands of its game.
+    fn wake(&mut self, seat: usize) {
+        self.net
+            .act_as_client(self.players[seat].client, |network, now| {
+                network.handle(now, Event::Woken)
+            });
+    }
+}
+
+fn game_id() -> message::Game {
+    message::Game {
+        name: "balls".to_owned(),
+        version: "1".to_owned(),
+    }
+}

@@ -1,0 +1,165 @@
+//! Checks what the screens of all players show.
+
+use std::collections::BTreeMap;
+
+use glam::Vec3;
+use synced_physics::{Mode, Mover, Scene};
+use synced_protocol::{id::NodeId, time::Micros};
+
+use super::{
+    engine::RADIUS_M,
+    game::{Game, Shown},
+};
+use crate::{
+    checker::{Invariant, Violation, ensure},
+    report::RunReport,
+};
+
+/// All players know of an event after this time, even if a packet is lost several times.
+const NEWS_TIME: Micros = Micros::from_millis(1_500);
+/// The most that a tick may move a ball beyond the range between standing still and its own step.
+const STEP_MAX_M: f32 = 0.1;
+
+#[derive(Debug, Default)]
+pub(super) struct Referee {
+    balls: BTreeMap<NodeId, Record>,
+}
+
+#[derive(Debug, Default)]
+struct Record {
+    /// The last time at which a player, a fault or another ball may have changed the course.
+    disturbed_at: Micros,
+    /// The last time at which the ball had one mover, or needed none.
+    agreed_at: Micros,
+}
+
+impl Referee {
+    /// Records that one screen has learned of something that the others cannot know yet.
+    pub(super) fn disturb(&mut self, ball: NodeId, now: Micros) {
+        self.balls.entry(ball).or_default().disturbed_at = now;
+    }
+
+    /// Checks one tick on the screen of a game that has run without a pause `since` some time.
+    pub(super) fn check_steps(
+        &mut self,
+        game: &Game,
+        paddle: Vec3,
+        since: Micros,
+        now: Micros,
+        report: &mut RunReport,
+    ) -> Result<(), Violation> {
+        let is_informed = now.since(since) > NEWS_TIME;
+        for ball in game.balls() {
+            let is_near = |other: Vec3| other.distance(ball.position) < 3.0 * RADIUS_M;
+            let meets_ball = game.balls().any(|other| {
+                other.id != ball.id && other.velocity != ball.velocity && is_near(other.position)
+            });
+            if is_near(paddle) || meets_ball || game.held() == Some(ball.id) {
+                self.disturb(ball.id, now);
+            }
+            // In a rally, a ball gets this far only on a screen that learns of a stroke too late.
+            if game
+                .rivals()
+                .any(|rival| rival.distance(ball.position) < 2.0 * RADIUS_M)
+            {
+                report.count("ticks at a rival's paddle");
+            }
+            let own_step = ball.velocity * game.length().as_secs_f64() as f32;
+            let slowed =
+                (-ball.shift.dot(own_step) / own_step.length_squared().max(1e-9)).clamp(0.0, 1.0);
+            let (shift_m, jump_m) = (
+                (ball.shift + own_step * slowed).length(),
+                ball.jump.length(),
+            );
+            let is_late_news =
+                now.since(self.balls.entry(ball.id).or_default().disturbed_at) < NEWS_TIME;
+            let is_bounded =
+                shift_m <= STEP_MAX_M && (jump_m <= STEP_MAX_M || is_late_news || !is_informed);
+            ensure!(is_bounded, SmoothMotion, "{} sees {ball:?}", game.me());
+            if jump_m > STEP_MAX_M && is_informed {
+                report.count("jumps after late news");
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that a ball soon has one mover among the running games.
+    pub(super) fn check_movers<'a>(
+        &mut self,
+        games: impl Iterator<Item = &'a Game> + Clone,
+        now: Micros,
+    ) -> Result<(), Violation> {
+        for (id, record) in &mut self.balls {
+            let copies = || {
+                games
+                    .clone()
+                    .flat_map(Game::balls)
+                    .filter(|ball| ball.id == *id)
+            };
+            let movers = copies().filter(|ball| ball.mover == Mover::Me).count();
+            // Nobody continues an owned body.
+            let needs_mover = |ball: Shown| {
+                ball.velocity.length() > 0.5 && !matches!(ball.mover, Mover::Owner(_))
+            };
+            if movers == 1 || (movers == 0 && !copies().any(needs_mover)) {
+                record.agreed_at = now;
+            }
+            let is_timely = now.since(record.agreed_at) < NEWS_TIME;
+            ensure!(
+                is_timely,
+                OneMover,
+                "{movers} players move {:?}",
+                copies().collect::<Vec<_>>()
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Checks that every copy sleeps at the one confirmed position, which is not in mid-air.
+pub(super) fn check_rest(game: &Game, reference: &Game, balls: usize) -> Result<(), Violation> {
+    ensure!(
+        game.balls().count() == balls,
+        SameRest,
+        "{} lacks a ball",
+        game.me()
+    );
+    for (ball, other) in game.balls().zip(reference.balls()) {
+        let is_resting = ball.mode == Mode::Asleep
+            && ball.mover == Mover::Nobody
+            && ball.position.y < 3.0 * RADIUS_M;
+        ensure!(
+            is_resting && ball.position == other.confirmed,
+            SameRest,
+            "{} is left with {ball:?}",
+            game.me()
+        );
+    }
+    Ok(())
+}
+
+/// Checks that two games have emitted the same signals while both were in the session.
+pub(super) fn check_contacts(one: &Game, other: &Game) -> Result<(), Violation> {
+    let (from, to) = (
+        one.joined_at().max(other.joined_at()),
+        one.log_index().min(other.log_index()),
+    );
+    let [mut first, mut second] = [one, other].map(|game| {
+        game.confirmed()
+            .iter()
+            .filter(move |signal| Some(signal.seen) >= from && signal.after < to)
+    });
+    loop {
+        let (first, second) = (first.next(), second.next());
+        ensure!(
+            first == second,
+            SameContacts,
+            "{} gets {first:?}, and {} gets {second:?}",
+            one.me(),
+            other.me()
+        );
+        if first.is_none() {
+            return Ok(());
+        }
+    }
+}

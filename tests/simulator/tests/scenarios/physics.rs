@@ -1,0 +1,61 @@
+//! Physics games in virtual time.
+
+use simulator::report::Summary;
+
+use crate::run_with;
+
+/// Plays ten seconds with each seed, and returns how often each of `events` has occurred.
+fn play<const N: usize>(plan: &str, seeds: u64, events: [&str; N]) -> [u64; N] {
+    let mut summary = Summary::default();
+    for seed in 1..=seeds {
+        let report = run_with(plan, seed, 10, None);
+        assert_eq!(report.violation, None, "seed {seed}");
+        summary.add(report);
+    }
+    events.map(|event| summary.counts.get(event).copied().unwrap_or_default())
+}
+
+#[test]
+fn players_who_throw_hit_stall_leave_and_join_agree_on_their_bodies() {
+    let counts = play(
+        "bodies",
+        20,
+        [
+            "returns",
+            "grabs",
+            "throws",
+            "invalid velocities",
+            "stalls",
+            "players replaced",
+            "confirmed contacts",
+        ],
+    );
+    assert!(!counts.contains(&0), "{counts:?}");
+}
+
+#[test]
+fn a_rally_at_150_ms_with_loss_has_no_miss_and_no_jump() {
+    let [serves, returns, jumps, late] = play(
+        "rally",
+        20,
+        [
+            "serves",
+            "returns",
+            "jumps after late news",
+            "ticks at a rival's paddle",
+        ],
+    );
+    // Without flights, there are nearly three such ticks per return.
+    assert!(
+        returns > 250 && late < returns / 2,
+        "{returns} returns, {late} ticks"
+    );
+    assert_eq!((serves, jumps), (20, 0));
+}
+
+#[test]
+fn the_same_seed_replays_the_same_game() {
+    let [first, again, other] = [1, 1, 2].map(|seed| run_with("bodies", seed, 5, None));
+    assert_eq!(first, again);
+    assert_ne!(first.hash, other.hash);
+}
