@@ -97,3 +97,9 @@ fn a_seed_replays_the_same_attack() {
         run_with("adversary", 5, 1, None)
     );
 }
+
+/// With this seed, a tracker enters the hidden player's view in only one of the two plays.
+#[test]
+fn the_time_of_a_hidden_players_plan_reveals_nothing() {
+    assert_eq!(run_with("adversary", 6480, 2, None).violation, None);
+}

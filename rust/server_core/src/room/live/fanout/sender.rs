@@ -82,6 +82,13 @@ impl Sender {
             exact_rate: 0.0,
         };
         sender.need(now, Level::EXACT);
+        // An unseen receiver would otherwise start these levels with its next plan, whose time
+        // depends on what has entered its view.
+        for level in
+            Level::all().filter(|level| (Level::FINEST_REDUCED..=Level::DISTANT).contains(level))
+        {
+            sender.use_level(now, level);
+        }
         sender
     }
 
