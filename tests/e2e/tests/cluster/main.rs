@@ -96,10 +96,15 @@ fn follower(cluster: &mut SyncedCluster) -> Outcome<u16> {
 /// Waits until exactly these servers are voters and each has applied all committed entries.
 fn all_caught_up(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
     let wanted: BTreeSet<_> = servers.iter().copied().collect();
+    let earlier = std::cell::Cell::new(None);
     cluster.until("all servers have caught up", |status| {
         let leader = status.view_of(status.leader?)?;
         let is_complete = !leader.changing && BTreeSet::from_iter(leader.voters.clone()) == wanted;
-        (is_complete && have_applied_all(status, servers)?).then_some(())
+        // While players write, a busy leader answers last, and is ahead in every single status.
+        let goal = earlier
+            .replace(Some(leader.committed))
+            .unwrap_or(leader.committed);
+        (is_complete && have_applied(status, servers, goal)).then_some(())
     })
 }
 
@@ -107,9 +112,12 @@ fn all_caught_up(cluster: &mut SyncedCluster, servers: &[u16]) -> Outcome {
 /// no leader.
 fn have_applied_all(status: &ClusterStatus, servers: &[u16]) -> Option<bool> {
     let committed = status.view_of(status.leader?)?.committed;
+    Some(have_applied(status, servers, committed))
+}
+
+fn have_applied(status: &ClusterStatus, servers: &[u16], index: u64) -> bool {
     let applied = |server: &u16| status.view_of(*server).map(|view| view.applied);
-    let mut servers = servers.iter();
-    Some(servers.all(|server| applied(server) >= Some(committed)))
+    servers.iter().all(|server| applied(server) >= Some(index))
 }
 
 /// Stops all servers, and checks that their final worlds are the same.
