@@ -30,6 +30,14 @@ impl<T: Ord> Timers<T> {
 }
 
 /// Returns the earliest of several optional deadlines.
+#[inline]
 pub(crate) fn earliest<const N: usize>(deadlines: [Option<Micros>; N]) -> Option<Micros> {
-    deadlines.into_iter().flatten().min()
+    let mut earliest = None;
+    for deadline in &deadlines {
+        earliest = match (earliest, *deadline) {
+            (Some(one), Some(other)) => Some(other.min(one)),
+            (one, other) => one.or(other),
+        };
+    }
+    earliest
 }

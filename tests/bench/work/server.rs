@@ -135,11 +135,17 @@ struct RelayDatagram {
 
 impl RelayDatagram {
     fn new(receivers: usize) -> Self {
-        Self {
+        let mut benchmark = Self {
             fixture: ServerFixture::new(receivers as u64 + 1),
             datagrams: Datagrams::new(HAND),
             receivers,
+        };
+        // A new sender is encoded at all fine levels until the first two plans have passed.
+        for _ in 0..Micros::from_millis(520).0 / BATCH.0 {
+            let input = benchmark.input();
+            benchmark.run(input);
         }
+        benchmark
     }
 }
 

@@ -187,7 +187,7 @@ impl Gateway<'_> {
             );
         }
         let (mut shared_by_payer, mut too_slow) = (BTreeMap::new(), Vec::new());
-        for (&id, client) in &mut self.clients.connections {
+        for (id, client) in self.clients.connections.iter_mut() {
             let lag = client.backlog.measure(retained_bytes);
             let shared = lag.broadcast + lag.retained;
             if lag.own + shared == 0 {

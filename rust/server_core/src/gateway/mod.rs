@@ -15,6 +15,7 @@ pub(crate) mod backlog;
 mod charges;
 pub(crate) mod connection;
 mod connection_limits;
+mod connection_table;
 mod counters;
 pub(crate) mod event;
 mod inbound;
@@ -28,11 +29,7 @@ mod packet_loss;
 pub(crate) mod port;
 pub(crate) mod subscriptions;
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    mem,
-    net::SocketAddr,
-};
+use std::{collections::VecDeque, mem, net::SocketAddr};
 
 use synced_protocol::{
     id::{GroupId, PlayerId},
@@ -44,8 +41,8 @@ use synced_protocol::{
 };
 
 use self::{
-    connection::Connection, event::ConnectionState, ledger::price, outbound::sender::SendTimes,
-    pacing::ProposalPacer, port::PlayerPort,
+    connection::Connection, connection_table::ConnectionTable, event::ConnectionState,
+    ledger::price, pacing::ProposalPacer, port::PlayerPort,
 };
 use crate::{
     stats::BudgetStats,
@@ -55,7 +52,7 @@ use crate::{
 /// The connections of one room, or of the lobby.
 #[derive(Debug)]
 pub(crate) struct Clients {
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: ConnectionTable,
     /// The number of connections that [are players](ConnectionState::is_player).
     players: usize,
     /// Counts the changes to the set of joined connections.
@@ -64,7 +61,6 @@ pub(crate) struct Clients {
     released: VecDeque<(ConnectionId, ConnectionState)>,
     timers: Timers<Timer>,
     pacer: ProposalPacer,
-    send_times: SendTimes,
     /// Whether watching clients need a leader update.
     has_leader_update: bool,
 }
@@ -89,13 +85,12 @@ enum Timer {
 impl Clients {
     pub(crate) fn new() -> Self {
         Self {
-            connections: BTreeMap::new(),
+            connections: ConnectionTable::default(),
             players: 0,
             joined_changes: 0,
             released: VecDeque::new(),
             timers: Timers::new(),
             pacer: ProposalPacer::default(),
-            send_times: SendTimes::default(),
             has_leader_update: false,
         }
     }
@@ -123,7 +118,7 @@ impl Clients {
     }
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
-        earliest([self.timers.deadline(), self.send_times.deadline()])
+        earliest([self.timers.deadline(), self.connections.deadline()])
     }
 }
 
@@ -183,7 +178,7 @@ impl<'a> Gateway<'a> {
         self.clients
             .connections
             .iter()
-            .map(|(id, client)| (*id, client.state()))
+            .map(|(id, client)| (id, client.state()))
     }
 
     pub(crate) const fn player_count(&self) -> usize {
@@ -229,7 +224,6 @@ impl Gateway<'_> {
     pub(crate) fn take(&mut self, id: ConnectionId) -> Option<Connection> {
         self.port.route(id, None);
         let client = self.clients.connections.remove(&id)?;
-        self.clients.send_times.remove(id);
         self.clients.joined_changes += u64::from(client.state().is_joined());
         self.clients.players -= usize::from(client.state().is_player());
         Some(client)
@@ -266,7 +260,7 @@ impl Gateway<'_> {
 
     pub(crate) fn close_all(&mut self) {
         let code = CloseCode::ServerStopping;
-        for connection in mem::take(&mut self.clients.connections).into_keys() {
+        for (connection, _) in mem::take(&mut self.clients.connections).iter() {
             self.port.route(connection, None);
             self.port.outbox.close(connection, code);
         }

@@ -83,7 +83,7 @@ impl Budget {
 
     /// Returns the recent rate of live data, in bytes per second.
     pub(crate) fn live_usage(&self) -> f32 {
-        self.live_rates.iter().sum()
+        self.live_rates[0] + self.live_rates[1]
     }
 
     pub(crate) fn add_stats(mut self, now: Micros, stats: &mut BudgetStats) {
@@ -103,7 +103,7 @@ impl Budget {
     }
 
     /// Returns the payload that a class may send now, in bytes.
-    pub(crate) fn allowance(mut self, now: Micros, class: LiveClass) -> usize {
+    pub(crate) fn allowance(&mut self, now: Micros, class: LiveClass) -> usize {
         self.advance(now);
         let credit = self.credit[class as usize].available(now);
         let overhead = PACKET_OVERHEAD_BYTES + DATAGRAM_OVERHEAD_BYTES;
@@ -161,7 +161,7 @@ impl Budget {
             seconds(BUDGET_AVERAGE_TIME),
         );
         let kept = (1.0 - elapsed / span).max(0.0);
-        self.live_rates = self.live_rates.map(|rate| rate * kept);
+        self.live_rates = [self.live_rates[0] * kept, self.live_rates[1] * kept];
         self.message_rate *= kept;
         let packets = self.frame_bytes.div_ceil(MAX_DATAGRAM_BYTES);
         let frame_bytes = self.frame_bytes + packets * PACKET_OVERHEAD_BYTES;
@@ -235,7 +235,7 @@ mod tests {
                 budget.with_load_limit(Some(20_000)),
                 &[Values],
                 0,
-                [0.0, 18.0],
+                [0.0, 20.0],
             ),
         ] {
             let rates = saturate(budget, classes, frames);

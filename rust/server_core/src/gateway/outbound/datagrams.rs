@@ -11,7 +11,7 @@ use synced_protocol::{
 use super::{
     budget::{Budget, LiveClass},
     messages::MessageSender,
-    sender::Source,
+    sender::{Sender, Source},
 };
 use crate::{
     config::{PACKET_INTERVAL_PER_PLAYER, ROOM_PACKET_INTERVAL_MAX, UNPACED_PLAYERS_MAX},
@@ -68,7 +68,7 @@ impl Gateway<'_> {
             .clients
             .connections
             .iter()
-            .filter(|(id, _)| Some(**id) != except);
+            .filter(|(id, _)| Some(*id) != except);
         let reports = others.filter_map(|(_, client)| client.recent_loss(now));
         reports.max().unwrap_or(Loss::NONE)
     }
@@ -96,10 +96,8 @@ impl Gateway<'_> {
         let Some(datagram) = filter(&client.unsubscribed) else {
             return Relayed::Filtered;
         };
-        let budget = client
-            .sender
-            .budget()
-            .with_load_limit(self.port.load_limit());
+        let budget = client.sender.budget_mut();
+        budget.set_load_limit(self.port.load_limit());
         if datagram.len() > budget.allowance(now, LiveClass::Trackers) {
             return Relayed::OverBudget;
         }
@@ -119,7 +117,7 @@ impl Gateway<'_> {
 
     /// Removes a despawned node from all subscriptions.
     pub(crate) fn forget_node(&mut self, node: NodeId) {
-        for client in self.clients.connections.values_mut() {
+        for (_, client) in self.clients.connections.iter_mut() {
             client.unsubscribed.remove(node);
         }
     }
@@ -171,34 +169,39 @@ impl Gateway<'_> {
         source: Source,
         datagram: Bytes,
     ) -> bool {
-        let client = self.clients.connections.get_mut(&id);
-        let Some(client) = client.filter(|client| client.state().is_joined()) else {
-            return false;
+        let bytes = datagram.len();
+        let queue = |sender: &mut Sender| {
+            sender.budget_mut().set_load_limit(self.port.load_limit());
+            let is_first = sender.push(now, due_at, source, datagram);
+            if matches!(source, Source::Trackers | Source::Values) {
+                self.port
+                    .on_live_sent(bytes, sender.budget_mut().live_usage());
+            }
+            is_first
         };
-        let (sender, bytes) = (&mut client.sender, datagram.len());
-        sender.budget_mut().set_load_limit(self.port.load_limit());
-        let is_first = sender.push(now, due_at, source, datagram);
-        if matches!(source, Source::Trackers | Source::Values) {
-            self.port.on_live_sent(bytes, sender.budget().live_usage());
-        }
-        self.clients.send_times.set(id, sender.next_send_at());
-        is_first
+        self.clients
+            .connections
+            .with_sender(id, queue)
+            .unwrap_or(false)
     }
 
     /// Sets when a class of live data wants to write into a client's packets.
     pub(crate) fn set_due(&mut self, id: ConnectionId, class: LiveClass, at: Option<Micros>) {
-        if let Some(client) = self.clients.connections.get_mut(&id) {
-            client.sender.set_due(class, at);
-            self.clients
-                .send_times
-                .set(id, client.sender.next_send_at());
-        }
+        self.clients
+            .connections
+            .with_sender(id, |sender| sender.set_due(class, at));
     }
 
-    /// Returns the next client whose packets are due, in a pass that begins with a `cursor` of 0.
-    /// Let the sources write, and then call [`Self::send_packets`].
-    pub(crate) fn next_due(&mut self, now: Micros, cursor: &mut usize) -> Option<ConnectionId> {
-        self.clients.send_times.next_due(now, cursor)
+    /// Returns the next client whose packets are due, and whether reduced trackers wait for it. A
+    /// pass begins with a `cursor` of 0. Let the sources write, and then call
+    /// [`Self::send_packets`].
+    pub(crate) fn next_due(
+        &mut self,
+        now: Micros,
+        cursor: &mut usize,
+    ) -> Option<(ConnectionId, bool)> {
+        let (id, sender) = self.clients.connections.next_due(now, cursor)?;
+        Some((id, sender.has_due(LiveClass::Trackers)))
     }
 
     /// Sends a client's datagrams. The other arguments say when their sources are due again.
@@ -210,16 +213,13 @@ impl Gateway<'_> {
         values_at: Option<Micros>,
     ) {
         let interval = self.packet_interval();
-        if let Some(client) = self.clients.connections.get_mut(&id) {
-            for datagram in client.sender.send(now, id, interval) {
+        self.clients.connections.with_sender(id, |sender| {
+            for datagram in sender.send(now, id, interval) {
                 self.port.outbox.datagram(id, datagram);
             }
-            client.sender.set_due(LiveClass::Trackers, trackers_at);
-            client.sender.set_due(LiveClass::Values, values_at);
-            self.clients
-                .send_times
-                .set(id, client.sender.next_send_at());
-        }
+            sender.set_due(LiveClass::Trackers, trackers_at);
+            sender.set_due(LiveClass::Values, values_at);
+        });
     }
 
     /// Returns the mean time between a player's packets that the room's size and the server's load
@@ -243,7 +243,7 @@ impl Gateway<'_> {
     /// Returns the bytes of datagrams that a class may send now. Headers are already deducted.
     pub(crate) fn live_allowance(&self, now: Micros, id: ConnectionId, class: LiveClass) -> usize {
         self.budget(id)
-            .map_or(0, |budget| budget.allowance(now, class))
+            .map_or(0, |mut budget| budget.allowance(now, class))
     }
 
     /// Applies the limit of congestion control, in bytes per second.

@@ -57,7 +57,7 @@ impl Gateway<'_> {
     /// Sends a frame to all joined clients.
     pub(crate) fn broadcast(&mut self, frame: &Bytes) {
         let mut overflowed = Vec::new();
-        for (&id, client) in &mut self.clients.connections {
+        for (id, client) in self.clients.connections.iter_mut() {
             if !client.state().is_joined() {
                 continue;
             }

@@ -61,7 +61,7 @@ impl Sender {
         &mut self.budget
     }
 
-    pub(super) fn next_send_at(&self) -> Option<Micros> {
+    pub(in crate::gateway) fn next_send_at(&self) -> Option<Micros> {
         let due_at = earliest([self.queue_due_at, self.due_at[0], self.due_at[1]])?;
         // Waiting saves nothing once the packets are full.
         let waits = self.queued_bytes < SENDER_QUEUE_BYTES_MAX;
@@ -70,6 +70,10 @@ impl Sender {
         } else {
             due_at
         })
+    }
+
+    pub(super) const fn has_due(&self, class: LiveClass) -> bool {
+        self.due_at[class as usize].is_some()
     }
 
     pub(super) const fn set_due(&mut self, class: LiveClass, at: Option<Micros>) {
@@ -95,7 +99,7 @@ impl Sender {
         source: Source,
         datagram: Bytes,
     ) -> bool {
-        let planned_at = self.next_send_at();
+        let planned_at = self.queue_due_at.and_then(|_| self.next_send_at());
         if source == Source::Messages {
             // A frame that removes their sender must not overtake messages.
             self.rests_until = now;
@@ -114,7 +118,7 @@ impl Sender {
         self.queue_due_at = earliest([self.queue_due_at, Some(due_at)]);
         let place = self.queued.partition_point(|(other, _)| *other <= source);
         self.queued.insert(place, (source, datagram));
-        self.queued.len() == 1 || self.next_send_at() < planned_at
+        planned_at.is_none() || self.next_send_at() < planned_at
     }
 
     /// Returns the queued datagrams. A sender does that once in each `interval` of a fixed grid,
@@ -138,48 +142,6 @@ impl Sender {
     pub(in crate::gateway) fn clear(&mut self) {
         self.queued.clear();
         (self.queued_bytes, self.queue_due_at, self.due_at) = (0, None, [None; 2]);
-    }
-}
-
-/// The times of the next packets of a room's senders, side by side for a fast search.
-#[derive(Debug, Default)]
-pub(in crate::gateway) struct SendTimes {
-    /// Ordered by connection.
-    times: Vec<(ConnectionId, Option<Micros>)>,
-    /// No sender is due before this time.
-    earliest: Option<Micros>,
-}
-
-impl SendTimes {
-    pub(in crate::gateway) const fn deadline(&self) -> Option<Micros> {
-        self.earliest
-    }
-
-    pub(super) fn set(&mut self, id: ConnectionId, at: Option<Micros>) {
-        match self.times.binary_search_by_key(&id, |(other, _)| *other) {
-            Ok(index) => self.times[index].1 = at,
-            Err(index) => self.times.insert(index, (id, at)),
-        }
-        self.earliest = earliest([self.earliest, at]);
-    }
-
-    pub(in crate::gateway) fn remove(&mut self, id: ConnectionId) {
-        self.times.retain(|(other, _)| *other != id);
-    }
-
-    /// Returns the next sender from `cursor` on that is due. A pass must run to its end.
-    pub(super) fn next_due(&mut self, now: Micros, cursor: &mut usize) -> Option<ConnectionId> {
-        if self.earliest? > now {
-            return None;
-        }
-        while let Some((id, at)) = self.times.get_mut(*cursor) {
-            *cursor += 1;
-            if at.take_if(|at| *at <= now).is_some() {
-                return Some(*id);
-            }
-        }
-        self.earliest = self.times.iter().filter_map(|(_, at)| *at).min();
-        None
     }
 }
 

@@ -436,8 +436,10 @@ impl LiveLane {
             io,
         );
         let mut cursor = 0;
-        while let Some(id) = io.gateway.next_due(io.now, &mut cursor) {
-            let trackers_at = self.fanout.write(id, views, io);
+        while let Some((id, has_trackers)) = io.gateway.next_due(io.now, &mut cursor) {
+            let trackers_at = has_trackers
+                .then(|| self.fanout.write(id, views, io))
+                .flatten();
             let values_at = self.push.write(
                 id,
                 Recipients {

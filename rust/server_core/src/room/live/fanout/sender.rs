@@ -84,11 +84,7 @@ impl Sender {
         sender.need(now, Level::EXACT);
         // An unseen receiver would otherwise start these levels with its next plan, whose time
         // depends on what has entered its view.
-        for level in
-            Level::all().filter(|level| (Level::FINEST_REDUCED..=Level::DISTANT).contains(level))
-        {
-            sender.use_level(now, level);
-        }
+        sender.use_fine_levels(now, Level::FINEST_REDUCED);
         sender
     }
 
@@ -289,10 +285,14 @@ impl Sender {
     /// Provides for a receiver whose position the sender must not learn, wherever that receiver is.
     /// `finest` is the finest level that the room's size and the server's load allow.
     pub(super) fn serve_unseen(&mut self, now: Micros, finest: Level) {
-        let asked = finest.max(Level::DISTANT);
-        self.ask(now, asked);
+        self.ask(now, finest.max(Level::DISTANT));
         // An accomplice could tell from its first records whether a level was already in use.
-        for level in Level::all().filter(|level| (finest..=asked).contains(level)) {
+        self.use_fine_levels(now, finest);
+    }
+
+    fn use_fine_levels(&mut self, now: Micros, finest: Level) {
+        let levels = finest..=finest.max(Level::DISTANT);
+        for level in Level::all().filter(|level| levels.contains(level)) {
             self.use_level(now, level);
         }
     }
