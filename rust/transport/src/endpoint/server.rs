@@ -246,6 +246,10 @@ mod tests {
     }
 
     #[tokio::test]
+    #[cfg_attr(
+        windows,
+        ignore = "Wine lacks the socket options of quinn's own client"
+    )]
     async fn http_is_handed_over_after_address_validation_and_a_hello_of_several_packets() {
         let (listen, (sender, mut accepted)) = (
             "127.0.0.1:0".parse().unwrap(),
