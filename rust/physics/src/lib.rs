@@ -43,6 +43,4 @@ pub use received_motion::BodyMotion;
 pub use scene::{AnchorKind, AnchorNode, BodyMut, Collider, Request, Scene};
 pub use smooth_tick_clock::SmoothTickClock;
 pub use takeover::SimulatorActivity;
-pub use thresholds::{
-    DETERMINANT_MIN, PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION, VIEW_EDGE_M,
-};
+pub use thresholds::{PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION, VIEW_EDGE_M};

@@ -25,8 +25,6 @@ pub(crate) const NEGLIGIBLE_RAD: f32 = 1e-3;
 /// An error below both of these values can be removed in one step: 1 cm and 1 degree.
 pub(crate) const UNNOTICED_M: f32 = 0.01;
 pub(crate) const UNNOTICED_RAD: f32 = 0.0175;
-/// Engines invert a basis, which fails for a smaller determinant. Servers have the same limit.
-pub const DETERMINANT_MIN: f32 = 1e-12;
 
 // Contacts.
 

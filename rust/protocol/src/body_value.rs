@@ -9,7 +9,7 @@ const PIXELS_PER_METER: f32 = 100.0;
 /// The maximum magnitude of an element of a body's basis.
 const SCALE_MAX: f32 = 1e4;
 /// The minimum determinant of a body's basis. Physics engines invert the basis.
-const DETERMINANT_MIN: f32 = 1e-12;
+pub const DETERMINANT_MIN: f32 = 1e-12;
 /// The largest difference between the squared length of a rotation and 1.
 const ROTATION_ERROR_MAX: f32 = 0.01;
 

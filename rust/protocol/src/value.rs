@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
+pub use crate::body_value::DETERMINANT_MIN;
 use crate::{
     bytes_io::{Reader, put_text, put_varint, varint_len},
     error::DecodeError,

@@ -8,8 +8,8 @@ use godot::{
     },
     prelude::*,
 };
-use synced_physics::{BodyOffset, DETERMINANT_MIN, ObjectId, REPORTED_COLLISIONS, Velocities};
-use synced_protocol::value::{BodyState, Value};
+use synced_physics::{BodyOffset, ObjectId, REPORTED_COLLISIONS, Velocities};
+use synced_protocol::value::{BodyState, DETERMINANT_MIN, Value};
 
 use super::{
     math::{meters, pixels, pose, rotated, vec3, vector3},

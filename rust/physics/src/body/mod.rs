@@ -302,6 +302,7 @@ impl Body {
         // States from the new sender may have arrived before this tick.
         self.received.keep_only(mover.sender());
         match self.motion {
+            Motion::Invalid => {}
             _ if mover == Mover::Me => {
                 if self.motion.flight().is_some() {
                     self.notices.announce(former.sender());
@@ -317,6 +318,10 @@ impl Body {
                 self.motion = Motion::moved_by(mover, self.motion.take_flight());
             }
             _ => {}
+        }
+        if mover == Mover::Me && matches!(former, Mover::Simulator(_)) {
+            // This copy may sleep at a confirmed pose in mid-air, because it is new or was reset.
+            engine.execute(Command::Wake);
         }
         match mover {
             Mover::Me | Mover::Nobody => self.thaw(engine),

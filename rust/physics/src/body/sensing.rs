@@ -29,13 +29,15 @@ impl Body {
         let (was_awake, mut before) = (self.is_awake(), None);
         if self.holder == Some(Holder::Seat) {
             self.motion.take_flight();
-        } else if !matches!(self.motion, Motion::Invalid) {
+        } else {
             let mover = ownership.mover(tick.me);
             if mover != self.mover {
                 self.change_mover(mover, tick.now, engine);
             }
-            self.drop_stale_motion(tick.now);
-            before = self.read(tick, engine);
+            if !matches!(self.motion, Motion::Invalid) {
+                self.drop_stale_motion(tick.now);
+                before = self.read(tick, engine);
+            }
         }
         if matches!(self.motion, Motion::Invalid) {
             return false;

@@ -66,6 +66,8 @@ pub struct PhysicsPass {
     ids: Vec<NodeId>,
     sensed: Vec<SensedBody>,
     contacts: Vec<Contact>,
+    /// The session time that this tick shows of each sender.
+    shown_times: Vec<(PlayerId, Micros)>,
     parties: Parties,
     anchors: Anchors,
     surroundings: Surroundings,
@@ -230,6 +232,7 @@ impl PhysicsPass {
         } = *tick;
         self.sensed.clear();
         self.contacts.clear();
+        self.shown_times.clear();
         self.surroundings.clear();
         let mut is_any_moving = false;
         for &id in &self.ids {
@@ -295,18 +298,17 @@ impl PhysicsPass {
         is_behind: bool,
         deferred: &mut Deferred,
     ) -> Option<()> {
-        let SensedBody {
-            id,
-            mover,
-            ref contacts,
-        } = self.sensed[index];
-        let shown_at = scene.shown_at(mover.sender(), tick.now);
+        let SensedBody { id, mover, .. } = self.sensed[index];
+        let shown_at = self.shown_at(scene, mover.sender(), tick.now);
         let BodyMut {
             body,
             engine,
             ownership,
         } = scene.body(id)?;
-        let (contacts, outbox) = (Contacts(&self.contacts[contacts.clone()]), &mut self.outbox);
+        let (contacts, outbox) = (
+            Contacts(&self.contacts[self.sensed[index].contacts.clone()]),
+            &mut self.outbox,
+        );
         let step = &mut Step {
             tick,
             engine,
@@ -355,13 +357,27 @@ impl PhysicsPass {
             Some(Need::Simulator) | None => {}
         }
 
-        if claim.is_none()
-            && (is_followed || need == Some(Need::Simulator) || ownership.is_interrupted())
-        {
+        let lacks_mover = need == Some(Need::Simulator)
+            || ownership.is_interrupted()
+            || (is_followed && scene.activity().silence(mover.sender()) >= SILENCE_MAX);
+        if claim.is_none() && lacks_mover {
             claim = takeovers::claim(scene, tick, id, need, &mut deferred.misplaced);
         }
         outbox.claims.push((claim.filter(|_| !is_behind)?, id));
         Some(())
+    }
+
+    fn shown_at(&mut self, scene: &impl Scene, sender: PlayerId, now: Micros) -> Micros {
+        if let Some((_, time)) = self
+            .shown_times
+            .iter()
+            .find(|(player, _)| *player == sender)
+        {
+            return *time;
+        }
+        let time = scene.shown_at(sender, now);
+        self.shown_times.push((sender, time));
+        time
     }
 
     /// Proposes the claims, the equal ones together.

@@ -54,7 +54,9 @@ impl Referee {
             let meets_ball = game.balls().any(|other| {
                 other.id != ball.id && other.velocity != ball.velocity && is_near(other.position)
             });
-            if is_near(paddle) || meets_ball || game.held() == Some(ball.id) {
+            // Each screen has a rival's paddle at another time, so only some see a ball graze it.
+            let meets_paddle = is_near(paddle) || game.rivals().any(is_near);
+            if meets_paddle || meets_ball || game.held() == Some(ball.id) {
                 self.disturb(ball.id, now);
             }
             // In a rally, a ball gets this far only on a screen that learns of a stroke too late.

@@ -33,6 +33,14 @@ fn players_who_throw_hit_stall_leave_and_join_agree_on_their_bodies() {
     assert!(!counts.contains(&0), "{counts:?}");
 }
 
+/// With these seeds, a player's stroke and its claim coincide with an invalid velocity.
+#[test]
+fn a_body_that_is_reset_while_it_is_taken_over_does_not_rest_in_the_air() {
+    for seed in [564, 581] {
+        assert_eq!(run_with("bodies", seed, 6, None).violation, None);
+    }
+}
+
 #[test]
 fn a_rally_at_150_ms_with_loss_has_no_miss_and_no_jump() {
     let [serves, returns, jumps, late] = play(
