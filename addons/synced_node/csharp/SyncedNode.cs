@@ -142,6 +142,8 @@ public record SyncedNode(Node Native)
     public bool ConfirmContacts { get => Native.Get("confirm_contacts").As<bool>(); set => Native.Set("confirm_contacts", value); }
     public bool ReceiveLive { get => Native.Get("receive_live").As<bool>(); set => Native.Set("receive_live", value); }
     public bool CarryOver { get => Native.Get("carry_over").As<bool>(); set => Native.Set("carry_over", value); }
+    public bool Saved { get => Native.Get("saved").As<bool>(); set => Native.Set("saved", value); }
+    public string[] SavedProperties { get => Native.Get("saved_properties").As<string[]>(); set => Native.Set("saved_properties", value); }
     public SyncedNode.Access WriteAccess { get => Native.Get("write_access").As<SyncedNode.Access>(); set => Native.Set("write_access", (long)value); }
     public SyncedNode.Access CallAccess { get => Native.Get("call_access").As<SyncedNode.Access>(); set => Native.Set("call_access", (long)value); }
     public SyncedNode.Transfer OwnershipTransfer { get => Native.Get("ownership_transfer").As<SyncedNode.Transfer>(); set => Native.Set("ownership_transfer", (long)value); }
@@ -310,6 +312,7 @@ public static class SyncedSession
     public static event System.Action<long> MessagesDropped { add => Native.Connect("messages_dropped", Callable.From(value)); remove => Native.Disconnect("messages_dropped", Callable.From(value)); }
     public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerLevelChanged { add => Native.Connect("player_level_changed", Callable.From(value)); remove => Native.Disconnect("player_level_changed", Callable.From(value)); }
+    public static event System.Action<string, long> LevelAuthorityChanged { add => Native.Connect("level_authority_changed", Callable.From(value)); remove => Native.Disconnect("level_authority_changed", Callable.From(value)); }
     public static event System.Action<string, string, string> LevelFailed { add => Native.Connect("level_failed", Callable.From(value)); remove => Native.Disconnect("level_failed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }

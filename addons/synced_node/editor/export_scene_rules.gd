@@ -16,7 +16,7 @@ const SCENE_EXTENSIONS: PackedStringArray = ["tscn", "scn"]
 
 ## Godot parses every JSON number as a float, so the values of these keys are kept as strings until
 ## the file is written.
-const INTEGER_KEY := '("(?:team|radius_cm|owner_only|limit_per_player)":)'
+const INTEGER_KEY := '("(?:team|radius_cm|owner_only|saved|limit_per_player)":)'
 
 ## The description of each scene, by file path.
 var _scenes := {}

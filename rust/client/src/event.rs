@@ -13,7 +13,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
     view::{Audience, Location, Team},
-    whereabouts::Whereabouts,
+    whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
 use synced_world::Node;
 
@@ -112,7 +112,12 @@ pub enum SessionEvent {
     },
     /// A player has reported its level.
     WhereaboutsChanged(PlayerId, Box<Whereabouts>),
-    /// The host has unloaded the scene of these nodes, or an operator has repaired it. Authored
+    /// A level has another round or authority, or has lost its last player. It follows the removal
+    /// of the old round's nodes.
+    LevelChanged(SceneKey, Option<LevelEntry>),
+    /// A node was declared for the next round, and keeps its state until then.
+    RoundChanged(NodeId, Round),
+    /// The round of these nodes has ended, or an operator has repaired their scene. Authored
     /// nodes are reset, even if they were despawned, and spawned nodes are removed.
     SceneEnded {
         /// The roots of the affected subtrees. Some may be unknown to the game.
@@ -297,6 +302,8 @@ impl SessionEvent {
             Self::Joined(_)
                 | Self::PlayerJoined(_)
                 | Self::PlayerReturned(_)
+                | Self::RoundChanged(..)
+                | Self::LevelChanged(..)
                 | Self::HostChanged(_)
         )
     }
@@ -326,6 +333,8 @@ impl SessionEvent {
                 | Self::Called(_)
                 | Self::PlayerJoined(_)
                 | Self::PlayerReturned(_)
+                | Self::RoundChanged(..)
+                | Self::LevelChanged(..)
                 | Self::HostChanged(_)
                 | Self::PlayerLeft(_)
         )
@@ -390,6 +399,8 @@ pub struct SpawnedNode {
     pub location: Option<Location>,
     /// Whether a player owns the node without having spawned, requested or accepted it.
     pub is_gift: bool,
+    /// The round that the node belongs to. A game declares a vacant node again.
+    pub round: Round,
 }
 
 impl From<NodeEntry> for SpawnedNode {
@@ -401,6 +412,7 @@ impl From<NodeEntry> for SpawnedNode {
             audience,
             location,
             is_gift,
+            round,
             ..
         } = entry;
         Self {
@@ -410,6 +422,7 @@ impl From<NodeEntry> for SpawnedNode {
             audience,
             location,
             is_gift,
+            round,
         }
     }
 }

@@ -48,6 +48,7 @@ mod replica;
 mod report;
 mod room_browser;
 mod room_choice;
+pub mod rounds;
 mod server_discovery;
 pub mod session;
 pub mod session_channel;

@@ -341,12 +341,17 @@ impl SessionChannel {
         !self.is_commit_open && !self.commit.is_empty()
     }
 
-    /// Whether the last returned event belongs to a commit that removes a player and has further
-    /// events. Unlike a transaction, such a commit can have an event for every node in the world.
+    /// Returns how many events are left of a commit that removes a player or ends a round. Unlike
+    /// other commits, it can have an event for every node in the world. Returns 0 for all others.
     #[must_use]
-    pub fn is_within_departure(&self) -> bool {
-        let before_end = self.commit.iter().rev().nth(1);
-        !self.is_commit_open && matches!(before_end, Some(SessionEvent::PlayerLeft(_)))
+    pub fn left_of_removal(&self) -> usize {
+        use SessionEvent::{LevelChanged, PlayerLeft, SimulatorChanged, WhereaboutsChanged};
+        let mut backward = self.commit.iter().rev().skip(1);
+        let last = backward.find(|event| !matches!(event, SimulatorChanged { .. }));
+        match last.filter(|_| !self.is_commit_open) {
+            Some(PlayerLeft(_) | LevelChanged(..) | WhereaboutsChanged(..)) => self.commit.len(),
+            _ => 0,
+        }
     }
 
     /// Whether the network end was dropped, so that no more events will be added.

@@ -40,6 +40,7 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::SetVisibility { .. }
         | Mutation::SetTeam { .. }
         | Mutation::SetWhereabouts(_)
+        | Mutation::EndRound(_)
         | Mutation::SetMuted { .. }
         | Mutation::Kick { .. }
         | Mutation::Unban { .. }

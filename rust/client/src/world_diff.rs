@@ -1,6 +1,6 @@
 //! The difference between two worlds as events, for a snapshot after a reconnection.
 
-use synced_protocol::{id::NodeId, message::PlayerEntry, mutation::Origin};
+use synced_protocol::{id::NodeId, message::PlayerEntry, mutation::Origin, whereabouts::SceneKey};
 use synced_world::{Effect, LiveData, Node, World, push_differences};
 
 use crate::event::SessionEvent;
@@ -61,8 +61,17 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     if old.host() != new.host() {
         emit(SessionEvent::HostChanged(new.host()));
     }
+    let closed = old
+        .levels()
+        .filter(|(level, _)| new.level(*level).is_none());
+    let changed = new
+        .levels()
+        .filter(|(level, entry)| old.level(*level) != Some(*entry));
+    for (level, _) in closed.chain(changed) {
+        emit(SessionEvent::LevelChanged(level, new.level(level)));
+    }
     let returned = returned(old, new);
-    if old.is_hosted() && !returned.is_empty() {
+    if old.is_hosted() && returned.iter().any(|node| !has_new_round(*node, old, new)) {
         // The host has reset the world.
         let nodes = vec![NodeId::ROOT];
         emit(SessionEvent::SceneEnded { nodes });
@@ -84,6 +93,15 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
 fn returned(old: &World, new: &World) -> Vec<NodeId> {
     let despawned = old.despawned();
     despawned.filter(|node| !new.is_despawned(*node)).collect()
+}
+
+/// Whether the end of a round explains that a despawned node is back.
+fn has_new_round(node: NodeId, old: &World, new: &World) -> bool {
+    let level = old
+        .tombstone(node)
+        .map_or(SceneKey::NONE, |tombstone| tombstone.level);
+    let [before, now] = [old, new].map(|world| world.level(level).map(|entry| entry.round));
+    level != SceneKey::NONE && (now.is_none() || before != now)
 }
 
 fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
@@ -170,6 +188,10 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
         }
         Effect::PlayerJoined { player } => SessionEvent::PlayerJoined(entry(player)?),
         Effect::PlayerReturned { player } => SessionEvent::PlayerReturned(entry(player)?),
+        Effect::LevelChanged { level, .. } => SessionEvent::LevelChanged(level, world.level(level)),
+        Effect::RoundChanged { node } => {
+            SessionEvent::RoundChanged(node, world.node(node)?.round())
+        }
         Effect::HostChanged { to } => SessionEvent::HostChanged(to),
         Effect::PlayerLeft { player } => SessionEvent::PlayerLeft(player),
         Effect::Spawned { .. }

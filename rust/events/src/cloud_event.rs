@@ -258,6 +258,8 @@ impl EventWriter {
             ViewChange::Despawn(_)
             | ViewChange::EndScene(_)
             | ViewChange::Whereabouts(..)
+            | ViewChange::Round(..)
+            | ViewChange::Level(..)
             | ViewChange::Simulator(..)
             | ViewChange::Audience(..)
             | ViewChange::Locate(..)

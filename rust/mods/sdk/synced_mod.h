@@ -1,7 +1,7 @@
 /* The C API for SyncedNode mods, which are game rules that run on the server.
  *
  * A mod checks every change that a player proposes on the confirmed lane, before other players see
- * it. It can also change the world itself. Define any of on_propose, on_event and tick. The
+ * it. It can also change the world itself. Define any of the callbacks below. The
  * compiler's freestanding headers are available, but there is no C library, file system or clock.
  * Global variables are reset before each call, so store persistent state in node properties.
  */
@@ -119,6 +119,11 @@ SYNCED_MOD_KEEP void on_event(const Mutation *mutation);
 /* Optional callback that runs ten times per second while players are connected. The argument is the
  * value of SyncedSession.get_session_time_usec(). */
 SYNCED_MOD_KEEP void tick(uint64_t session_time_usec);
+
+/* Optional callback that decides whether the host may restart a level. The argument is the first
+ * name in the paths of the level's nodes. Return NULL to allow it, or a reason to refuse it. A mod
+ * without this function refuses all restarts. */
+SYNCED_MOD_KEEP const char *on_restart(const char *level);
 
 static inline uint64_t synced_mod_call(uint64_t number, uint64_t first, uint64_t second, uint64_t third, uint64_t fourth) {
 	register uint64_t a0 __asm__("a0") = first;

@@ -40,6 +40,8 @@ pub type Verdict = Result<(), &'static CStr>;
 ///   later. Until then, [`get_property`] returns the old values.
 /// - `fn tick(session_time_usec: u64)` is called ten times per second while the session has
 ///   players, with the value of `SyncedSession.get_session_time_usec()`.
+/// - `fn on_restart(level: &CStr) -> Verdict` decides whether the host may restart a level, which
+///   is the first name in the paths of its nodes. A mod without this function refuses all restarts.
 macro_rules! export {
     ($($function:ident),+ $(,)?) => { $($crate::synced_mod::export_one!($function);)+ };
 }
@@ -58,6 +60,15 @@ macro_rules! export_one {
             mutation: &mut $crate::synced_mod::Mutation
         ) -> () {
             $crate::on_event(mutation);
+        });
+    };
+    (on_restart) => {
+        $crate::synced_mod::export_one!("on_restart", (
+            level: *const ::core::ffi::c_char
+        ) -> *const ::core::ffi::c_char {
+            // SAFETY: The server passes a terminated string that outlives the call.
+            $crate::on_restart(unsafe { ::core::ffi::CStr::from_ptr(level) })
+                .map_or_else(::core::ffi::CStr::as_ptr, |()| ::core::ptr::null())
         });
     };
     (tick) => {

@@ -5,11 +5,12 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
     message::ClientMessage,
-    mutation::{Rejection, Transaction},
+    mutation::{Mutation, Rejection, Transaction},
     short_text::Reason,
     time::Micros,
+    whereabouts::Round,
 };
-use synced_world::World;
+use synced_world::{Player, World};
 
 use crate::{
     calling::Fault,
@@ -28,6 +29,7 @@ pub struct Mod {
     on_propose: Option<u64>,
     on_event: Option<u64>,
     tick: Option<u64>,
+    on_restart: Option<u64>,
     machine: Machine,
 }
 
@@ -86,6 +88,7 @@ impl Mod {
             on_propose: program.on_propose,
             on_event: program.on_event,
             tick: program.tick,
+            on_restart: program.on_restart,
             machine: Machine::new(program.code, program.parts),
         })
     }
@@ -99,7 +102,7 @@ impl Mod {
     /// interpreted.
     #[cfg(feature = "jit")]
     pub fn jit_compile(&mut self) -> Result<(), String> {
-        let functions = [self.on_propose, self.on_event, self.tick];
+        let functions = [self.on_propose, self.on_event, self.tick, self.on_restart];
         self.machine.jit_compile(functions.into_iter().flatten())
     }
 
@@ -202,6 +205,9 @@ impl Mod {
         player: PlayerId,
         transaction: &mut Transaction,
     ) -> Result<Option<String>, Fault> {
+        if let [Mutation::EndRound(round)] = transaction.steps[..] {
+            return self.ask_about_restart(run, world, player, round);
+        }
         let Some(function) = self.on_propose else {
             return Ok(None);
         };
@@ -218,11 +224,7 @@ impl Mod {
             let (returned, message) = self.call(function, run, Some(transaction), write)?;
             let memory = self.machine.memory();
             if returned != 0 {
-                let reason = GuestMemory(memory).text(returned, MAX_REASON_BYTES);
-                return Ok(Some(readable(
-                    reason.ok_or(Fault::Answer)?,
-                    MAX_REASON_BYTES,
-                )));
+                return self.reason(returned);
             }
             let was_modified = message.read_back(memory, &mut transaction.steps[index]);
             is_changed |= was_modified.ok_or(Fault::Answer)?;
@@ -231,6 +233,45 @@ impl Mod {
             return Err(Fault::Answer);
         }
         Ok(None)
+    }
+
+    /// Returns the reason if the round must go on. A restart undoes what a mod has decided, so a
+    /// mod without `on_restart` allows none.
+    fn ask_about_restart(
+        &mut self,
+        run: &mut Run<'_>,
+        world: &World,
+        player: PlayerId,
+        round: Round,
+    ) -> Result<Option<String>, Fault> {
+        let is_over = world
+            .level(round.level)
+            .is_some_and(|level| (1..level.round).contains(&round.number));
+        if is_over && !round.level.is_nested() || world.player(player).is_some_and(Player::hosts) {
+            return Ok(None);
+        }
+        let Some(function) = self.on_restart else {
+            return Ok(Some(
+                "a mod of the room has no on_restart function. Add one to allow restarts"
+                    .to_owned(),
+            ));
+        };
+        let name = world.level_name(round.level).unwrap_or_default();
+        let (returned, ()) =
+            self.call(function, run, None, |writer| Some((writer.text(name)?, ())))?;
+        self.reason(returned)
+    }
+
+    /// Reads the reason at the address that a function has returned, unless that is null.
+    fn reason(&self, address: u64) -> Result<Option<String>, Fault> {
+        if address == 0 {
+            return Ok(None);
+        }
+        let reason = GuestMemory(self.machine.memory()).text(address, MAX_REASON_BYTES);
+        Ok(Some(readable(
+            reason.ok_or(Fault::Answer)?,
+            MAX_REASON_BYTES,
+        )))
     }
 
     /// Calls a function of the mod. `write` writes the input, and returns the argument and a value

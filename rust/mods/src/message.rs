@@ -46,7 +46,7 @@ struct Values {
 
 /// Whether a mutation is passed to mods. Simulation claims and locations follow from motion,
 /// visibility changes no value, and only the host can end a scene, reshape a node or set a team, so
-/// those are not.
+/// those are not. The end of a round has its own function.
 pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
     !matches!(
         mutation,
@@ -58,6 +58,7 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
     )
@@ -93,6 +94,7 @@ impl Message {
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
             | Mutation::Add(_)

@@ -20,6 +20,7 @@ pub(crate) struct Program {
     pub(crate) on_propose: Option<u64>,
     pub(crate) on_event: Option<u64>,
     pub(crate) tick: Option<u64>,
+    pub(crate) on_restart: Option<u64>,
 }
 
 /// A memory segment: its initial bytes, followed by zeros.
@@ -145,7 +146,8 @@ impl Program {
         let function = |name| symbols.address(name).map(|found| found.filter(is_code));
         let [on_propose, on_event, tick] = ["on_propose", "on_event", "tick"].map(function);
         let (on_propose, on_event, tick) = (on_propose?, on_event?, tick?);
-        if on_propose.or(on_event).or(tick).is_none() {
+        let on_restart = function("on_restart")?;
+        if on_propose.or(on_event).or(tick).or(on_restart).is_none() {
             return Err(LoadError::Missing("function on_propose, on_event or tick"));
         }
         Ok(Self {
@@ -154,6 +156,7 @@ impl Program {
             on_propose,
             on_event,
             tick,
+            on_restart,
         })
     }
 }

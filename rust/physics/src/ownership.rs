@@ -19,7 +19,7 @@ pub struct NodeOwnership {
     claimed: Option<(ClientSeq, Simulator)>,
     /// The player who has announced a touch. It counts as the simulator until its claim arrives.
     announcer: Option<PlayerId>,
-    /// Whether this player, as the host, streams the node's live properties while it is unowned.
+    /// Whether this player streams the node's live properties while it is unowned.
     stands_in: bool,
 }
 

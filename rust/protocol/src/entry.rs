@@ -10,7 +10,7 @@ use crate::{
     short_text::Role,
     simulation::Simulator,
     view::{Audience, Location, Team},
-    whereabouts::Whereabouts,
+    whereabouts::{Round, SceneKey, Whereabouts},
 };
 
 /// A player in the world.
@@ -68,4 +68,24 @@ pub struct NodeEntry {
     pub location: Option<Location>,
     /// Whether a player owns the node without having spawned, requested or accepted it.
     pub is_gift: bool,
+    /// The round in which the node was spawned. It is the default if nobody was in any level.
+    pub round: Round,
+}
+
+/// What remains of a despawned authored node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tombstone {
+    /// The node, which cannot be spawned again.
+    pub node: NodeId,
+    /// The level whose next round brings the node back, or [`SceneKey::NONE`].
+    pub level: SceneKey,
+}
+
+impl From<NodeId> for Tombstone {
+    fn from(node: NodeId) -> Self {
+        Self {
+            node,
+            level: SceneKey::NONE,
+        }
+    }
 }

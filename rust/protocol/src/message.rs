@@ -22,10 +22,11 @@ use crate::{
     value::Value,
     view::Observers,
     voice::VoiceSettings,
+    whereabouts::{LevelEntry, SceneKey},
 };
 
 pub use crate::{
-    entry::{NodeEntry, PlayerEntry},
+    entry::{NodeEntry, PlayerEntry, Tombstone},
     identity::SignedToken,
     network::NetworkHash,
     refusal::{Game, Refusal, TokenFault},
@@ -365,7 +366,10 @@ pub struct SnapshotPart {
     pub nodes: Vec<NodeEntry>,
     /// Tombstones of despawned authored nodes.
     #[serde(deserialize_with = "bounded::list")]
-    pub despawned: Vec<NodeId>,
+    pub despawned: Vec<Tombstone>,
+    /// The levels that this part adds.
+    #[serde(deserialize_with = "bounded::list")]
+    pub levels: Vec<(SceneKey, LevelEntry)>,
     /// The latest live values, which are not in the log.
     #[serde(deserialize_with = "bounded::list")]
     pub live: Vec<LiveEntry>,
@@ -530,4 +534,11 @@ pub enum Change {
     },
     /// A step of a transaction between rooms.
     BetweenRooms(Box<Record>),
+    /// Another player in a level replaces its authority, who is away or disconnected.
+    AuthorityChanged {
+        /// The level, which the host is not in.
+        level: SceneKey,
+        /// The new authority.
+        player: PlayerId,
+    },
 }

@@ -14,7 +14,7 @@ use crate::{
     simulation::SimulationClaim,
     value::Value,
     view::{Location, Team, Visibility, VisibilityChange},
-    whereabouts::Whereabouts,
+    whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
 
 /// A change to the world.
@@ -76,10 +76,9 @@ pub enum Mutation {
         /// The grounds for the claim.
         claim: SimulationClaim,
     },
-    /// Removes the nodes of a scene and their descendants, because its level has ended or restarts,
-    /// or an operator is repairing it. The nodes can be spawned again, even if they were despawned
-    /// earlier. Skips nodes that are missing. A host that does not run the server may list only
-    /// nodes that it could despawn.
+    /// Removes nodes and their descendants, because the host replaces them or an operator is
+    /// repairing them. The nodes can be spawned again, even if they were despawned earlier. Skips
+    /// nodes that are missing. Only the server and a game that runs it may do this.
     EndScene {
         /// The nodes to remove. [`NodeId::ROOT`] ends all scenes and also clears all tombstones.
         #[serde(deserialize_with = "bounded::list")]
@@ -146,6 +145,10 @@ pub enum Mutation {
         /// The id that the banned player had, or `None` for all bans.
         player: Option<PlayerId>,
     },
+    /// Ends a level's rounds up to this one, and moves the proposer to the next. Nothing happens if
+    /// they have ended already. It must be the transaction's only step, and needs
+    /// [`Access::Server`] unless the host has [ordered](crate::whereabouts::Destination::ends) it.
+    EndRound(Round),
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -280,9 +283,40 @@ pub struct Policy {
     /// The players who see the node, until that is [changed](Mutation::SetVisibility).
     #[serde(default, skip_serializing_if = "is_default")]
     pub visibility: Visibility,
+    /// One bit for each property that outlasts a round, or [`Self::SAVED_NODE`].
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub saved: u64,
 }
 
 impl Policy {
+    /// The value of [`Self::saved`] for a node that the end of a round does not touch.
+    pub const SAVED_NODE: u64 = u64::MAX;
+
+    /// Whether the property at this index outlasts a round.
+    #[must_use]
+    pub const fn is_saved(self, index: usize) -> bool {
+        index < u64::BITS as usize && self.saved >> index & 1 == 1
+    }
+
+    /// Whether the node follows the authority of its level. Any player could take and read such a
+    /// node, so a false report of a level gains nothing. The host stands in for all others.
+    #[must_use]
+    pub const fn follows_level(self) -> bool {
+        matches!(self.write, Access::Owner | Access::Anyone)
+            && matches!(self.transfer, Transfer::WhenFree | Transfer::Always)
+            && self.visibility.is_public
+            && self.visibility.owner_only == 0
+    }
+
+    /// Returns the player who stands in for the server as the node's owner, given its level.
+    #[must_use]
+    pub fn stand_in(self, level: Option<LevelEntry>, host: PlayerId) -> PlayerId {
+        let authority = level.map(|level| level.authority);
+        authority
+            .filter(|player| *player != PlayerId::SERVER && self.follows_level())
+            .unwrap_or(host)
+    }
+
     /// Returns the roles that writing the node and taking ownership of it require. The host role
     /// gives no authority over a node to a player who lacks one of them.
     pub fn required_roles(self) -> impl Iterator<Item = Role> {
@@ -298,13 +332,19 @@ impl Policy {
     }
 
     /// Bit 0 is set if the node is despawned when its owner leaves, and bit 2 if players can
-    /// despawn it. Bit 1 is set if the visibility is not the default.
+    /// despawn it. Bit 1 is set if the visibility is not the default, and bit 3 if anything is
+    /// saved.
     #[must_use]
     pub fn flags(self) -> u8 {
         self.on_owner_left as u8
             | u8::from(!is_default(&self.visibility)) << 1
             | u8::from(self.players_can_despawn) << 2
+            | u8::from(self.saved != 0) << 3
     }
+}
+
+const fn is_zero(mask: &u64) -> bool {
+    *mask == 0
 }
 
 fn is_default(visibility: &Visibility) -> bool {
@@ -312,17 +352,18 @@ fn is_default(visibility: &Visibility) -> bool {
 }
 
 /// Human-readable formats name each field. The wire format has a [flags](Policy::flags) byte, and
-/// omits the default visibility.
+/// omits the default visibility and an empty mask of saved properties.
 impl Serialize for Policy {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
             return Self::serialize(self, serializer);
         }
         let head = (self.write, self.call, self.transfer, self.flags());
-        if is_default(&self.visibility) {
-            head.serialize(serializer)
-        } else {
-            (head, self.visibility).serialize(serializer)
+        match (is_default(&self.visibility), self.saved) {
+            (true, 0) => head.serialize(serializer),
+            (true, saved) => (head, saved).serialize(serializer),
+            (false, 0) => (head, self.visibility).serialize(serializer),
+            (false, saved) => (head, self.visibility, saved).serialize(serializer),
         }
     }
 }
@@ -332,7 +373,7 @@ impl<'de> Deserialize<'de> for Policy {
         if deserializer.is_human_readable() {
             return Self::deserialize(deserializer);
         }
-        deserializer.deserialize_tuple(2, PolicyVisitor)
+        deserializer.deserialize_tuple(3, PolicyVisitor)
     }
 }
 
@@ -354,7 +395,15 @@ impl<'de> de::Visitor<'de> for PolicyVisitor {
         } else {
             fields.next_element()?.ok_or_else(missing)?
         };
-        if flags & !0b111 != 0 || (flags & 2 == 0) != is_default(&visibility) {
+        let saved = if flags & 8 == 0 {
+            0
+        } else {
+            fields.next_element()?.ok_or_else(missing)?
+        };
+        if flags & !0b1111 != 0
+            || (flags & 8 == 0) != (saved == 0)
+            || (flags & 2 == 0) != is_default(&visibility)
+        {
             return Err(de::Error::custom("a policy has invalid flags"));
         }
         let on_owner_left = if flags & 1 == 0 {
@@ -369,6 +418,7 @@ impl<'de> de::Visitor<'de> for PolicyVisitor {
             on_owner_left,
             players_can_despawn: flags & 4 != 0,
             visibility,
+            saved,
         })
     }
 }
@@ -383,6 +433,7 @@ impl Default for Policy {
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
             visibility: Visibility::OPEN,
+            saved: 0,
         }
     }
 }
@@ -519,7 +570,7 @@ impl Transaction {
             Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
                 nodes.first().copied()
             }
-            Mutation::SetWhereabouts(_) => None,
+            Mutation::SetWhereabouts(_) | Mutation::EndRound(_) => None,
             Mutation::InRoom(part) => part.transfers.first().map(|transfer| transfer.node),
         }
     }
@@ -556,6 +607,7 @@ impl Mutation {
             | Self::SetTeam { .. }
             | Self::Kick { .. }
             | Self::Unban { .. }
+            | Self::EndRound(_)
             | Self::SetMuted { .. } => 0,
             Self::SetWhereabouts(_) => Whereabouts::BYTES_MAX,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,
@@ -575,6 +627,15 @@ impl Mutation {
 }
 
 impl Spawn {
+    /// Returns the level in which the node is spawned. `level_of` returns that of a synced node.
+    #[must_use]
+    pub fn level(&self, level_of: impl FnOnce(NodeId) -> Option<SceneKey>) -> SceneKey {
+        match self.parent.anchor {
+            NodeId::ROOT => SceneKey::around(&self.parent.path, &self.name),
+            anchor => level_of(anchor).unwrap_or(SceneKey::NONE),
+        }
+    }
+
     /// The node's [`memory`] cost, in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
@@ -737,6 +798,9 @@ pub enum Rejection {
     /// The sum of an [`Addition`] is outside its bounds.
     #[error("the sum for the property of {0} would be out of bounds")]
     OutOfBounds(NodeId),
+    /// The player made the change in a round that has ended since.
+    #[error("the level of {0} restarted before the change arrived")]
+    RoundEnded(NodeId),
 }
 
 macro_rules! limits {
@@ -829,6 +893,7 @@ impl Rejection {
             Self::Locked(_) => "locked",
             Self::NotANumber(_) => "not_a_number",
             Self::OutOfBounds(_) => "out_of_bounds",
+            Self::RoundEnded(_) => "round_ended",
             Self::Room(fault) => fault.code(),
             Self::Exhausted(resource) => resource.code(),
         }

@@ -16,7 +16,7 @@ use crate::{
     simulation::Simulator,
     value::Value,
     view::{Audience, Location, Team},
-    whereabouts::Whereabouts,
+    whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
 
 /// The changes of an [`Update`]. Most updates have one, which needs no allocation.
@@ -154,6 +154,10 @@ pub enum ViewChange {
     Whereabouts(PlayerId, Box<Whereabouts>),
     /// A moderator has muted or unmuted a player.
     Muted(PlayerId, bool),
+    /// A level has another round or authority, or has lost its last player.
+    Level(SceneKey, Option<LevelEntry>),
+    /// An authored node was declared for the next round, and keeps its state until then.
+    Round(NodeId, Round),
 }
 
 impl Update {
@@ -179,12 +183,14 @@ impl ViewChange {
             | Self::Owner { node, .. }
             | Self::Simulator(node, _)
             | Self::Audience(node, _)
+            | Self::Round(node, _)
             | Self::Locate(node, _) => Some(*node),
             Self::EndScene(_)
             | Self::Player(_)
             | Self::Whereabouts(..)
             | Self::Team(..)
             | Self::Muted(..)
+            | Self::Level(..)
             | Self::Host(_)
             | Self::PlayerLeft(_) => None,
         }
@@ -247,9 +253,11 @@ impl ViewChange {
             | Self::Despawn(_)
             | Self::Owner { .. }
             | Self::Simulator(..)
+            | Self::Round(..)
             | Self::Locate(..)
             | Self::Team(..)
             | Self::Muted(..)
+            | Self::Level(..)
             | Self::Host(_)
             | Self::PlayerLeft(_) => 0,
         }

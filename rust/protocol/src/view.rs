@@ -143,6 +143,9 @@ pub enum Location {
     /// Like [`With`](Self::With), and the node is displayed at a fixed pose in this tracked hand.
     /// A node needs no radius for this.
     InHand(NodeId, Grip),
+    /// A body was at this global position and [rotation](Grip::rotation) when its last player left.
+    /// That replaces its confirmed pose until it rests again. Only servers set this location.
+    Left([f32; 3], [i16; 3]),
 }
 
 /// The pose of a held node relative to its hand. Every value is valid.
@@ -178,11 +181,34 @@ impl Grip {
 }
 
 impl Location {
+    /// Returns [`Self::Left`] for a position in meters and a unit quaternion.
+    #[must_use]
+    pub fn left_at(position: [f32; 3], rotation: [f32; 4]) -> Self {
+        Self::Left(
+            position,
+            Grip::new(Vec3::ZERO, Quat::from_array(rotation).normalize()).rotation,
+        )
+    }
+
+    /// Returns the arguments of [`Self::left_at`], or `None` for another kind of location.
+    #[must_use]
+    pub fn left_pose(self) -> Option<([f32; 3], [f32; 4])> {
+        let Self::Left(position, rotation) = self else {
+            return None;
+        };
+        let (_, rotation) = Grip {
+            position: [0; 3],
+            rotation,
+        }
+        .pose();
+        Some((position, rotation.to_array()))
+    }
+
     /// The node that holds this one.
     #[must_use]
     pub const fn holder(self) -> Option<NodeId> {
         match self {
-            Self::At(_) => None,
+            Self::At(_) | Self::Left(..) => None,
             Self::With(holder) | Self::InHand(holder, _) => Some(holder),
         }
     }
@@ -191,7 +217,7 @@ impl Location {
     #[must_use]
     pub fn is_valid(&self) -> bool {
         match self {
-            Self::At(position) => is_valid(position),
+            Self::At(position) | Self::Left(position, _) => is_valid(position),
             Self::With(_) | Self::InHand(..) => true,
         }
     }

@@ -75,10 +75,10 @@ pub(crate) fn despawn(
         let authored = tree
             .node(node)
             .filter(|node| node.origin() == Origin::Authored);
-        let creator = authored.map(Node::creator);
+        let remains = authored.map(|node| (node.tombstone(), node.creator()));
         tree.remove(node);
-        if let Some(creator) = creator.filter(|_| tombstones == Tombstones::Add) {
-            tree.add_tombstone(node, creator);
+        if let Some((tombstone, creator)) = remains.filter(|_| tombstones == Tombstones::Add) {
+            tree.add_tombstone(tombstone, creator);
         }
         effects.push(Effect::Despawned { node });
     }

@@ -1,8 +1,10 @@
 //! A digest of the world, to compare replicas.
 //!
 //! The digest is the sum, modulo 2^64, of one hash per item. The items are each node's header (id,
-//! origin, parent, home, name, policy, owner, simulator, audience, location, and the path and lane
-//! of each property), each property's value and version, each player, the host, and each tombstone.
+//! origin, parent, home, name, policy, owner, simulator, audience, location, round, and the path
+//! and lane of each property), each property's value and version, each player, the host, each level
+//! and the id of each tombstone.
+//!
 //! The order of the items does not matter, and a change costs one subtraction and one addition. The
 //! digest excludes the log index, decided proposals and spawn counters.
 //!
@@ -18,6 +20,7 @@ use synced_protocol::{
     short_text::Role,
     simulation::Simulator,
     view::{Audience, Location, Visibility},
+    whereabouts::{LevelEntry, Round, SceneKey},
 };
 
 use crate::shares::Shares;
@@ -35,6 +38,7 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) simulator: Simulator,
     pub(crate) audience: Option<&'a Audience>,
     pub(crate) location: Option<Location>,
+    pub(crate) round: Round,
 }
 
 /// `properties` yields the path and lane of each property.
@@ -52,6 +56,9 @@ pub(crate) fn hash_header<'a>(
     let Simulator { since, player } = header.simulator;
     let ownership = u64::from(header.is_gift) << u32::BITS | u64::from(header.owner.0);
     hasher.numbers([ownership, player.0.into(), since.0]);
+    if header.round != Round::default() {
+        hasher.round(header.round);
+    }
     if let Some(audience) = header.audience {
         hasher.visibility(&audience.visibility);
         audience
@@ -61,6 +68,10 @@ pub(crate) fn hash_header<'a>(
     }
     match header.location {
         Some(Location::At(position)) => hasher.numbers(position.map(|it| it.to_bits().into())),
+        Some(Location::Left(position, rotation)) => {
+            hasher.numbers(position.map(|axis| axis.to_bits().into()));
+            hasher.numbers(rotation.map(|axis| axis.cast_unsigned().into()));
+        }
         Some(Location::With(node)) => hasher.number(node.0),
         Some(Location::InHand(node, grip)) => {
             let [position, rotation] = [grip.position, grip.rotation]
@@ -107,7 +118,12 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
     if let Some(it) = &entry.whereabouts {
         hasher.numbers([it.level.0, it.scope_file.0, it.destination.number.into()]);
-        it.scenes.iter().for_each(|scene| hasher.number(scene.0));
+        hasher.round(it.destination.ends);
+        hasher.number(it.keeps_levels.into());
+        for scene in &it.scenes {
+            hasher.round(scene.round);
+            hasher.numbers([scene.is_level.into(), scene.visit.into()]);
+        }
         for text in [&it.level_file, &it.scope, &it.destination.file] {
             hasher.bytes(text.as_str().as_bytes());
         }
@@ -125,6 +141,12 @@ pub(crate) fn hash_host(host: PlayerId) -> u64 {
     }
     let mut hasher = Hasher::new(Domain::Host);
     hasher.number(host.0.into());
+    hasher.0
+}
+
+pub(crate) fn hash_level(level: SceneKey, entry: LevelEntry) -> u64 {
+    let mut hasher = Hasher::new(Domain::Level);
+    hasher.numbers([level.0, entry.round, entry.authority.0.into()]);
     hasher.0
 }
 
@@ -227,6 +249,7 @@ enum Domain {
     Intents = 8,
     Bans = 9,
     Moderation = 10,
+    Level = 11,
 }
 
 struct Hasher(u64);
@@ -256,6 +279,10 @@ impl Hasher {
         let mut last = [0; 8];
         last[..rest.len()].copy_from_slice(rest);
         self.number(u64::from_le_bytes(last));
+    }
+
+    fn round(&mut self, round: Round) {
+        self.numbers([round.level.0, round.number]);
     }
 
     fn origin(&mut self, origin: Origin) {
@@ -296,6 +323,9 @@ impl Hasher {
         };
         self.choice(transfer, role);
         self.number(policy.flags().into());
+        if policy.saved != 0 {
+            self.number(policy.saved);
+        }
         if policy.visibility != Visibility::OPEN {
             self.visibility(&policy.visibility);
         }

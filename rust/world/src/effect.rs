@@ -4,6 +4,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::ParentRef,
     simulation::Simulator,
+    whereabouts::SceneKey,
 };
 
 /// A change to the world. Effects carry no values, which must be looked up in the world or in the
@@ -87,6 +88,11 @@ pub enum Effect {
         /// The node whose location has changed.
         node: NodeId,
     },
+    /// A player who is ahead has declared a node for the next round.
+    RoundChanged {
+        /// The node, which keeps its state until the current round ends.
+        node: NodeId,
+    },
     /// A step that ends scenes is complete. The effects for their nodes come first.
     SceneEnded,
     /// A player has a new team.
@@ -98,6 +104,13 @@ pub enum Effect {
     WhereaboutsChanged {
         /// The player who has made the report.
         player: PlayerId,
+    },
+    /// A level has another round or authority, or has gained its first player or lost its last.
+    LevelChanged {
+        /// The level's root.
+        level: SceneKey,
+        /// Whether another player may stream its unowned nodes from now on.
+        is_handed_over: bool,
     },
     /// A player was muted or unmuted.
     MutedChanged {
@@ -148,11 +161,13 @@ impl Effect {
             | Self::ConsentChanged { node, .. }
             | Self::SimulatorChanged { node, .. }
             | Self::AudienceChanged { node }
+            | Self::RoundChanged { node }
             | Self::Located { node }
             | Self::Called { node, .. } => Some(node),
             Self::SceneEnded
             | Self::TeamChanged { .. }
             | Self::WhereaboutsChanged { .. }
+            | Self::LevelChanged { .. }
             | Self::MutedChanged { .. }
             | Self::PlayerJoined { .. }
             | Self::PlayerReturned { .. }

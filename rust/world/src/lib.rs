@@ -27,6 +27,7 @@ mod permissions;
 mod player;
 mod reshape;
 mod room_part;
+mod round_end;
 mod shares;
 mod sketch;
 mod snapshot_writer;

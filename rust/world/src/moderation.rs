@@ -106,7 +106,7 @@ impl Moderation {
     /// that identity must not bypass the rank that it has gained since.
     pub(crate) fn rank_of(&self, id: PlayerId, players: &Players, host: PlayerId) -> Option<Rank> {
         if let Some(present) = self.present_as(id, players) {
-            return Proposer::find(players, host, present).map(Proposer::rank);
+            return Proposer::find(players, &BTreeMap::new(), host, present).map(Proposer::rank);
         }
         let named = &self.departure(id)?.player;
         let mut departed = self.departures.iter().map(|departure| &departure.player);

@@ -7,7 +7,7 @@ use synced_protocol::{
         MAX_VALUE_MEMORY_BYTES,
     },
     memory,
-    message::{NetworkHash, NodeEntry},
+    message::{NetworkHash, NodeEntry, Tombstone},
     mutation::{
         Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Reshape, Spawn,
         Transfer,
@@ -17,6 +17,7 @@ use synced_protocol::{
     sketch::{Item, Slot},
     value::Value,
     view::{Audience, Location, Sight, Visibility},
+    whereabouts::{Round, SceneKey},
 };
 
 use crate::{
@@ -39,6 +40,7 @@ pub struct Node {
     simulator: Simulator,
     audience: Option<Box<Audience>>,
     location: Option<Location>,
+    round: Round,
     /// The network of the player who spawned the node. Not included in client snapshots.
     creator: NetworkHash,
     is_uninvited: bool,
@@ -69,7 +71,7 @@ pub(crate) struct VersionedValue {
 
 /// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
 /// these fields take up to 9 bytes.
-const NODE_OVERHEAD_BYTES: usize = 114;
+const NODE_OVERHEAD_BYTES: usize = 141;
 /// The corresponding upper bound for a visibility that is not the default, with its role.
 const VISIBILITY_BYTES: usize = 56;
 /// The corresponding upper bound for a listed player.
@@ -147,6 +149,18 @@ impl Node {
     #[must_use]
     pub fn audience(&self) -> Option<&Audience> {
         self.audience.as_deref()
+    }
+
+    /// The round in which the node was spawned. It is the default if nobody was in any level.
+    #[must_use]
+    pub const fn round(&self) -> Round {
+        self.round
+    }
+
+    /// Whether the node is unowned, and this level's authority stands in for its owner.
+    #[must_use]
+    pub fn follows(&self, level: SceneKey) -> bool {
+        self.round.level == level && self.owner == PlayerId::SERVER && self.policy.follows_level()
     }
 
     /// The last reported location.
@@ -229,6 +243,7 @@ impl Node {
             audience: self.audience.clone(),
             location: self.location,
             is_gift: self.is_gift,
+            round: self.round,
         }
     }
 
@@ -254,7 +269,7 @@ impl Node {
         let mut node = Self::build(entry.spawn, entry.versions.into_iter(), scratch)?;
         (node.simulator, node.location) =
             (entry.simulator, entry.location.filter(Location::is_valid));
-        node.is_gift = entry.is_gift;
+        (node.is_gift, node.round) = (entry.is_gift, entry.round);
         node.home = entry.moved_from.unwrap_or(node.home);
         node.set_audience(entry.audience)?;
         Ok(node)
@@ -289,6 +304,7 @@ impl Node {
             simulator: Simulator::default(),
             audience: None,
             location: None,
+            round: Round::default(),
             creator: NetworkHash::default(),
             is_uninvited: false,
             properties: Vec::with_capacity(spawn.properties.len()),
@@ -342,7 +358,7 @@ impl Node {
         };
         let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
         (node.creator, node.simulator) = (self.creator, self.simulator);
-        (node.home, node.location) = (self.home, self.location);
+        (node.home, node.location, node.round) = (self.home, self.location, self.round);
         (node.is_uninvited, node.is_gift) = (self.is_uninvited, self.is_gift);
         // What a script has hidden stays hidden, and the other settings are those of the new scene.
         let audience = self.audience.clone().map(|mut audience| {
@@ -373,6 +389,79 @@ impl Node {
         });
         node.set_audience(audience)?;
         Ok(node)
+    }
+
+    /// Returns the node as it waits for its next declaration. What a script has hidden stays
+    /// hidden, and what it has shown is hidden again.
+    pub(crate) fn vacated(&self) -> Result<Self, Rejection> {
+        let mut node = Self {
+            owner: PlayerId::SERVER,
+            is_gift: false,
+            simulator: Simulator::default(),
+            location: None,
+            ..self.clone()
+        };
+        node.set_round(Round {
+            number: Round::VACANT,
+            ..self.round
+        });
+        let is_hidden = self.policy.visibility.is_public && !self.visibility().is_public;
+        let visibility = Visibility {
+            is_public: false,
+            ..self.policy.visibility
+        };
+        node.set_audience(is_hidden.then(|| {
+            Box::new(Audience {
+                visibility,
+                players: Vec::new(),
+            })
+        }))?;
+        Ok(node)
+    }
+
+    /// Returns the node with the declared values, except for the saved ones. A player cannot
+    /// change its settings that way. Overwrites `scratch`.
+    pub(crate) fn renewed(
+        &self,
+        declared: &Spawn,
+        version: LogIndex,
+        scratch: &mut Vec<u8>,
+    ) -> Result<Self, Rejection> {
+        let mut entry = self.vacated()?.entry();
+        for (index, property) in entry.spawn.properties.iter_mut().enumerate() {
+            let given = declared
+                .properties
+                .iter()
+                .take(MAX_PROPERTIES)
+                .find(|given| given.path == property.path);
+            if let Some(given) = given.filter(|_| !self.policy.is_saved(index)) {
+                (property.value, entry.versions[index]) = (given.value.clone(), version);
+            }
+        }
+        Ok(Self {
+            creator: self.creator,
+            ..Self::from_entry(entry, scratch)?
+        })
+    }
+
+    pub(crate) fn set_round(&mut self, round: Round) {
+        if std::mem::replace(&mut self.round, round) != round {
+            self.header_hash = self.compute_header_hash();
+        }
+    }
+
+    /// What the node leaves when it is despawned. No round brings back a node with saved state, or
+    /// one that needs a role.
+    pub(crate) fn tombstone(&self) -> Tombstone {
+        let level = if self.policy.saved == 0 && self.policy.required_roles().next().is_none() {
+            self.round.level
+        } else {
+            SceneKey::NONE
+        };
+        Tombstone {
+            node: self.id,
+            level,
+        }
     }
 
     /// The network whose quota the node counts against. Only servers know this value.
@@ -555,6 +644,7 @@ impl Node {
             audience: self.audience(),
             location: self.location,
             is_gift: self.is_gift,
+            round: self.round,
         };
         let properties = self.properties.iter();
         digest::hash_header(

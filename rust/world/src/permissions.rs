@@ -10,9 +10,13 @@ use synced_protocol::{
     mutation::{Access, Origin, Policy, Rejection, Transfer},
     short_text::Role,
     view::{Sight, Team},
+    whereabouts::{LevelEntry, SceneKey},
 };
 
 use crate::{despawn::Fate, node::Node, player::Player};
+
+/// The levels that players are in, by their roots.
+pub(crate) type Levels = BTreeMap<SceneKey, LevelEntry>;
 
 /// A player with its rights. The world checks each step with it, and a game asks it which steps
 /// will pass.
@@ -33,6 +37,8 @@ pub struct Proposer<'a> {
     sees_all: bool,
     /// Whether the transaction is the part of an intent, which runs only once its outcome is known.
     pub(crate) is_deferred: bool,
+    /// `None` if the player's authority over levels is unknown or does not count.
+    levels: Option<&'a Levels>,
 }
 
 impl<'a> Proposer<'a> {
@@ -46,6 +52,7 @@ impl<'a> Proposer<'a> {
         team: Team::NONE,
         sees_all: true,
         is_deferred: false,
+        levels: None,
     };
 
     /// A player who owns nothing, and has no role and no team.
@@ -87,6 +94,7 @@ impl<'a> Proposer<'a> {
             team: Team::NONE,
             sees_all: rights.player == PlayerId::SERVER,
             is_deferred: true,
+            levels: None,
         }
     }
 
@@ -113,7 +121,7 @@ impl<'a> Proposer<'a> {
     /// Returns how much of a node the player receives, provided that it sees the parent.
     pub(crate) fn sight(self, node: &Node) -> Sight {
         let rules = node.visibility();
-        if self.sees_all || self.owns(node) {
+        if self.sees_all || self.is_authority(node.policy(), node.owner()) {
             return Sight::Full;
         }
         let is_visible = rules.is_public
@@ -146,6 +154,7 @@ impl<'a> Proposer<'a> {
     /// Looks up a player in the session.
     pub(crate) fn find(
         players: &'a BTreeMap<PlayerId, Player>,
+        levels: &'a Levels,
         host: PlayerId,
         player: PlayerId,
     ) -> Option<Self> {
@@ -159,13 +168,27 @@ impl<'a> Proposer<'a> {
         Some(Self {
             network,
             team: known.team,
+            levels: Some(levels),
             ..Self::new(player, known.hosts, is_acting_host, &known.roles)
         })
     }
 
-    /// Whether the player owns the node. The host also counts as the owner of the server's nodes.
+    /// Whether the player has the owner's rights. The host and the level's authority have them for
+    /// the server's nodes.
     pub(crate) fn owns(self, node: &Node) -> bool {
-        self.player == PlayerId::SERVER || self.is_authority(node.policy(), node.owner())
+        self.player == PlayerId::SERVER
+            || self.is_authority(node.policy(), node.owner())
+            || self.leads(node)
+    }
+
+    /// Whether the node is unowned, and follows this player as the authority of its level.
+    fn leads(self, node: &Node) -> bool {
+        let level = node.round().level;
+        node.follows(level)
+            && self
+                .levels
+                .and_then(|levels| levels.get(&level))
+                .is_some_and(|entry| entry.authority == self.player)
     }
 
     /// Whether the player is the `owner` of a node, or stands in for the server as its owner.
@@ -333,6 +356,7 @@ impl<'a> Proposer<'a> {
         match access {
             _ if self.player == PlayerId::SERVER => Ok(()),
             _ if self.has_access(access, node.policy(), node.owner()) => Ok(()),
+            Access::Owner if self.leads(node) => Ok(()),
             Access::Owner => Err(not_owner(node)),
             _ => self.may_use(access, node.id()),
         }

@@ -168,6 +168,7 @@ pub fn changed_settings(one: Policy, other: Policy) -> impl Iterator<Item = &'st
             "players_can_despawn",
             one.players_can_despawn != other.players_can_despawn,
         ),
+        ("saved_properties", one.saved != other.saved),
         ("public_visibility", sees.is_public != other_sees.is_public),
         ("visibility_team", sees.team != other_sees.team),
         ("visibility_role", sees.role != other_sees.role),

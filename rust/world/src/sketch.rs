@@ -8,14 +8,14 @@ use synced_protocol::{
     sketch::{Epsilon, Item, Sketch, SketchKey, Slot},
 };
 
-use crate::{node::Node, world::World};
+use crate::{digest, node::Node, world::World};
 
 /// Adding or removing an item costs about as much as skipping this many unchanged nodes.
 const WORK_PER_ITEM: usize = 32;
 /// The work of one step, which takes about a millisecond.
 const WORK_PER_STEP: usize = 100_000;
 
-/// A [`Sketch`] of the nodes, values, tombstones and players of a world.
+/// A [`Sketch`] of the nodes, values, tombstones, players and levels of a world.
 ///
 /// Nodes are copy-on-write, so a comparison of pointers finds those that have changed since the
 /// last update. A commit therefore does no work for the sketch, and a value that is written many
@@ -24,7 +24,7 @@ const WORK_PER_STEP: usize = 100_000;
 pub struct WorldSketch {
     sketch: Sketch,
     nodes: BTreeMap<NodeId, Arc<Node>>,
-    /// The players and tombstones, with their hashes.
+    /// The players, tombstones and levels, with their hashes.
     others: BTreeMap<Item, u64>,
     /// The node at which the next step begins.
     cursor: NodeId,
@@ -159,7 +159,16 @@ impl WorldSketch {
                 0,
             )
         });
-        let others: BTreeMap<_, _> = players.chain(tombstones).collect();
+        let levels = world.levels().map(|(level, entry)| {
+            (
+                Item {
+                    id: level.0,
+                    slot: Slot::LEVEL,
+                },
+                digest::hash_level(level, entry),
+            )
+        });
+        let others: BTreeMap<_, _> = players.chain(tombstones).chain(levels).collect();
         for (item, hash) in self
             .others
             .iter()

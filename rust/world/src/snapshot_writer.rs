@@ -8,8 +8,8 @@ use synced_protocol::{
     identity::PlayerIdentity,
     limits::{MAX_FRAME_BYTES, MAX_ROLE_BYTES},
     memory::frame_weight,
-    message::SnapshotPart,
-    whereabouts::Whereabouts,
+    message::{SnapshotPart, Tombstone},
+    whereabouts::{LevelEntry, SceneKey, Whereabouts},
 };
 
 use crate::{node::Node, player::Player, world::World};
@@ -82,6 +82,7 @@ enum Cursor {
     /// A stack of nodes whose parents have already been written.
     Nodes(Vec<NodeId>),
     Despawned(NodeId),
+    Level(SceneKey),
     Nothing,
 }
 
@@ -123,13 +124,14 @@ impl SnapshotWriter {
             players: Vec::new(),
             nodes: Vec::new(),
             despawned: Vec::new(),
+            levels: Vec::new(),
             live: Vec::new(),
             poses: Vec::new(),
             last: false,
         }
     }
 
-    /// Advances from players to nodes to tombstones as each section is completed.
+    /// Advances from players to nodes, tombstones and levels as each section is completed.
     fn skip_finished(&mut self) {
         if let Cursor::Player(from) = self.next
             && self.world.first_player_from(from).is_none()
@@ -144,6 +146,11 @@ impl SnapshotWriter {
         }
         if let Cursor::Despawned(from) = self.next
             && self.world.tree().tombstones(from..).next().is_none()
+        {
+            self.next = Cursor::Level(SceneKey::NONE);
+        }
+        if let Cursor::Level(from) = self.next
+            && self.world.first_level_from(from).is_none()
         {
             self.next = Cursor::Nothing;
         }
@@ -162,8 +169,11 @@ impl SnapshotWriter {
             }
             Cursor::Despawned(from) => {
                 let despawned = self.world.tree().tombstones(*from..).next()?;
-                Some(SnapshotItem::Despawned(despawned))
+                Some(SnapshotItem::Despawned(
+                    self.world.tree().tombstone(despawned),
+                ))
             }
+            Cursor::Level(from) => self.world.first_level_from(*from).map(SnapshotItem::Level),
             Cursor::Nothing => None,
         }
     }
@@ -185,8 +195,14 @@ impl SnapshotWriter {
                 let written = world.tree().tombstones(*from..).next();
                 match written.and_then(|written| written.0.checked_add(1)) {
                     Some(following) => from.0 = following,
-                    None => self.next = Cursor::Nothing,
+                    None => self.next = Cursor::Level(SceneKey::NONE),
                 }
+            }
+            Cursor::Level(from) => {
+                let following = world
+                    .first_level_from(*from)
+                    .and_then(|(written, _)| written.0.checked_add(1));
+                self.next = following.map_or(Cursor::Nothing, |key| Cursor::Level(SceneKey(key)));
             }
             Cursor::Nothing => {}
         }
@@ -231,7 +247,8 @@ impl Iterator for SnapshotWriter {
 enum SnapshotItem<'a> {
     Player(PlayerId, &'a Player),
     Node(&'a Arc<Node>),
-    Despawned(NodeId),
+    Despawned(Tombstone),
+    Level((SceneKey, LevelEntry)),
 }
 
 impl SnapshotItem<'_> {
@@ -245,7 +262,8 @@ impl SnapshotItem<'_> {
                 fixed + player.name().len() + roles + whereabouts
             }
             Self::Node(node) => frame_weight(node.bytes(), node.memory_bytes()),
-            Self::Despawned(_) => NUMBER_BYTES,
+            Self::Despawned(_) => 2 * NUMBER_BYTES,
+            Self::Level(_) => 3 * NUMBER_BYTES,
         }
     }
 
@@ -253,12 +271,13 @@ impl SnapshotItem<'_> {
         part.memory_bytes += match self {
             Self::Node(node) if Arc::strong_count(node) > 1 => size_of_val(node),
             Self::Node(node) => node.memory_bytes(),
-            Self::Player(..) | Self::Despawned(_) => self.bytes(),
+            Self::Player(..) | Self::Despawned(_) | Self::Level(_) => self.bytes(),
         };
         match self {
             Self::Player(id, player) => part.rest.players.push(player.entry(id)),
             Self::Node(node) => part.nodes.push(Arc::clone(node)),
             Self::Despawned(node) => part.rest.despawned.push(node),
+            Self::Level(level) => part.rest.levels.push(level),
         }
     }
 }

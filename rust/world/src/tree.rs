@@ -12,11 +12,12 @@ use synced_protocol::{
         MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES, MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH,
         MAX_WORLD_BYTES, MAX_WORLD_MEMORY_BYTES,
     },
-    message::NetworkHash,
+    message::{NetworkHash, Tombstone},
     mutation::{Limit, ParentRef, Rejection, Reshape},
     simulation::Simulator,
     value::Value,
     view::{Audience, Location, Team},
+    whereabouts::{Round, SceneKey},
 };
 
 use crate::{
@@ -58,8 +59,10 @@ pub(crate) struct Tree {
     names: OnceLock<NameIndex>,
     /// Only spawners with a limit need these, so they are counted on first use.
     spawn_counts: OnceLock<SpawnCounts>,
-    /// Each tombstone, with the network that spawned the node.
-    tombstones: BTreeMap<NodeId, NetworkHash>,
+    /// The children of the root, by the level that their paths lead into. Built on first use.
+    tops: OnceLock<BTreeSet<(SceneKey, NodeId)>>,
+    /// Each tombstone, with the network that spawned the node and [its level](Tombstone::level).
+    tombstones: BTreeMap<NodeId, (NetworkHash, SceneKey)>,
     shares: Shares,
     bytes: usize,
     memory_bytes: usize,
@@ -109,7 +112,7 @@ enum Undo {
     Inserted(NodeId),
     Removed(Arc<Node>),
     TombstoneAdded(NodeId),
-    TombstoneRemoved(NodeId, NetworkHash),
+    TombstoneRemoved(NodeId, (NetworkHash, SceneKey)),
     Reparented(NodeId, ParentRef),
     OwnerChanged(NodeId, (PlayerId, bool)),
     SimulatorChanged(NodeId, Simulator),
@@ -195,6 +198,30 @@ impl Tree {
         self.tombstones.range(ids).map(|(id, _)| *id)
     }
 
+    pub(crate) fn tombstone(&self, node: NodeId) -> Tombstone {
+        let level = self
+            .tombstones
+            .get(&node)
+            .map_or(SceneKey::NONE, |(_, level)| *level);
+        Tombstone { node, level }
+    }
+
+    /// Returns the children of the root whose paths lead into a level.
+    pub(crate) fn tops_of(&self, level: SceneKey) -> impl Iterator<Item = NodeId> {
+        let tops = self
+            .tops
+            .get_or_init(|| self.nodes().filter_map(top_key).collect());
+        tops.range((level, NodeId(0))..=(level, NodeId(u64::MAX)))
+            .map(|(_, node)| *node)
+    }
+
+    /// Returns the level that a node is in now, which need not be that of its round.
+    pub(crate) fn level_around(&self, id: NodeId) -> SceneKey {
+        self.lineage(id)
+            .find_map(top_key)
+            .map_or(SceneKey::NONE, |(level, _)| level)
+    }
+
     pub(crate) fn is_tombstone(&self, id: NodeId) -> bool {
         self.tombstones.contains_key(&id)
     }
@@ -227,7 +254,7 @@ impl Tree {
         let tombstones = self
             .tombstones
             .range(later)
-            .map(|(id, creator)| (*id, *creator));
+            .map(|(id, (creator, _))| (*id, *creator));
         let known = |(_, creator): &(NodeId, NetworkHash)| *creator != NetworkHash::default();
         merge(nodes.filter(known), tombstones.filter(known))
     }
@@ -239,7 +266,7 @@ impl Tree {
         if let Some(node) = self.get_mut(id) {
             node.set_creator(creator);
             amount = node.amount();
-        } else if let Some(known) = self.tombstones.get_mut(&id) {
+        } else if let Some((known, _)) = self.tombstones.get_mut(&id) {
             *known = creator;
         } else {
             return false;
@@ -419,9 +446,25 @@ impl Tree {
     /// Replaces a node with a copy that has this audience.
     pub(crate) fn set_audience(&mut self, id: NodeId, audience: Audience) -> Result<(), Rejection> {
         let mut node = self.get(id)?.clone();
-        let (creator, before) = (node.creator(), node.amount());
         node.set_audience(Some(Box::new(audience)))?;
-        let now = node.amount();
+        self.exchange(node)
+    }
+
+    /// Replaces a node with a changed copy, and charges for its size.
+    pub(crate) fn replace(&mut self, node: Node) -> Result<(), Rejection> {
+        self.touch(node.bytes().div_ceil(BYTES_PER_TOUCHED_NODE))?;
+        self.exchange(node)
+    }
+
+    pub(crate) fn set_round(&mut self, id: NodeId, round: Round) -> Result<(), Rejection> {
+        let mut node = self.get(id)?.clone();
+        node.set_round(round);
+        self.replace(node)
+    }
+
+    fn exchange(&mut self, node: Node) -> Result<(), Rejection> {
+        let (id, creator, now) = (node.id(), node.creator(), node.amount());
+        let before = self.get(id)?.amount();
         // Only growth is checked against the quotas, because a player's departure cannot be
         // rejected.
         if let Some(old) = self.take(id) {
@@ -526,8 +569,13 @@ impl Tree {
 
     /// Prevents an authored node from being spawned again. The tombstone counts toward the quota of
     /// `creator`.
-    pub(crate) fn add_tombstone(&mut self, id: NodeId, creator: NetworkHash) {
-        if self.tombstones.insert(id, creator).is_none() {
+    pub(crate) fn add_tombstone(&mut self, tombstone: Tombstone, creator: NetworkHash) {
+        let id = tombstone.node;
+        if self
+            .tombstones
+            .insert(id, (creator, tombstone.level))
+            .is_none()
+        {
             self.shares.change(creator, Amount::default(), TOMBSTONE);
             self.digest = self.digest.wrapping_add(digest::hash_tombstone(id));
             self.undo.push(Undo::TombstoneAdded(id));
@@ -551,10 +599,10 @@ impl Tree {
             .is_some()
     }
 
-    fn tombstone_removed(&mut self, id: NodeId, creator: NetworkHash) {
+    fn tombstone_removed(&mut self, id: NodeId, (creator, level): (NetworkHash, SceneKey)) {
         self.digest = self.digest.wrapping_sub(digest::hash_tombstone(id));
         self.shares.change(creator, TOMBSTONE, Amount::default());
-        self.undo.push(Undo::TombstoneRemoved(id, creator));
+        self.undo.push(Undo::TombstoneRemoved(id, (creator, level)));
     }
 
     pub(crate) fn reparent(&mut self, id: NodeId, parent: ParentRef) -> Result<(), Rejection> {
@@ -595,6 +643,11 @@ impl Tree {
         if let Some((names, node)) = self.names.get_mut().zip(self.nodes.get(&id)) {
             names.remove(node);
         }
+        if let Some(tops) = self.tops.get_mut()
+            && let Some(key) = self.nodes.get(&id).and_then(|node| top_key(node))
+        {
+            tops.remove(&key);
+        }
         let (before, resized) = self.change(id, |node| {
             let amount = node.amount();
             let before = node.set_parent(parent);
@@ -604,6 +657,9 @@ impl Tree {
         self.children.insert((anchor, id));
         if let Some((names, node)) = self.names.get_mut().zip(self.nodes.get(&id)) {
             names.add(node);
+        }
+        if let Some(tops) = self.tops.get_mut() {
+            tops.extend(self.nodes.get(&id).and_then(|node| top_key(node)));
         }
         self.undo.push(Undo::Reparented(id, before));
         Ok(resized)
@@ -735,7 +791,7 @@ impl Tree {
 
     /// Charges for touched nodes. A count that exceeds the bucket's whole capacity is rejected as
     /// too large, because a retry cannot succeed.
-    fn touch(&mut self, nodes: usize) -> Result<(), Rejection> {
+    pub(crate) fn touch(&mut self, nodes: usize) -> Result<(), Rejection> {
         self.touched += nodes;
         self.effort.touched_nodes += nodes as u64;
         if self.touched_max.is_none_or(|max| self.touched <= max) {
@@ -760,6 +816,9 @@ impl Tree {
         if let Some(names) = self.names.get_mut() {
             names.add(&node);
         }
+        if let Some(tops) = self.tops.get_mut() {
+            tops.extend(top_key(&node));
+        }
         if let Some(counts) = self.spawn_counts.get_mut() {
             counts.add(&node);
         }
@@ -772,6 +831,11 @@ impl Tree {
         self.private_nodes.remove(&id);
         if let Some(names) = self.names.get_mut() {
             names.remove(&node);
+        }
+        if let Some(tops) = self.tops.get_mut()
+            && let Some(key) = top_key(&node)
+        {
+            tops.remove(&key);
         }
         if let Some(counts) = self.spawn_counts.get_mut() {
             counts.remove(&node);
@@ -825,6 +889,12 @@ impl Tree {
             }
         }
     }
+}
+
+fn top_key(node: &Node) -> Option<(SceneKey, NodeId)> {
+    let parent = node.parent();
+    (parent.anchor == NodeId::ROOT)
+        .then(|| (SceneKey::around(&parent.path, node.name()), node.id()))
 }
 
 /// Returns the memory that stays in use when a tree lets go of a node.

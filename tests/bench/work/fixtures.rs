@@ -59,6 +59,7 @@ pub(crate) fn cup(player: PlayerId, counter: u32) -> Spawn {
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
             visibility: Default::default(),
+            saved: 0,
         },
         owner: player,
         properties: vec![

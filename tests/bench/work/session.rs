@@ -198,6 +198,7 @@ fn node(owner: PlayerId, counter: u32) -> NodeEntry {
         simulator: Default::default(),
         audience: None,
         location: None,
+        round: Default::default(),
     }
 }
 
@@ -213,5 +214,6 @@ const fn part() -> SnapshotPart {
         poses: Vec::new(),
         last: false,
         host: PlayerId::SERVER,
+        levels: Vec::new(),
     }
 }

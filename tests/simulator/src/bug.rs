@@ -35,10 +35,12 @@ pub enum InjectedBug {
     LostInterruption,
     /// A game admits reports of contacts by its own prediction of the mover, not by the log.
     PredictedReporter,
+    /// A game spawns below a node of the previous round, without declaring it for its own.
+    StaleAnchor,
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 15] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 16] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -54,6 +56,7 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 15] = [
     (InjectedBug::UnnoticedStall, "unnoticed-stall"),
     (InjectedBug::LostInterruption, "lost-interruption"),
     (InjectedBug::PredictedReporter, "predicted-reporter"),
+    (InjectedBug::StaleAnchor, "stale-anchor"),
 ];
 
 impl FromStr for InjectedBug {

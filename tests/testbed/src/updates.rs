@@ -30,6 +30,7 @@ pub fn literal_update(log_index: LogIndex, entry: LogEntry) -> Update {
         Change::PlayerLeft { player } => (Cause::Entry, vec![ViewChange::PlayerLeft(player)]),
         Change::HostChanged { player } => (Cause::Entry, vec![ViewChange::Host(player)]),
         Change::FinalValues { .. }
+        | Change::AuthorityChanged { .. }
         | Change::TokenUsed { .. }
         | Change::Restore { .. }
         | Change::BetweenRooms(_) => (Cause::Entry, Vec::new()),
@@ -62,6 +63,7 @@ fn changes_of(step: Mutation, caller: PlayerId, version: LogIndex) -> Vec<ViewCh
             moved_from: None,
             audience: None,
             location: None,
+            round: Default::default(),
             is_gift: false,
         })),
         Mutation::Despawn { node } => ViewChange::Despawn(node),

@@ -21,7 +21,7 @@ use synced_world::{Node, World};
 use crate::limits::CACHE_FILE_BYTES_MIN;
 
 const MAGIC: [u8; 4] = *b"SYNC";
-const FORMAT_VERSION: u16 = 3;
+const FORMAT_VERSION: u16 = 4;
 /// A file is hashed and written in blocks of this size, so that it is never in memory as a whole.
 const BLOCK_BYTES: usize = 16 * 1024;
 /// The number of tombstones in a frame. Each takes at most nine bytes.
@@ -115,7 +115,7 @@ impl RoomCopy {
             write_part(
                 &mut |bytes| file.append(bytes),
                 SnapshotPart {
-                    despawned: despawned.to_vec(),
+                    despawned: despawned.iter().map(|node| (*node).into()).collect(),
                     ..SnapshotPart::default()
                 },
             )?;
@@ -281,7 +281,7 @@ impl CachedRoom {
         let mut groups = groups.into_iter();
         Some(Self {
             nodes: groups.next()?,
-            despawned,
+            despawned: despawned.iter().map(|tombstone| tombstone.node).collect(),
             units: groups.collect(),
         })
     }
@@ -314,7 +314,9 @@ fn checksum(key: u64, bytes: &[u8]) -> Checksum {
 /// Returns a node's position and radius, in meters.
 fn place_of(node: &Node) -> Option<([f32; 3], f32)> {
     match node.location()? {
-        Location::At(position) => Some((position, node.visibility().radius()?)),
+        Location::At(position) | Location::Left(position, _) => {
+            Some((position, node.visibility().radius()?))
+        }
         Location::With(_) | Location::InHand(..) => None,
     }
 }

@@ -330,7 +330,8 @@ impl Downstream {
         let before = self.values.get(&(entry.node, entry.property));
         let lateness = before.and_then(|before| lateness(&entry.value, *before, entry.stamp, at));
         let sender = world.node(entry.node).and_then(|node| {
-            let mut players = [node.owner(), node.simulator().player, world.host()].into_iter();
+            let mut players =
+                [node.owner(), node.simulator().player, world.stand_in(node)].into_iter();
             players.find(|player| world.may_stream_value(*player, node, entry.property))
         });
         let Some(player) = sender else { return };
@@ -424,9 +425,19 @@ impl Downstream {
                     self.senders_changed(world, hlc, |node| node.owner() == player);
                 }
                 Effect::HostChanged { to } => {
-                    let is_taken_over =
-                        |node: &Node| node.owner() != to && !node.is_body() && world.owns(to, node);
+                    let is_taken_over = |node: &Node| {
+                        node.owner() != to
+                            && !node.is_body()
+                            && world.owns(to, node)
+                            && world.stand_in(node) == to
+                    };
                     self.senders_changed(world, hlc, is_taken_over);
+                }
+                Effect::LevelChanged {
+                    level,
+                    is_handed_over: true,
+                } => {
+                    self.senders_changed(world, hlc, |node| node.follows(level) && !node.is_body());
                 }
                 Effect::PlayerLeft { player } => {
                     self.remotes.remove(&player);

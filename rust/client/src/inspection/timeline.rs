@@ -168,6 +168,8 @@ const fn kind_of(change: &ViewChange) -> Option<EntryKind> {
         ViewChange::Player(_)
         | ViewChange::Team(..)
         | ViewChange::Whereabouts(..)
+        | ViewChange::Round(..)
+        | ViewChange::Level(..)
         | ViewChange::Host(_)
         | ViewChange::PlayerLeft(_)
         | ViewChange::Muted(..) => EntryKind::Player,
@@ -218,6 +220,13 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
         ViewChange::Whereabouts(player, to) => {
             format!("{} is in {:?}", name(player), to.level_file)
         }
+        ViewChange::Level(_, Some(level)) => format!(
+            "{} is the authority of round {}",
+            name(&level.authority),
+            level.round
+        ),
+        ViewChange::Round(_, round) => format!("declared for round {}", round.number),
+        ViewChange::Level(_, None) => "a level is empty".to_owned(),
         ViewChange::Team(player, team) => format!("{} is in team {}", name(player), team.0),
         ViewChange::Host(player) => format!("{} is the host", name(player)),
         ViewChange::PlayerLeft(player) => format!("{} left", name(player)),

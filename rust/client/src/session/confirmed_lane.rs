@@ -198,7 +198,11 @@ impl Session {
                     self.upstream.forget(node);
                 }
             }
-            Effect::HostChanged { .. } => {
+            Effect::HostChanged { .. }
+            | Effect::LevelChanged {
+                is_handed_over: true,
+                ..
+            } => {
                 if let (Some(world), Some(player)) = (&self.replica, self.player()) {
                     self.upstream.replaced(player, world, world);
                 }

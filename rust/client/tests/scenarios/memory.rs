@@ -127,6 +127,7 @@ fn a_snapshot_is_refused_if_its_world_or_live_values_exceed_the_memory_limit() {
             audience: None,
             location: None,
             is_gift: false,
+            round: Default::default(),
         }
     };
     let live = LiveEntry {

@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 
 use godot::prelude::*;
-use synced_protocol::whereabouts::{LevelText, MAX_OPEN_SCENES, SceneKey, Whereabouts};
+use synced_protocol::whereabouts::{
+    self, LevelText, MAX_NESTED_SCENES, MAX_OPEN_SCENES, Round, SceneKey, Whereabouts,
+};
 
 use super::{
     hierarchy::{is_top_level, path_from_root, self_and_ancestors},
@@ -34,6 +36,21 @@ struct Root {
     scope: Vec<(String, SceneKey)>,
 }
 
+impl Root {
+    fn key(&self) -> SceneKey {
+        SceneKey::of(&self.name)
+    }
+
+    fn file(&self) -> String {
+        let file = self.node.get_scene_file_path().to_string();
+        if file.is_empty() {
+            self.name.clone()
+        } else {
+            file
+        }
+    }
+}
+
 /// A root, or a scene with synced nodes that a script has added below one.
 #[derive(Debug)]
 struct OpenScene {
@@ -50,8 +67,8 @@ pub(crate) struct SceneRoots {
     level: Option<Gd<Node>>,
     /// By their paths in the session.
     scenes: BTreeMap<String, OpenScene>,
-    /// The paths of the scenes that another instance has just replaced.
-    reloaded: Vec<String>,
+    /// The paths of the scenes that have just entered, and whether each replaces another instance.
+    loaded: Vec<(String, bool)>,
     is_stale: bool,
 }
 
@@ -80,9 +97,40 @@ impl SceneRoots {
         self.find_level().map(|it| it.node.clone())
     }
 
-    pub(crate) fn level_key(&self) -> SceneKey {
-        self.find_level()
-            .map_or(SceneKey::NONE, |it| SceneKey::of(&it.name))
+    /// The root that contains a node.
+    pub(crate) fn root_around(&self, node: &Gd<Node>) -> Option<Gd<Node>> {
+        self_and_ancestors(node).find(|above| self.index_of(above).is_some())
+    }
+
+    pub(crate) fn key_around(&self, node: &Gd<Node>) -> SceneKey {
+        self.root_around(node)
+            .map_or(SceneKey::NONE, |root| SceneKey::of(&self.name_of(&root)))
+    }
+
+    /// Returns the open level with this file, or with this name if it has no file.
+    pub(crate) fn key_of_file(&self, file: &str) -> Option<SceneKey> {
+        self.levels()
+            .find(|level| level.file() == file)
+            .map(Root::key)
+    }
+
+    /// Returns the file of an open level, or its name if it has none.
+    pub(crate) fn file_of(&self, key: SceneKey) -> Option<String> {
+        self.levels()
+            .find(|level| level.key() == key)
+            .map(Root::file)
+    }
+
+    /// The levels that this player is in.
+    fn levels(&self) -> impl Iterator<Item = &Root> {
+        let listed = self
+            .roots
+            .iter()
+            .filter(|root| root.kind == RootKind::Level && is_open(&root.node));
+        listed.chain(
+            self.find_level()
+                .filter(|root| root.kind != RootKind::Level),
+        )
     }
 
     /// Returns the scene whose paths change, if any.
@@ -201,6 +249,11 @@ impl SceneRoots {
         {
             return None;
         }
+        if kind == RootKind::Level && !self.scenes.contains_key(&name) {
+            // A level that another one replaces is not being reloaded, so its authority moves now.
+            self.scenes
+                .retain(|path, scene| path.contains('/') || is_open(&scene.node));
+        }
         self.open(&name, node);
         self.roots.retain(|it| it.node.is_instance_valid());
         self.roots.push(Root {
@@ -231,8 +284,7 @@ impl SceneRoots {
             Some(known) if is_same(&known.node, node) => return,
             // The earlier instance may only have been carried elsewhere.
             Some(known) if is_open(&known.node) && !known.node.is_queued_for_deletion() => {}
-            Some(_) => self.reloaded.push(path.to_owned()),
-            None => {}
+            known => self.loaded.push((path.to_owned(), known.is_some())),
         }
         let scene = OpenScene {
             node: node.clone(),
@@ -242,8 +294,8 @@ impl SceneRoots {
         self.is_stale = true;
     }
 
-    pub(crate) fn take_reloaded(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.reloaded)
+    pub(crate) fn take_loaded(&mut self) -> Vec<(String, bool)> {
+        std::mem::take(&mut self.loaded)
     }
 
     /// Records that a scene may have left the tree.
@@ -289,24 +341,32 @@ impl SceneRoots {
         })
     }
 
-    /// The paths of the open scenes, the outermost first.
-    pub(crate) fn open_scenes(&self) -> impl Iterator<Item = &String> {
-        let top = self.scenes.keys().filter(|it| !it.contains('/'));
-        top.chain(self.scenes.keys().filter(|it| it.contains('/')))
-    }
-
-    /// Where this player is, without a destination.
+    /// Where this player is, without rounds and a destination.
     pub(crate) fn whereabouts(&self) -> Whereabouts {
-        let scenes = self.open_scenes().take(MAX_OPEN_SCENES);
+        let levels: Vec<_> = self.levels().map(Root::key).collect();
+        let top = self.scenes.keys().filter(|path| !path.contains('/'));
+        let nested = self.scenes.keys().filter(|path| path.contains('/'));
+        let paths = top
+            .take(MAX_OPEN_SCENES - MAX_NESTED_SCENES)
+            .chain(nested.take(MAX_NESTED_SCENES));
+        let scenes = paths
+            .map(|path| SceneKey::of(path))
+            .map(|level| whereabouts::OpenScene {
+                round: Round {
+                    level,
+                    number: Round::UNKNOWN,
+                },
+                is_level: levels.contains(&level),
+                visit: 0,
+            });
         let mut own = Whereabouts {
-            scenes: scenes.map(|it| SceneKey::of(it)).collect(),
+            scenes: scenes.collect(),
             ..Whereabouts::default()
         };
         if let Some(level) = self.find_level() {
-            let file = level.node.get_scene_file_path().to_string();
             let names: Vec<_> = level.scope.iter().map(|(name, _)| name.as_str()).collect();
-            own.level = SceneKey::of(&level.name);
-            own.level_file = LevelText::new(if file.is_empty() { &level.name } else { &file });
+            own.level = level.key();
+            own.level_file = LevelText::new(&level.file());
             own.scope = LevelText::new(&names.join("/"));
             own.scope_file = level.scope.last().map_or(SceneKey::NONE, |(_, file)| *file);
         }

@@ -39,6 +39,9 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
             // The node may have been moved back temporarily, so that another reparent could be
             // applied.
             OptimisticChange::Reparent(node) => show_parent(session, node),
+            OptimisticChange::EndRound(_, ref nodes) => {
+                session.with(|state| levels::show_survivors(state, nodes))
+            }
             OptimisticChange::FreedBelow(node) => restore(session, node),
             OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => {
                 hide_withheld(session, node)
@@ -95,7 +98,13 @@ pub(super) fn rejected(
         changes
             .iter()
             .for_each(|change| revert(session, change, seq));
-        session.with(|state| levels::retry_end(state, &changes, reason));
+        if let [OptimisticChange::EndRound(level, _)] = *changes
+            && let Some(file) = session.with(|state| state.roots.file_of(level))
+        {
+            session.with(|state| state.levels.end_refused(level));
+            let advice = format!("was not restarted: {}", describe(session, reason, &[]));
+            levels::fail(session, &file, "restart_refused", &advice);
+        }
         return;
     }
     let is_meant = |change: &&OptimisticChange| !matches!(change, OptimisticChange::FreedBelow(_));
@@ -116,7 +125,9 @@ pub(super) fn rejected(
         report::error_at(session, node, message);
     }
     for change in &changes {
-        if let OptimisticChange::Spawn(node) = change {
+        if let OptimisticChange::Spawn(node) = change
+            && !session.with(|state| is_of_ended_round(state, reason))
+        {
             report_refused_spawn(session, *node, reason, &described);
         }
         revert(session, change, seq);
@@ -227,6 +238,15 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
             hide_withheld(session, node);
             session.with(|state| state.view.doubt(node));
         }
+        _ if session.with(|state| is_of_ended_round(state, reason)) => session.with(|state| {
+            if state
+                .replicated
+                .get(node)
+                .is_none_or(|known| !known.is_confirmed())
+            {
+                state.end_node(node);
+            }
+        }),
         // A guest declared the node with different settings, and then despawned it before the host
         // had loaded the node's scene.
         Rejection::NodeDespawned(_) if session.with(|state| is_wrongly_despawned(state, node)) => {
@@ -249,6 +269,18 @@ fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
             );
             report::error_at(session, node, &message);
         }
+    }
+}
+
+/// Whether a spawn or a declaration has failed only because its round had ended, with its anchor.
+fn is_of_ended_round(state: &SessionState, reason: Rejection) -> bool {
+    match reason {
+        Rejection::RoundEnded(_) => true,
+        Rejection::NodeMissing(anchor) => {
+            state.waiting.is_ended(anchor)
+                || state.proposals.has(&OptimisticChange::Declare(anchor))
+        }
+        _ => false,
     }
 }
 
@@ -298,6 +330,9 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             state.waiting.queue_binding(node);
             state.waiting.queue_instantiation(node);
         }),
+        OptimisticChange::EndRound(_, ref nodes) => {
+            session.with(|state| levels::show_survivors(state, nodes))
+        }
         OptimisticChange::Whereabouts => {
             session.with(|state| state.levels.report_rejected(clock::now()))
         }
@@ -313,6 +348,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
             }
         }),
         OptimisticChange::Locate
+        | OptimisticChange::Anchor(_)
         | OptimisticChange::CatchUp
         | OptimisticChange::Contacts
         | OptimisticChange::Kick

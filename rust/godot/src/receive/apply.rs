@@ -29,8 +29,8 @@ const DEPARTURE_EVENTS_AT_ONCE: usize = 64;
 
 /// Applies events until the queue is empty or the budget is used up. Returns the number applied.
 ///
-/// A commit is applied within one frame. The exceptions are no transactions, and can touch
-/// thousands of independent nodes: a player's departure, the world at a join, and a seek.
+/// A commit is applied within one frame. The exceptions can touch thousands of independent nodes:
+/// a player's departure, the end of a round, the world at a join, and a seek.
 pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
     session.with(|state| state.connection.step());
     let mut pass = ApplyPass::new(clock::now(), budget);
@@ -212,20 +212,12 @@ impl ApplyPass {
 
 /// Whether the rest of the event's commit may wait for the next frame.
 fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
-    use SessionEvent::{Despawned, Detached, OwnerChanged};
+    use SessionEvent::{Despawned, Detached, OwnerChanged, Reshaped, SceneEnded};
     let channel = state.connection.channel();
     matches!(
         event,
-        Despawned { .. } | Detached { .. } | OwnerChanged { .. }
-    ) && channel.is_some_and(|channel| {
-        channel.is_within_departure() && {
-            let mut ends_soon = false;
-            channel.peek(DEPARTURE_EVENTS_AT_ONCE, |next| {
-                ends_soon |= matches!(next, SessionEvent::PlayerLeft(_));
-            });
-            !ends_soon
-        }
-    })
+        Despawned { .. } | Detached { .. } | OwnerChanged { .. } | Reshaped(_) | SceneEnded { .. }
+    ) && channel.is_some_and(|channel| channel.left_of_removal() > DEPARTURE_EVENTS_AT_ONCE + 1)
 }
 
 /// Whether the rest of a world that is being loaded may wait for the next frame. A spawned scene is
@@ -262,8 +254,10 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             view::muted_changed(session, player, is_muted)
         }
         SessionEvent::WhereaboutsChanged(player, to) => {
-            lifecycle::player_moved(session, player, to)
+            nodes::despawn_postponed(session);
+            lifecycle::player_moved(session, player, to);
         }
+        SessionEvent::LevelChanged(level, entry) => host_role::level_changed(session, level, entry),
         SessionEvent::TeamChanged { player, team } => view::team_changed(session, player, team),
         SessionEvent::PlayerLeft(player) => {
             nodes::despawn_postponed(session);
@@ -326,6 +320,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::OwnerChanged { .. }
         | SessionEvent::Left { .. }
         | SessionEvent::ConsentChanged { .. }
+        | SessionEvent::RoundChanged(..)
         | SessionEvent::Located { .. }
         | SessionEvent::AudienceChanged { .. }
         | SessionEvent::Clock(_)

@@ -1,20 +1,53 @@
-//! Applies changes of the host role. Authority moves at the change's position in the log, and
-//! `host_changed` is emitted when the whole commit has been applied.
+//! Applies changes of the host role and of a level's authority. Authority moves at the change's
+//! position in the log, and `host_changed` is emitted when the whole commit has been applied.
 
 use godot::prelude::*;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     message::PlayerEntry,
+    mutation::Policy,
+    whereabouts::{LevelEntry, SceneKey},
 };
 
 use super::nodes;
 use crate::{
+    engine::placement,
     scene::confirm,
     state::{SessionHandle, SessionState},
 };
 
 pub(super) fn changed(session: &SessionHandle, host: PlayerId) {
-    hand_over(session, |state| _ = state.roster.set_host(host));
+    session.with(|state| state.roster.set_host(host));
+    hand_over(session, None);
+}
+
+pub(super) fn level_changed(session: &SessionHandle, level: SceneKey, entry: Option<LevelEntry>) {
+    let authority = entry.map(|entry| entry.authority);
+    let (is_handed_over, file) = session.with(|state| {
+        let before = state
+            .levels
+            .rounds()
+            .level(level)
+            .map(|entry| entry.authority);
+        let stand_in = state.stand_in(level, Policy::default());
+        state.levels.changed(level, entry);
+        let is_news = before != authority && state.connection.is_joined_explicitly();
+        let is_open =
+            state.levels.rounds().standing(level).is_some() || state.connection.is_replaying();
+        (
+            is_open && stand_in != state.stand_in(level, Policy::default()),
+            state.roots.file_of(level).filter(|_| is_news),
+        )
+    });
+    if is_handed_over {
+        hand_over(session, None);
+    }
+    if let Some((file, player)) = file.zip(authority) {
+        session.emit(
+            "level_authority_changed",
+            vslice![file, i64::from(player.0)],
+        );
+    }
 }
 
 /// Handles a player whose game has restarted. Its roles and rights may differ from before.
@@ -25,11 +58,9 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
         peer.forget(id);
         peer.greet(id);
     });
-    let update = |state: &mut SessionState| _ = state.roster.add_player(player);
+    session.with(|state| state.roster.add_player(player));
     if session.with(|state| state.roster.host() == id) {
-        hand_over(session, update);
-    } else {
-        session.with(update);
+        hand_over(session, Some(id));
     }
     if is_listed {
         session.emit("player_returned", &[i64::from(id.0).to_variant()]);
@@ -57,38 +88,45 @@ pub(super) fn announce(session: &SessionHandle) {
     }
 }
 
-/// Changes the roster, and restarts the streams of unowned nodes from their confirmed values. The
-/// leader has just confirmed the previous host's last values.
-fn hand_over(session: &SessionHandle, change: impl FnOnce(&mut SessionState)) {
-    let restarted = session.with(|state| {
-        let before = state.roster.acting_host();
-        change(state);
-        if [before, state.roster.acting_host()] == [PlayerId::SERVER; 2] {
-            return Vec::new();
-        }
-        update_authority(state, before)
-    });
+/// Restarts the streams of unowned nodes that have a new authority, or whose authority has a new
+/// client. The leader has just confirmed their last values.
+fn hand_over(session: &SessionHandle, returned: Option<PlayerId>) {
+    let restarted = session.with(|state| update_authority(state, returned));
     for id in restarted {
         // An unowned node has no last streamed value to show.
         session.with(|state| confirm::change_owner(state, id, PlayerId::SERVER));
-        nodes::reset_live(session, id);
+        let taken_over = session.with(|state| {
+            let node = state.scene.alive(id)?;
+            node.is_streamed_by(state.connection.me())
+                .then(|| node.root().clone())
+        });
+        let reset = || nodes::reset_live(session, id);
+        match taken_over {
+            // A script would continue from the old pose of a body that waits for the physics step.
+            Some(root) => placement::teleport(&root, reset),
+            None => reset(),
+        }
     }
 }
 
-/// Updates this player's rights. Returns the unowned nodes that the host streams.
-fn update_authority(state: &mut SessionState, before: PlayerId) -> Vec<NodeId> {
+/// Updates this player's rights. Returns the nodes whose streams restart.
+fn update_authority(state: &mut SessionState, returned: Option<PlayerId>) -> Vec<NodeId> {
     let me = state.connection.me();
     let mut streamed = Vec::new();
     for (id, replicated) in state.replicated.iter() {
+        let now = state.stand_in(replicated.round().level, replicated.spawn().policy);
         let Some(node) = state.scene.get_mut(id) else {
             continue;
         };
-        node.set_governed(state.roster.rights(me).governs(replicated.spawn().policy));
-        if replicated.owner() != PlayerId::SERVER || node.is_held_by(me) {
+        let before = node.set_stand_in(now, me);
+        if before.is_none_or(|before| before == now && returned != Some(now))
+            || replicated.owner() != PlayerId::SERVER
+            || node.is_held_by(me)
+        {
             continue;
         }
-        streamed.extend(node.follows_host().then_some(id));
-        if let Some(binding) = node.binding_mut().filter(|_| before == me) {
+        streamed.extend(node.has_plain_stream().then_some(id));
+        if let Some(binding) = node.binding_mut().filter(|_| before == Some(me)) {
             binding.mark_lost();
         }
     }

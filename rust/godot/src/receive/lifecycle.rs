@@ -280,9 +280,10 @@ pub(super) fn player_moved(session: &SessionHandle, player: PlayerId, to: Box<Wh
     let is_shown = session.with(|state| {
         let unknown = Whereabouts::default();
         let from = state.roster.whereabouts(player).unwrap_or(&unknown);
-        let is_other = from.level != to.level;
-        state.levels.moved(from, &to, clock::now());
-        levels::note_reload(state, player, &to);
+        let is_other = from.level != to.level || from.levels().ne(to.levels());
+        state
+            .levels
+            .moved(from, &to, state.connection.is_mine(player), clock::now());
         state.roster.set_whereabouts(player, to);
         // The host may leave within this frame.
         levels::follow_host(state, state.connection.is_connecting());

@@ -27,6 +27,9 @@ use crate::{
 
 pub(super) fn spawn(session: &SessionHandle, spawned: Box<SpawnedNode>) {
     let id = spawned.spawn.node;
+    if spawned.round.is_vacant() {
+        return vacate(session, spawned);
+    }
     view::make_room(session, id);
     let is_own = |state: &mut SessionState| {
         state.replicated.contains(id) && !host_check::has_overtaken(state, &spawned.spawn)
@@ -57,6 +60,17 @@ pub(super) fn spawn(session: &SessionHandle, spawned: Box<SpawnedNode>) {
 /// Replaces a node's settings and properties, and binds it again.
 pub(super) fn reshape(session: &SessionHandle, reshaped: Box<SpawnedNode>) {
     let id = reshaped.spawn.node;
+    if reshaped.round.is_vacant() {
+        return vacate(session, reshaped);
+    }
+    if session.with(|state| {
+        state
+            .replicated
+            .get(id)
+            .is_none_or(|node| !node.is_confirmed())
+    }) {
+        return spawn(session, reshaped);
+    }
     session.with(|state| {
         state.unbind(id);
         state.references.forget(id);
@@ -67,9 +81,36 @@ pub(super) fn reshape(session: &SessionHandle, reshaped: Box<SpawnedNode>) {
     binding::bind_if_possible(session, id, BindingTime::WithinCommit);
 }
 
+/// Ends the round of a scene node whose saved properties or descendants stay in the session.
+fn vacate(session: &SessionHandle, vacant: Box<SpawnedNode>) {
+    let id = vacant.spawn.node;
+    let has_successor = session.with(|state| {
+        let is_checked = !state.waiting.is_unchecked(id) || state.waiting.take_renewed(id);
+        if state
+            .replicated
+            .get(id)
+            .is_some_and(|node| node.is_confirmed())
+        {
+            state.end_node(id);
+        }
+        if is_checked {
+            state.waiting.mark_renewed(id);
+        }
+        let has_successor = state.replicated.contains(id);
+        if !has_successor {
+            state.view.doubt(id);
+            state.replicated.add_confirmed(vacant);
+        }
+        has_successor && state.waiting.is_binding_queued(id)
+    });
+    if has_successor {
+        binding::bind_if_possible(session, id, BindingTime::WithinCommit);
+    }
+}
+
 /// Applies a despawn from the log. Returns the number of engine nodes that will be freed.
 ///
-/// When a player leaves, their nodes are despawned over several frames, children first. Nodes
+/// The nodes of a player or a round are despawned over several frames, children first. Nodes
 /// inside a spawned scene are kept until its root is despawned, because the root's scripts may
 /// still use them.
 pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
@@ -78,7 +119,7 @@ pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
         let is_part = scene.is_some_and(|scene| scene != id);
         let channel = state.connection.channel();
         is_part
-            && channel.is_some_and(|channel| channel.is_within_departure())
+            && channel.is_some_and(|channel| channel.left_of_removal() > 0)
             && state.waiting.postpone_part(id)
     });
     if is_postponed {
@@ -88,7 +129,7 @@ pub(super) fn despawn_in_commit(session: &SessionHandle, id: NodeId) -> usize {
     }
 }
 
-/// After a player has left, despawns the postponed nodes whose spawned scene still exists.
+/// After such a removal, despawns the postponed nodes whose spawned scene still exists.
 pub(super) fn despawn_postponed(session: &SessionHandle) {
     while let Some(id) = session.with(|state| state.waiting.next_postponed_part()) {
         despawn(session, id);
@@ -146,16 +187,24 @@ pub(super) fn leave(session: &SessionHandle, top: NodeId) -> usize {
 pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
     for &top in nodes {
         let known = session.with(|state| {
-            state.waiting.finish_ending(top);
             if !top.is_part() {
                 state.view.doubt(top);
             }
-            let node = state.replicated.get(top);
-            // Skip an unconfirmed node: it is this player's pending replacement.
-            let is_known = node.is_some_and(|node| node.is_confirmed());
-            is_known.then(|| state.replicated.subtree(top))
+            // The answers to this player's pending spawns and declarations decide on those.
+            let is_confirmed = |id: &NodeId| {
+                state
+                    .replicated
+                    .get_any(*id)
+                    .is_some_and(|node| node.is_confirmed())
+            };
+            let mut known = if is_confirmed(&top) {
+                state.replicated.subtree(top)
+            } else {
+                Vec::new()
+            };
+            known.retain(is_confirmed);
+            known
         });
-        let known = known.unwrap_or_default();
         for &id in &known {
             let is_spawned = |state: &mut SessionState| {
                 let node = state.replicated.get(id);
@@ -165,11 +214,16 @@ pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
                 despawn(session, id);
             }
         }
-        session.with(|state| {
-            state.end_scene(&known);
+        let has_successor = session.with(|state| {
+            known.iter().for_each(|id| state.end_node(*id));
+            state.waiting.finish_ending(top);
             state.waiting.bring_back(&[top]);
             state.waiting.bring_back(&known);
+            !known.is_empty() && state.replicated.contains(top)
         });
+        if has_successor {
+            binding::bind_if_possible(session, top, BindingTime::WithinCommit);
+        }
     }
 }
 
@@ -177,7 +231,7 @@ pub(super) fn end_scene(session: &SessionHandle, nodes: &[NodeId]) {
 pub(super) fn reset_world(session: &SessionHandle) {
     let all: Vec<_> = session.with(|state| {
         state.waiting.finish_ending(NodeId::ROOT);
-        state.replicated.iter().map(|(id, _)| id).collect()
+        state.replicated.subtree(NodeId::ROOT)
     });
     end_scene(session, &all);
     session.with(|state| state.waiting.clear_homes());
@@ -201,7 +255,12 @@ fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
     let (mut roots, mut moved_here) = (Vec::new(), Vec::new());
     let mut seen = HashSet::new();
     session.with(|state| {
-        nodes.iter().for_each(|id| state.keep_last_owner(*id));
+        for &id in nodes {
+            state.keep_last_owner(id);
+            if !id.is_derived() {
+                state.waiting.finish_ending(id);
+            }
+        }
         state.forget(nodes);
         for root in nodes.iter().filter_map(|id| state.directory.root(*id)) {
             if seen.contains(&root.instance_id()) {
@@ -371,10 +430,11 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         audience,
         location,
         is_gift,
+        round,
     } = spawned;
     let id = spawn.node;
     let from = session.with(|state| {
-        state.replicated.confirm(id);
+        state.replicated.confirm(id, round);
         state.replicated.set_gift(id, is_gift);
         state.replicated.set_audience(id, audience);
         state.replicated.set_location(id, location);

@@ -57,6 +57,7 @@ pub(super) fn apply(
         }
         SessionEvent::SimulatorChanged { node, to } => state.set_simulator(node, to, now),
         SessionEvent::ConsentChanged { node, is_gift } => state.replicated.set_gift(node, is_gift),
+        SessionEvent::RoundChanged(node, round) => state.replicated.confirm(node, round),
         SessionEvent::Located { node, location } => state.replicated.set_location(node, location),
         SessionEvent::AudienceChanged { node, audience } => {
             state.replicated.set_audience(node, Some(audience));
@@ -86,7 +87,7 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         }
         return;
     };
-    let sender = node.sender(|| state.roster.acting_host());
+    let sender = node.sender();
     let sender = sender.unwrap_or_default();
     // The former simulator does not know of the touch yet.
     if matches!(value, Value::Body(_))

@@ -74,9 +74,6 @@ pub(crate) fn run(state: &mut SessionState) {
 }
 
 fn is_moved_by_other(state: &SessionState, node: &SceneNode) -> bool {
-    let (me, sender) = (
-        state.connection.me(),
-        node.sender(|| state.roster.acting_host()),
-    );
+    let (me, sender) = (state.connection.me(), node.sender());
     sender.is_some_and(|it| ![me, PlayerId::SERVER].contains(&it)) && !node.is_held_by(me)
 }

@@ -1,4 +1,4 @@
-//! Returns the scene's own nodes to their earlier state after a session.
+//! Returns the scene's own nodes to their earlier state after a session or a round.
 //!
 //! The first player in a room declares its nodes with their local values. Without this, those would
 //! be the values of that player's previous room.
@@ -7,13 +7,11 @@ use std::collections::BTreeSet;
 
 use godot::prelude::*;
 use synced_physics::Velocities;
-use synced_protocol::{id::NodeId, view::Audience};
+use synced_protocol::view::Audience;
 
-use super::{instantiate, returning};
+use super::{authored_record::record, instantiate, levels, returning};
 use crate::{
-    engine::{
-        placement, pose, property::PropertyTarget, raw::EngineValue, rigid_body::RigidBody, variant,
-    },
+    engine::{placement, raw::EngineValue, rigid_body::RigidBody, variant},
     state::{AuthoredNode, AuthoredStage, AuthoredValue, SceneNode, SessionHandle},
 };
 
@@ -44,46 +42,6 @@ pub(crate) fn begin(session: &SessionHandle) {
     for id in nodes {
         record(session, id);
     }
-}
-
-/// Records the state of a scene node, unless that was done in this session. Runs getters.
-pub(super) fn record(session: &SessionHandle, id: NodeId) -> Option<()> {
-    let (mut authored, properties) = session.with(|state| {
-        let node = state.scene.alive(id)?;
-        if node.spawned_with().is_some()
-            || !state.authored.lacks(node.handle())
-            || state.view.is_outside(id)
-        {
-            return None;
-        }
-        let parent = node.root().get_parent().filter(|it| it.is_inside_tree())?;
-        let authored = AuthoredNode {
-            node: node.handle().clone(),
-            root: node.root().clone(),
-            parent_path: parent.get_path(),
-            parent,
-            index: node.root().get_index(),
-            transform: Variant::nil(),
-            visibility: node.handle().class().audience().visibility,
-            values: Vec::new(),
-        };
-        Some((authored, node.config().properties.clone()))
-    })?;
-    authored.transform = authored.root.get("transform");
-    let values = properties.iter().filter_map(|(path, _)| {
-        let target = PropertyTarget::resolve(&authored.root, path).ok()?;
-        let local = target.read()?;
-        let value = session.with(|state| variant::to_value(&local, &state.directory));
-        Some(AuthoredValue {
-            target,
-            is_global: pose::is_global(path),
-            value: value.map_err(|_| variant::detached(&local, EngineValue::default).into_owned()),
-            last: None,
-        })
-    });
-    authored.values = values.collect();
-    session.with(|state| state.authored.insert(authored));
-    Some(())
 }
 
 /// Notes the end of the session, before the game is told. Runs getters.
@@ -124,21 +82,53 @@ pub(crate) fn restore_if_due(session: &SessionHandle) {
     returning::restore_all(session, |id| {
         session.with(|state| state.authored.is_initial(id))
     });
-    restore(session, &nodes);
+    restore(session, &nodes, Saved::Reset);
 }
 
-/// Restores some nodes in the middle of a session. Runs scripts.
-pub(super) fn restore_nodes(session: &SessionHandle, ids: &BTreeSet<NodeId>) {
+/// Resets the scene nodes whose round has ended, and has them declared again. Runs scripts.
+pub(crate) fn reset_ended(session: &SessionHandle) {
+    let ids = session.with(|state| {
+        // The end of a commit tells in which round this game goes on.
+        if state
+            .connection
+            .channel()
+            .is_some_and(|channel| channel.is_within_commit())
+        {
+            return BTreeSet::new();
+        }
+        let mut ids = state.waiting.take_ended();
+        ids.retain(|&id| {
+            let is_outdated = levels::is_outdated(state, id);
+            let is_due = state.scene.contains(id) && !state.takes_proposals(id) && !is_outdated;
+            if is_outdated {
+                state.waiting.add_ended(id);
+            } else if is_due {
+                state.waiting.queue_binding(id);
+            }
+            is_due
+        });
+        ids
+    });
+    if ids.is_empty() {
+        return;
+    }
     let nodes = session.with(|state| state.authored.take()).into_iter();
     let is_listed = |it: &AuthoredNode| it.node.class().id().is_some_and(|id| ids.contains(&id));
     let (listed, others): (Vec<_>, Vec<_>) = nodes.filter(is_alive).partition(is_listed);
     let keep = |node| session.with(|state| state.authored.insert(node));
     others.into_iter().for_each(keep);
-    restore(session, &listed);
+    restore(session, &listed, Saved::Kept);
     listed.into_iter().filter(is_alive).for_each(keep);
 }
 
-fn restore(session: &SessionHandle, nodes: &[AuthoredNode]) {
+/// What becomes of the saved properties of a restored node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Saved {
+    Kept,
+    Reset,
+}
+
+fn restore(session: &SessionHandle, nodes: &[AuthoredNode], saved: Saved) {
     for node in nodes.iter().filter(|it| is_alive(it)) {
         node.node.class().show_audience(Audience {
             visibility: node.visibility,
@@ -148,7 +138,7 @@ fn restore(session: &SessionHandle, nodes: &[AuthoredNode]) {
     }
     // The second round undoes what the setters of the first have done to other properties.
     for node in nodes.iter().chain(nodes).filter(|it| is_alive(it)) {
-        restore_values(session, node);
+        restore_values(session, node, saved);
     }
 }
 
@@ -197,8 +187,11 @@ fn restore_parent(session: &SessionHandle, node: &AuthoredNode) -> Option<()> {
     Some(())
 }
 
-fn restore_values(session: &SessionHandle, node: &AuthoredNode) {
-    for authored in &node.values {
+fn restore_values(session: &SessionHandle, node: &AuthoredNode, saved: Saved) {
+    let id = node.node.class().id();
+    let kept = session.with(|state| Some(state.replicated.get_any(id?)?.spawn().policy));
+    let is_kept = |index| saved == Saved::Kept && kept.is_some_and(|policy| policy.is_saved(index));
+    for authored in node.values.iter().filter(|value| !is_kept(value.index)) {
         let value = match &authored.value {
             Ok(value) => session.with(|state| variant::to_engine(value, &state.directory)),
             Err(value) => value.clone(),
@@ -216,7 +209,6 @@ fn restore_values(session: &SessionHandle, node: &AuthoredNode) {
         {
             body.set_velocities(Velocities::default());
             body.set_sleeping(false);
-            let id = node.node.class().id();
             session.with(|state| state.scene.get_mut(id?).map(SceneNode::reset_body));
         }
     }

@@ -5,12 +5,13 @@ use synced_physics::{BodyEvent, NodeOwnership};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     simulation::Simulator,
+    view::Location,
 };
 use synced_transport::clock;
 
 use super::{
-    arrival, authored, confirm, confirmed_write::set_confirmed, declaration, host_check,
-    instantiate, owner_only, report, reshape, scene_export, tree, view,
+    arrival, authored_record, confirm, confirmed_write::set_confirmed, declaration, host_check,
+    instantiate, last_values, levels, owner_only, report, reshape, scene_export, tree, view,
 };
 use crate::{
     engine::{
@@ -38,6 +39,8 @@ enum BindingAction {
     Bind,
     /// Add a node that is part of every player's scene to the session.
     Declare,
+    /// Declare the successor of a node whose round this game has ended.
+    Replace,
     /// Hide a node that has not arrived, because it is probably outside the view.
     Conceal,
     Wait,
@@ -81,7 +84,7 @@ fn bind_all(session: &SessionHandle, nodes: &[NodeId], time: BindingTime) {
     // The setter of one node may change another.
     for &id in nodes {
         if session.with(|state| is_bindable(state, id)) {
-            authored::record(session, id);
+            authored_record::record(session, id);
         }
     }
     for &id in nodes {
@@ -103,6 +106,10 @@ pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: Bindin
     match session.with(|state| next_action(state, id, time)) {
         BindingAction::Bind => bind(session, id),
         BindingAction::Declare => declare(session, id),
+        BindingAction::Replace => {
+            declaration::declare_if_reloaded(session, id);
+            session.with(|state| state.waiting.await_end(id));
+        }
         BindingAction::Conceal => view::presume_outside(session, id),
         BindingAction::Wait => session.with(|state| state.waiting.queue_binding(id)),
         BindingAction::Free => free_part(session, id),
@@ -123,8 +130,15 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
     let Some(node) = state.scene.alive(id) else {
         return BindingAction::Forget;
     };
-    if state.waiting.is_ending(id) {
+    if levels::is_outdated(state, id) {
         return BindingAction::Wait;
+    }
+    if state.waiting.is_ending(id) {
+        return if state.proposals.has(&OptimisticChange::EndScene(id)) {
+            BindingAction::Wait
+        } else {
+            BindingAction::Replace
+        };
     }
     if state.replicated.contains(id) {
         // Joints and scripts that become ready later must see the pose stored in the scene file.
@@ -146,7 +160,7 @@ fn next_action(state: &SessionState, id: NodeId, time: BindingTime) -> BindingAc
     match node.spawned_with() {
         _ if !state.connection.is_up() => BindingAction::Wait,
         _ if state.view.is_outside(id) => BindingAction::Forget,
-        None if state.takes_proposals(id) => BindingAction::Wait,
+        None if state.takes_proposals(id) || state.waiting.is_ended(id) => BindingAction::Wait,
         None if tree::awaits_anchor(state, id) => BindingAction::Wait,
         None if view::is_presumed_outside(state, id) => BindingAction::Conceal,
         None => BindingAction::Declare,
@@ -210,9 +224,12 @@ fn keep_global_poses(
 fn bind(session: &SessionHandle, id: NodeId) {
     let before = session.with(|state| arrival::local_position(state, id));
     view::reveal(session, id);
-    authored::record(session, id);
+    authored_record::record(session, id);
+    declaration::inherit_saved(session, id);
     owner_only::fill(session, id);
+
     bind_properties(session, id);
+    last_values::show_pose(session, id);
     session.with(|state| arrival::begin(state, id, before));
     view::bound(session, id);
 }
@@ -378,9 +395,10 @@ fn attach(
     };
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
     let is_held = replicated.owner() != PlayerId::SERVER;
-    let is_governed = state.roster.rights(me).governs(replicated.spawn().policy);
-    let is_at_rest =
-        replicated.is_confirmed() && (is_held || replicated.simulator() == Simulator::default());
+    let stand_in = state.stand_in(replicated.round().level, replicated.spawn().policy);
+    let is_at_rest = replicated.is_confirmed()
+        && !matches!(replicated.location(), Some(Location::Left(..)))
+        && (is_held || replicated.simulator() == Simulator::default());
     // The simulator's updates were not tracked while the node was outside the scene, so restart the
     // simulator's timeout.
     state
@@ -396,7 +414,7 @@ fn attach(
     });
     let properties = properties.collect();
     node.bind(ownership, properties);
-    node.set_governed(is_governed);
+    node.set_stand_in(stand_in, me);
     node.apply_authority(me);
     if let Some(body) = node.body_mut().filter(|_| is_at_rest) {
         body.handle(BodyEvent::Confirmed);

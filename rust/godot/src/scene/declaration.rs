@@ -7,7 +7,7 @@ use synced_protocol::{
 };
 use synced_world::changed_settings;
 
-use super::{audience, report, tree};
+use super::{audience, authored_record, levels, report, tree};
 use crate::{
     engine::{
         property::{PathFault, PropertyTarget},
@@ -18,8 +18,10 @@ use crate::{
 
 /// Proposes adding a scene node to the session.
 pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Spawn> {
+    show_saved(session, id);
     let properties = read_properties(session, id)?;
     session.with(|state| {
+        levels::report(state);
         let spawn = authored_spawn(state, id, properties)?;
         let mut steps = vec![Mutation::Spawn(spawn.clone())];
         let settings = if state.myself().governs(spawn.policy) {
@@ -35,11 +37,94 @@ pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Sp
             },
             changes: vec![OptimisticChange::Declare(id)],
         };
+        state.scene.get_mut(id)?.mark_declared();
         state.propose(proposal).map(|_| spawn)
     })
 }
 
-/// Declares the node if the host has just reloaded its scene. The declaration directly follows the
+/// Shows the saved values in an instance that takes over the pending declaration of an earlier one.
+/// Its authored values would otherwise be sent as changes.
+pub(super) fn inherit_saved(session: &SessionHandle, id: NodeId) {
+    let is_heir = session.with(|state| {
+        state.scene.get(id).is_some_and(|node| !node.is_declared())
+            && state.proposals.has(&OptimisticChange::Declare(id))
+    });
+    if is_heir {
+        show_saved(session, id);
+    }
+}
+
+/// Gives a node's saved properties their values from the previous round. Runs setters.
+fn show_saved(session: &SessionHandle, id: NodeId) -> Option<()> {
+    let (root, saved) = session.with(|state| {
+        let node = state
+            .scene
+            .alive(id)
+            .filter(|node| node.config().policy.saved != 0)?;
+        let known = state
+            .replicated
+            .get_any(id)
+            .filter(|_| !state.waiting.is_ending(NodeId::ROOT))?;
+        let own = node.config().properties.iter().enumerate();
+        let saved = own
+            .zip(&known.spawn().properties)
+            .filter(|((index, (path, _)), spec)| {
+                node.config().policy.is_saved(*index)
+                    && *path == spec.path
+                    && spec.value != Value::Nil
+            });
+        let saved = saved.map(|(_, spec)| {
+            (
+                spec.path.clone(),
+                variant::to_engine(&spec.value, &state.directory),
+            )
+        });
+        Some((node.root().clone(), saved.collect::<Vec<_>>()))
+    })?;
+    authored_record::record(session, id);
+    for (path, value) in saved.into_iter().filter(|_| root.is_instance_valid()) {
+        let target = PropertyTarget::resolve(&root, &path).ok()?;
+        if target.get() != value {
+            target.set(&value);
+        }
+    }
+    Some(())
+}
+
+/// Declares the scene nodes above a spawn for this game's round, if they may be of an earlier one.
+/// The spawn would be rejected if that round ended first.
+pub(crate) fn declare_anchors(session: &SessionHandle, scene: NodeId) {
+    let anchors = session.with(|state| {
+        levels::report(state);
+        let (rounds, mut anchors) = (state.levels.rounds(), tree::synced_ancestors(state, scene));
+        anchors.retain(|&id| {
+            let known = state
+                .replicated
+                .get(id)
+                .filter(|node| node.spawn().origin == Origin::Authored);
+            known.is_some_and(|node| rounds.may_end_first(node.round()))
+                && !state.waiting.is_ending(id)
+                && !state.proposals.has(&OptimisticChange::Anchor(id))
+        });
+        anchors
+    });
+    for id in anchors.into_iter().rev() {
+        let properties = read_properties(session, id);
+        session.with(|state| {
+            let mut spawn = authored_spawn(state, id, properties?)?;
+            for authored in state.authored.values(state.scene.get(id)?.handle()) {
+                spawn.properties.get_mut(authored.index)?.value =
+                    authored.value.clone().unwrap_or(Value::Nil);
+            }
+            state.propose(Proposal::new(
+                Mutation::Spawn(spawn),
+                OptimisticChange::Anchor(id),
+            ))
+        });
+    }
+}
+
+/// Declares the node if this game has just ended its round. The declaration directly follows the
 /// removal of the old node, so that proposals from `_ready()` can refer to the new node.
 pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     let is_reloaded = session.with(|state| {
@@ -59,7 +144,9 @@ pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
     {
         declare_if_reloaded(session, *anchor);
     }
-    propose_declared(session, id);
+    if let Some(spawn) = propose_declared(session, id) {
+        session.with(|state| state.waiting.set_successor(spawn));
+    }
 }
 
 /// Warns if a scene node's settings are ignored because the session already has different settings

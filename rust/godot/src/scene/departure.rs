@@ -12,7 +12,7 @@ use synced_protocol::{
     mutation::OnOwnerLeft,
 };
 
-use super::{pool, report, returning, tree};
+use super::{last_values, pool, report, returning, tree};
 use crate::{
     engine::{cargo::Cargo, hierarchy::self_and_ancestors},
     state::{Departure, OptimisticChange, Proposal, SessionHandle, SessionState},
@@ -76,6 +76,7 @@ pub(crate) fn left_tree(
             is_opened_scene,
             listed: left.map_or(0, |(left, _)| left.config().properties.len()),
             cargo,
+            last_values: last_values::collect(state, id).unwrap_or_default(),
             is_let_go: left
                 .is_some_and(|(left, _)| left.spawned_with().is_none() && left.is_held_by(me)),
             may_write: left.is_some_and(|(left, ownership)| {
@@ -117,6 +118,9 @@ pub(crate) fn run(session: &SessionHandle) {
     for (index, departure) in departed.iter().enumerate() {
         let restarts = departure.id.is_derived()
             && session.with(|state| state.waiting.is_ending(departure.id));
+        if restarts {
+            session.with(|state| last_values::keep(state, departure.id, &departure.last_values));
+        }
         if restarts || decided.contains(&departure.id) {
             continue;
         }
@@ -216,21 +220,24 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
 fn leave_behind(state: &mut SessionState, departure: &Departure) -> Vec<NodeId> {
     let id = departure.id;
     let is_going =
-        |id| state.waiting.is_ending(id) || state.proposals.has(&OptimisticChange::Despawn(id));
-    let own = state.replicated.get(id).filter(|node| {
-        (departure.is_let_go || state.connection.is_mine(node.owner())) && !is_going(id)
-    });
-    let Some(node) = own else {
+        state.waiting.is_ending(id) || state.proposals.has(&OptimisticChange::Despawn(id));
+    let Some(node) = state.replicated.get(id).filter(|_| !is_going) else {
         return Vec::new();
     };
-    if node.scene().is_some() && node.spawn().policy.on_owner_left == OnOwnerLeft::Despawn {
+    let is_own = departure.is_let_go || state.connection.is_mine(node.owner());
+    if is_own && node.scene().is_some() && node.spawn().policy.on_owner_left == OnOwnerLeft::Despawn
+    {
         state.propose(Proposal::despawn(id));
         // Scene nodes that it carries stay, and must be released.
         let mut below = state.replicated.subtree(id);
         below.retain(|it| it.is_part() || !it.is_derived());
         return below;
     }
-    state.propose(Proposal::give(id, PlayerId::SERVER));
+    last_values::keep(state, id, &departure.last_values);
+    last_values::propose(state, id, &departure.last_values);
+    if is_own {
+        state.propose(Proposal::give(id, PlayerId::SERVER));
+    }
     Vec::new()
 }
 

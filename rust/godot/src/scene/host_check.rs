@@ -63,6 +63,16 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
             ends_spawned(session, id, scene, unchecked.as_ref())
                 || unchecked.is_some() && resets_values(session, id, scene).is_some()
         }
+        // A new declaration would remove the saved values and descendants.
+        Some((None, Some(_))) if session.with(|state| state.waiting.take_renewed(id)) => {
+            let policy = session.with(|state| Some(state.scene.get(id)?.config().policy));
+            let fixed = policy.filter(|policy| !may_guests_write(*policy));
+            fixed
+                .and_then(|policy| {
+                    propose_values(session, id, policy, |index, _| policy.is_saved(index))
+                })
+                .is_some()
+        }
         Some((None, Some(declared_below)))
             if session.with(|state| tree::awaits_anchor(state, id)) =>
         {
@@ -133,15 +143,26 @@ fn resets_values(session: &SessionHandle, id: NodeId, scene: NodeId) -> Option<(
         (ending::is_spawned_by_guest(state, scene) && !may_spawner_write(state, scene, policy))
             .then_some(policy)
     })?;
+    propose_values(session, id, policy, |_, path| {
+        id == scene && pose::is_part(path)
+    })
+}
+
+/// Proposes the local values that differ, except where `keeps` holds for the index and the path.
+fn propose_values(
+    session: &SessionHandle,
+    id: NodeId,
+    policy: Policy,
+    keeps: impl Fn(usize, &str) -> bool,
+) -> Option<()> {
     let ours = declaration::read_properties(session, id)?;
     session.with(|state| {
         let theirs = &state.replicated.get(id)?.spawn().properties;
-        let shapes = ours.into_iter().map(|spec| {
-            let is_placement = id == scene && pose::is_part(&spec.path);
+        let shapes = ours.into_iter().enumerate().map(|(index, spec)| {
             let is_kept = theirs
                 .iter()
                 .find(|it| it.path == spec.path)
-                .is_some_and(|it| is_placement || *it == spec);
+                .is_some_and(|it| keeps(index, &spec.path) || *it == spec);
             PropertyShape {
                 path: spec.path,
                 lane: spec.lane,

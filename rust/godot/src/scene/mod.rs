@@ -4,6 +4,7 @@
 pub(crate) mod arrival;
 pub(crate) mod audience;
 pub(crate) mod authored;
+mod authored_record;
 pub(crate) mod binding;
 pub(crate) mod carried;
 pub(crate) mod confirm;
@@ -15,6 +16,7 @@ pub(crate) mod ending;
 pub(crate) mod host_check;
 pub(crate) mod instance;
 pub(crate) mod instantiate;
+mod last_values;
 pub(crate) mod levels;
 pub(crate) mod owner_only;
 pub(crate) mod physics;

@@ -28,7 +28,15 @@ pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
         (!file.is_empty()).then(|| (home[..end].to_owned(), file))
     });
     let scenes = scenes.collect();
-    let location = HomeLocation { path: home, scenes };
+    let above = home
+        .rmatch_indices('/')
+        .find_map(|(end, _)| tree_root.get_node_or_null(&home[..end]));
+    let level = session.with(|state| Some(state.roots.root_around(&above?)?.instance_id()));
+    let location = HomeLocation {
+        path: home,
+        scenes,
+        level,
+    };
     session.with(|state| state.waiting.remember_home(id, location));
 }
 
@@ -64,6 +72,8 @@ pub(crate) fn run(session: &SessionHandle) {
             }
             // The node was restored along with an ancestor, or its scene was reloaded.
             Some(_) => {}
+            // A new instance of the level has its own nodes.
+            None if location.level.is_some_and(|level| !level.lookup_validity()) => {}
             None => fill(session, &location, &tree_root, &mut instances),
         }
     }

@@ -131,7 +131,7 @@ pub(super) fn synced_ancestors(state: &SessionState, id: NodeId) -> Vec<NodeId> 
         .collect()
 }
 
-/// Whether the host has yet to declare or replace an ancestor, which is no anchor until then.
+/// Whether this game has yet to declare or replace an ancestor, which is no anchor until then.
 pub(super) fn awaits_anchor(state: &SessionState, id: NodeId) -> bool {
     let is_pending = |id: NodeId| {
         let is_new = state.connection.is_hosting()
@@ -142,7 +142,8 @@ pub(super) fn awaits_anchor(state: &SessionState, id: NodeId) -> bool {
         (is_new || state.waiting.is_ending(id))
             && !state.proposals.has(&OptimisticChange::Declare(id))
     };
-    state.myself().acts_as_server && synced_ancestors(state, id).into_iter().any(is_pending)
+    (state.connection.is_hosting() || state.waiting.has_ending())
+        && synced_ancestors(state, id).into_iter().any(is_pending)
 }
 
 /// Returns the node's id if the node can be the anchor of a parent reference. A despawned node

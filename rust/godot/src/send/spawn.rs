@@ -22,7 +22,7 @@ use crate::{
         binding::{self, BindingTime},
         declaration,
         instance::{self, Blueprint, FUNCTION},
-        levels, pool, report, shift, spawn_pose, spawn_properties, tree,
+        pool, report, shift, spawn_pose, spawn_properties, tree,
     },
     state::{
         OptimisticChange, Proposal, SceneInstance, SessionHandle, SessionState, SpawnedInstance,
@@ -352,6 +352,7 @@ fn propose(
         properties.push(declaration::read_properties(session, *id)?);
     }
     properties.first_mut()?.extend(initial);
+    declaration::declare_anchors(session, instance.nodes.first()?.0);
     session.with(|state| {
         let top = instance.nodes.first()?.0;
         let mut spawns = Vec::with_capacity(properties.len());
@@ -381,7 +382,6 @@ fn propose(
                 properties,
             });
         }
-        levels::prepare_spawn(state, spawns.first_mut()?);
         propose_all(state, spawns, OptimisticChange::Spawn(top))
     })
 }

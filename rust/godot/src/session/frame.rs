@@ -37,10 +37,6 @@ use crate::{
     tracker::openxr,
 };
 
-/// The interval, in frames, at which a player redeclares nodes that are still loaded locally after
-/// the host has ended their scene.
-const DECLARE_FRAMES: u64 = 120;
-
 /// The passes before the game's scripts.
 #[derive(Debug, Default)]
 pub(crate) struct EarlyFrame {
@@ -66,7 +62,6 @@ pub(crate) struct LateFrame {
     levels: LevelPass,
     view: ViewPass,
     voice: VoicePass,
-    frames: u64,
 }
 
 impl EarlyFrame {
@@ -150,6 +145,8 @@ impl LateFrame {
 
     /// Moves the nodes that follow this player's controllers, and sends local changes.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
+        features.held.with(HeldDisplay::restore);
+        GrabPass::drop_ended(session, &features.grabs);
         self.levels.load(session);
         let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
             LevelPass::report(session);
@@ -161,12 +158,7 @@ impl LateFrame {
             return;
         };
         let meter = CostMeter::start();
-        features.held.with(HeldDisplay::restore);
         follow_world_root(session, features);
-        self.frames += 1;
-        if self.frames.is_multiple_of(DECLARE_FRAMES) {
-            session.with(SessionState::declare_ended);
-        }
         departure::run(session);
         LevelPass::report(session);
         returning::run(session);

@@ -16,9 +16,11 @@ use synced_physics::{ContactRecords, ContactReport, NodeOwnership, SimulatorActi
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, SpawnerId},
     messaging::Service,
+    mutation::{Access, Policy},
     short_text::Role,
     simulation::Simulator,
     time::Micros,
+    whereabouts::SceneKey,
 };
 use synced_transport::clock as process_clock;
 use synced_world::Proposer;
@@ -215,7 +217,7 @@ impl SessionState {
             return self.clock.now() - lag;
         }
         let me = self.connection.me();
-        let sender = node.sender(|| self.roster.acting_host());
+        let sender = node.sender();
         let followed = sender.filter(|sender| ![me, PlayerId::SERVER].contains(sender));
         let followed = followed.filter(|_| !node.is_held_by(me));
         followed.map_or(self.clock.now(), |sender| self.clock.shown_at(sender))
@@ -226,13 +228,23 @@ impl SessionState {
         self.scene.alive(id).map(|node| node.handle().clone())
     }
 
-    /// Whether a player may call the node's `authority` methods. The owner may, or the host if the
-    /// node is unowned. The server's mods always may.
+    /// The authority of an unowned node with this policy in a level, or [`PlayerId::SERVER`].
+    pub(crate) fn stand_in(&self, level: SceneKey, policy: Policy) -> PlayerId {
+        let host =
+            Some(self.roster.host()).filter(|host| self.roster.rights(*host).governs(policy));
+        let host = host.unwrap_or(PlayerId::SERVER);
+        policy.stand_in(self.levels.rounds().level(level), host)
+    }
+
+    /// Whether a player may call the node's `authority` methods. The owner may, or the host and the
+    /// level's authority if the node is unowned. The server's mods always may.
     pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
         let is_authority = |node: &ReplicatedNode| {
             self.roster
                 .rights(player)
                 .is_authority(node.spawn().policy, node.owner())
+                || node.owner() == PlayerId::SERVER
+                    && self.stand_in(node.round().level, node.spawn().policy) == player
         };
         player == PlayerId::SERVER || self.replicated.get(node).is_some_and(is_authority)
     }
@@ -245,7 +257,8 @@ impl SessionState {
         };
         let (rights, policy) = (self.roster.rights(caller), node.spawn().policy);
         self.roster.players().contains_key(&caller)
-            && rights.has_access(policy.call, policy, node.owner())
+            && (rights.has_access(policy.call, policy, node.owner())
+                || policy.call == Access::Owner && self.is_authority(id, caller))
             && self
                 .replicated
                 .ancestry(id)
@@ -415,28 +428,24 @@ impl SessionState {
         }
     }
 
-    /// Forgets nodes whose scene the host has ended. Those still in the local scene are declared
-    /// again.
-    pub(crate) fn end_scene(&mut self, nodes: &[NodeId]) {
-        self.forget(nodes);
-        let in_scene = nodes.iter().filter(|id| self.scene.contains(**id));
-        for &id in in_scene {
-            if self.connection.is_hosting() || self.proposals.has(&OptimisticChange::EndScene(id)) {
-                self.waiting.queue_binding(id);
-            } else {
-                self.waiting.add_ended(id);
-            }
+    /// Forgets a node whose scene has ended. It is declared again if it is in the local scene.
+    pub(crate) fn end_node(&mut self, id: NodeId) {
+        let is_replaced =
+            self.waiting.is_ending(id) || self.proposals.has(&OptimisticChange::Declare(id));
+        let successor = self.waiting.finish_ending(id);
+        self.forget(&[id]);
+        if !self.scene.contains(id) {
+            return;
         }
-    }
-
-    /// Queues for binding the nodes that no player has redeclared since the host ended their
-    /// scene. Call this about every two seconds.
-    pub(crate) fn declare_ended(&mut self) {
-        for id in self.waiting.take_overdue() {
-            let node = self.scene.get(id);
-            if node.is_some_and(|node| node.binding().is_none()) {
-                self.waiting.queue_binding(id);
-            }
+        if let Some(spawn) =
+            successor.filter(|_| self.proposals.has(&OptimisticChange::Declare(id)))
+        {
+            self.replicated.add_proposed(*spawn);
+        }
+        if is_replaced {
+            self.waiting.queue_binding(id);
+        } else {
+            self.waiting.add_ended(id);
         }
     }
 

@@ -95,6 +95,20 @@ fn a_mod_can_change_the_world_in_its_tick_and_event_hooks() {
 }
 
 #[test]
+fn a_restart_needs_the_consent_of_a_mods_own_function() {
+    let verdict = |function, returned| {
+        let code: Vec<_> = li(A0, returned).into_iter().chain([RET]).collect();
+        let restart = &mut Mutation::EndRound(Default::default()).into();
+        let mut game_mod = load(function, &code);
+        let decision = game_mod.decide(&world(), ANN, restart, &mut Rehearsal(0));
+        decision.verdict
+    };
+    assert_eq!(verdict("on_restart", 0), Verdict::Allowed);
+    assert!(matches!(verdict("on_restart", NAME), Verdict::Rejected(_)));
+    assert!(matches!(verdict("on_propose", 0), Verdict::Rejected(_)));
+}
+
+#[test]
 fn a_mod_cannot_change_the_world_in_its_propose_hook() {
     for (code, _) in changes() {
         let verdict = decide(&mut guest(&code), 7).verdict;

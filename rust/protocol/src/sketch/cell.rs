@@ -30,6 +30,8 @@ pub struct Slot(u8);
 impl Slot {
     /// A node without the values of its properties.
     pub const HEADER: Self = Self(0);
+    /// The round and the authority of a level.
+    pub const LEVEL: Self = Self(u8::MAX - 2);
     /// The tombstone of a despawned authored node.
     pub const TOMBSTONE: Self = Self(u8::MAX - 1);
     /// The slot of an item that describes a player.

@@ -4,16 +4,18 @@ use serde::{Deserialize, Serialize};
 
 use super::cell::Item;
 use crate::{
+    entry::Tombstone,
     entry::{NodeEntry, PlayerEntry},
     id::{LogIndex, NodeId, PropertyId},
     value::Value,
+    whereabouts::{LevelEntry, SceneKey},
 };
 
 /// Makes one item of a replica equal to that of the sender. The corrections of a patch apply
 /// together, and the tree is checked only after the last one.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Correction {
-    /// The sender lacks this node, tombstone or player. A node's descendants are named separately.
+    /// The sender lacks this item. A node's descendants are named separately.
     Remove(Item),
     /// A player is new or differs.
     Player(Box<PlayerEntry>),
@@ -31,7 +33,9 @@ pub enum Correction {
         value: Value,
     },
     /// A tombstone is new.
-    Tombstone(NodeId),
+    Tombstone(Tombstone),
+    /// A level is new or differs.
+    Level(SceneKey, LevelEntry),
 }
 
 /// Why a server sends the digest of a player's view.

@@ -16,10 +16,11 @@ use synced_protocol::{
         Block, BlockKind, Datagram, Fit, LiveWriter, MAX_UP_DATAGRAM_BYTES, MAX_VALUE_AGE,
         ROOM_PREFIX_BYTES, relay_header,
     },
-    message::{ClientMessage, ServerMessage, SnapshotPart},
+    message::{ClientMessage, ServerMessage},
     mutation::{Mutation, Transaction},
     push::Packed,
     time::Micros,
+    update::{Cause, Update, ViewChange},
     value::Value,
 };
 
@@ -27,13 +28,17 @@ const NODE: NodeId = NodeId(1);
 const SENT_AT: Micros = Micros::from_secs(1_000_000);
 const PREFACE_BYTES: usize = 6;
 
-/// Returns a message of 11 bytes plus one byte per id.
+/// Returns a message of 12 bytes plus one byte per id.
 fn small_numbers(ids: usize) -> ServerMessage {
-    ServerMessage::Snapshot(SnapshotPart {
+    ServerMessage::Update(Update {
         log_index: LogIndex(1),
-        despawned: vec![NODE; ids],
-        last: true,
-        ..SnapshotPart::default()
+        hlc: Default::default(),
+        cause: Cause::Proposal {
+            player: Default::default(),
+            seq: Default::default(),
+        },
+        changes: vec![ViewChange::EndScene(vec![NODE; ids])].into(),
+        is_last: true,
     })
 }
 

@@ -157,8 +157,9 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             simulator: Default::default(),
             audience: None,
             location: None,
+            round: Default::default(),
         }],
-        despawned: vec![NodeId(2)],
+        despawned: vec![NodeId(2).into()],
         live: vec![LiveEntry {
             node: NodeId(1),
             property: PropertyId(0),
@@ -172,6 +173,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
         }],
         last: true,
         host: PlayerId::SERVER,
+        levels: Vec::new(),
     })
 }
 

@@ -146,8 +146,9 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             audience: None,
             location: None,
             is_gift: false,
+            round: Default::default(),
         }],
-        despawned: vec![NodeId(0x8000_0000_0000_0001)],
+        despawned: vec![NodeId(0x8000_0000_0000_0001).into()],
         live: vec![LiveEntry {
             node: NodeId(2),
             property: PropertyId(0),
@@ -161,6 +162,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
         }],
         last: true,
         host: PlayerId(1),
+        levels: Vec::new(),
     };
     let without_property = CUP.replace("00 # properties", "");
     let golden = format!(
@@ -177,7 +179,9 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          01  0b                    # versions
          09  01                    # simulator: since, player
          01  07  00  00  00        # moved from, audience, location, is gift
-         01  fd 0100000000000080   # despawned
+         00  00                    # round
+         01  fd 0100000000000080 00 # despawned
+         00                        # levels
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  03 abcdef # poses: node, sent at, a batch of three bytes
          01                        # last"
@@ -290,5 +294,10 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
         }),
         "06  07  02  02 aabb  01",
     );
-    assert_no_tag::<LogEntry>("06 09");
+    let (level, player) = (Default::default(), PlayerId(7));
+    assert_frame(
+        &commit(Change::AuthorityChanged { level, player }),
+        "06 09 00 07",
+    );
+    assert_no_tag::<LogEntry>("06 0a");
 }

@@ -38,6 +38,7 @@ pub(crate) fn cup() -> Spawn {
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
             visibility: Default::default(),
+            saved: 0,
         },
         owner: PlayerId(1),
         properties: Vec::new(),
@@ -132,7 +133,7 @@ fn each_mutation_matches_golden_bytes() {
     );
     let player = Some(PlayerId(7));
     assert_mutation(Mutation::Unban { player }, "11 01 07");
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "12"].concat());
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "13"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.
@@ -191,6 +192,7 @@ fn each_policy_option_matches_golden_bytes() {
             on_owner_left: partings[index % 2],
             players_can_despawn: false,
             visibility: Default::default(),
+            saved: 0,
         };
         let bytes = format!("0{index} 0{} 0{index} 0{}", 2 - index, index % 2);
         let spawn = Spawn { policy, ..cup() };
@@ -205,6 +207,7 @@ fn each_policy_option_matches_golden_bytes() {
         on_owner_left: OnOwnerLeft::Release,
         players_can_despawn: true,
         visibility: Default::default(),
+        saved: 0,
     };
     let spawn = Spawn { policy, ..cup() };
     let bytes = "03 03 766970  03 03 766970  03 03 766970  04";

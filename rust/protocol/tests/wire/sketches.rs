@@ -1,12 +1,13 @@
 //! Sketches, patches and digests.
 
 use synced_protocol::{
-    id::{LogIndex, NodeId, PropertyId},
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
     message::{ClientMessage, ServerMessage},
     sketch::{
         Correction, Epsilon, Item, Occasion, Sketch, SketchCells, SketchKey, SketchRequest, Slot,
     },
     value::Value,
+    whereabouts::{LevelEntry, SceneKey},
 };
 
 use crate::golden::{assert_frame, dump, hex};
@@ -45,11 +46,18 @@ fn a_round_has_requests_cells_a_patch_and_a_digest() {
             version: LogIndex(9),
             value: Value::Nil,
         },
-        Correction::Tombstone(NodeId(7)),
+        Correction::Tombstone(NodeId(7).into()),
+        Correction::Level(
+            SceneKey(8),
+            LevelEntry {
+                round: 9,
+                authority: PlayerId(2),
+            },
+        ),
     ];
     assert_frame(
         &ServerMessage::Patch(corrections),
-        "0a 03  00 05 ff  03 06 01 09 01 00  04 07",
+        "0a 04  00 05 ff  03 06 01 09 01 00  04 07 00  05 08 09 02",
     );
     assert_frame(
         &ServerMessage::Digest {

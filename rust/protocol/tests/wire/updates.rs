@@ -11,7 +11,10 @@ use synced_protocol::{
     update::{Cause, Update, ViewChange},
     value::Value,
     view::{Audience, Grip, Location, Observers, Team, Visibility, VisibilityChange},
-    whereabouts::{Destination, LevelText, SceneKey, Whereabouts},
+    whereabouts::{
+        Destination, LevelEntry, LevelText, MAX_OPEN_SCENES, OpenScene, Round, SceneKey,
+        Whereabouts,
+    },
 };
 
 use crate::{
@@ -82,12 +85,13 @@ fn each_view_change_matches_golden_bytes() {
         audience: Some(audience.clone()),
         location: Some(Location::With(NODE)),
         is_gift: true,
+        round: Default::default(),
     });
     let entry_bytes = [
         CUP,
         "\n00  00 00  00  01 ",
         VISIBILITY,
-        "01 07  01 01 03  01",
+        "01 07  01 01 03  01  00 00",
     ]
     .concat();
     let player = PlayerEntry {
@@ -171,8 +175,19 @@ fn each_view_change_matches_golden_bytes() {
         (ViewChange::Muted(PLAYER, true), &["12 07 01"]),
         (
             ViewChange::Whereabouts(PLAYER, whereabouts()),
-            &["11 07 01 0161 02 01 02 0162 03 04 0163"],
+            &["11 07 01 0161 01 01020105 0162 03 04 0163 0000 00"],
         ),
+        (
+            ViewChange::Level(
+                SceneKey(1),
+                Some(LevelEntry {
+                    round: 2,
+                    authority: PLAYER,
+                }),
+            ),
+            &["13 01 01 02 07"],
+        ),
+        (ViewChange::Round(NODE, ROUND), &["14 03 01 02"]),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
         (
@@ -263,9 +278,10 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
             },
             "0d 07 01",
         ),
+        (Mutation::EndRound(ROUND), "12 01 02"),
         (
             Mutation::SetWhereabouts(whereabouts()),
-            "0f 01 0161 02 01 02 0162 03 04 0163",
+            "0f 01 0161 01 01020105 0162 03 04 0163 0000 00",
         ),
         (
             Mutation::Kick {
@@ -346,18 +362,42 @@ fn observers_are_limited_in_number_and_range() {
     );
 }
 
+const ROUND: Round = Round {
+    level: SceneKey(1),
+    number: 2,
+};
+
 fn whereabouts() -> Box<Whereabouts> {
     Box::new(Whereabouts {
         level: SceneKey(1),
         level_file: LevelText::new("a"),
-        scenes: vec![SceneKey(1), SceneKey(2)],
+        scenes: vec![OpenScene {
+            round: ROUND,
+            is_level: true,
+            visit: 5,
+        }],
         scope: LevelText::new("b"),
         scope_file: SceneKey(3),
         destination: Destination {
             number: 4,
             file: LevelText::new("c"),
+            ends: Default::default(),
         },
+        keeps_levels: false,
     })
+}
+
+#[test]
+fn the_list_of_open_scenes_is_limited() {
+    let decode = |count| {
+        let mut report = whereabouts();
+        report.scenes = vec![OpenScene::default(); count];
+        control::decode::<ClientMessage>(
+            &control::encode(&propose(Mutation::SetWhereabouts(report))).unwrap(),
+        )
+    };
+    assert!(decode(MAX_OPEN_SCENES).is_ok());
+    assert!(decode(MAX_OPEN_SCENES + 1).is_err());
 }
 
 #[test]

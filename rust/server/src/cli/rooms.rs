@@ -91,7 +91,7 @@ pub(crate) enum RoomsCommand {
     Set(Set),
     /// Restore despawned scene nodes to their initial state, while the session continues.
     ///
-    /// On a dedicated server, a despawned scene node stays despawned, no matter which player
+    /// A despawned scene node stays despawned until its level restarts, no matter which player
     /// removed it. `synced status` shows the number of such nodes.
     #[command(after_help = exit::HELP)]
     Respawn(Respawn),

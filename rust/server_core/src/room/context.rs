@@ -1,7 +1,7 @@
 //! The parts of a room that its leader works with.
 
-use synced_protocol::{intent::Record, message::Change, time::Micros};
-use synced_world::World;
+use synced_protocol::{id::PlayerId, intent::Record, message::Change, time::Micros};
+use synced_world::{Node, World};
 
 use super::{io::RoomIo, live::LiveLane, log::RoomLog, rules::ActiveRules};
 
@@ -32,4 +32,23 @@ pub(super) fn append(change: Change, context: &mut LeaderContext<'_, '_>) {
 
 pub(super) fn append_record(record: Record, context: &mut LeaderContext<'_, '_>) {
     append(Change::BetweenRooms(Box::new(record)), context);
+}
+
+/// Commits the last live values of a player's nodes for which `is_wanted` holds.
+pub(super) fn commit_final_values(
+    player: PlayerId,
+    is_wanted: impl Fn(&Node) -> bool,
+    context: &mut LeaderContext<'_, '_>,
+) {
+    let (world, log) = (context.world, &*context.log);
+    let last_entry_before = |stamp| {
+        log.last_in_flight_before(stamp)
+            .unwrap_or(world.log_index())
+    };
+    for values in context
+        .live
+        .final_values(player, is_wanted, world, last_entry_before)
+    {
+        append(Change::FinalValues { player, values }, context);
+    }
 }

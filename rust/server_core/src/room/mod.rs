@@ -40,7 +40,7 @@ use synced_protocol::{
     live::{LiveDatagram, Positions},
     message::{Change, Commit, Game, Leader, LogEntry, NetworkHash, Refusal, ServerMessage},
     messaging::Packets,
-    mutation::{Rejection, Transaction},
+    mutation::{Mutation, Rejection, Transaction},
     push::{Ack, ValueCheck, ValuesDatagram},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
     sketch::Occasion,
@@ -1188,6 +1188,24 @@ impl Room {
             Change::PlayerLeft { player } => (player, scan()),
             Change::PlayerReturned { ref player, .. } => (player.player, 4 * scan()),
             Change::HostChanged { .. } => (self.world.host(), scan()),
+            Change::Transaction {
+                player,
+                ref transaction,
+                ..
+            } if matches!(
+                transaction.steps[..],
+                [Mutation::SetWhereabouts(_) | Mutation::EndRound(_)]
+            ) =>
+            {
+                let reports = self
+                    .world
+                    .players()
+                    .filter_map(|(_, known)| known.whereabouts());
+                (
+                    player,
+                    scan() + price::scan(reports.map(|report| 1 + 4 * report.scenes.len()).sum()),
+                )
+            }
             _ => (proposal?.0, 0),
         };
         // Any other replica may be catching up with what the player did over a long time.
@@ -1346,7 +1364,10 @@ impl Room {
                 part,
                 is_last,
             } => return self.on_backup_part(*number, std::mem::take(part), *is_last, io),
-            Change::FinalValues { .. } | Change::HostChanged { .. } | Change::BetweenRooms(_) => {}
+            Change::FinalValues { .. }
+            | Change::HostChanged { .. }
+            | Change::AuthorityChanged { .. }
+            | Change::BetweenRooms(_) => {}
         }
         self.publish(commit, edits, io);
         if let Some((player, refusal)) = kicked {

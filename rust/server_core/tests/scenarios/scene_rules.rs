@@ -24,6 +24,7 @@ const OPEN_TO_ALL: Policy = Policy {
     on_owner_left: synced_protocol::mutation::OnOwnerLeft::Release,
     players_can_despawn: true,
     visibility: synced_protocol::view::Visibility::OPEN,
+    saved: 0,
 };
 
 /// Creates a session whose main scene has a room with a locked door, a bell, a chime, and three

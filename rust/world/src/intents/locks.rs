@@ -45,6 +45,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::InRoom(_) => {}
         }
@@ -67,6 +68,7 @@ pub(crate) fn with_effects(mut locks: Locks, effects: &[Effect]) -> Locks {
                 locks.written.push(node);
                 locks.moved.push(node);
             }
+            Effect::Reshaped { node } => locks.written.push(node),
             Effect::Detached { node, .. } => {
                 locks.read.push(node);
                 locks.moved.push(node);

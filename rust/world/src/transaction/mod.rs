@@ -1,6 +1,7 @@
 //! Executes a transaction. The caller rolls back the tree when a mutation fails.
 
 mod rights;
+mod rounds;
 
 use std::{collections::BTreeMap, iter};
 
@@ -22,7 +23,7 @@ use crate::{
     intents::Intents,
     moderation::Moderation,
     node::{Node, check_name, encode_value, is_gift_from},
-    permissions::Proposer,
+    permissions::{Levels, Proposer},
     player::Player,
     shares::Amount,
     spawn::use_counter,
@@ -32,6 +33,7 @@ use crate::{
 pub(crate) struct TransactionExecutor<'a> {
     tree: &'a mut Tree,
     players: &'a BTreeMap<PlayerId, Player>,
+    levels: &'a Levels,
     host: PlayerId,
     proposer: Proposer<'a>,
     /// The counter of the last node that the proposer spawned.
@@ -40,13 +42,15 @@ pub(crate) struct TransactionExecutor<'a> {
     effects: &'a mut Vec<Effect>,
     /// The nodes that this transaction has spawned are in `effects` from this index on.
     first_effect: usize,
+    /// Whether the steps after the first only place and show nodes. Clients get the final state of
+    /// a renewed node at once, so no later step may move it.
+    is_declaration: bool,
 }
 
 impl<'a> TransactionExecutor<'a> {
     pub(crate) const fn new(
         tree: &'a mut Tree,
-        players: &'a BTreeMap<PlayerId, Player>,
-        host: PlayerId,
+        (players, levels, host): (&'a BTreeMap<PlayerId, Player>, &'a Levels, PlayerId),
         proposer: Proposer<'a>,
         spawn_counter: u32,
         version: LogIndex,
@@ -55,11 +59,13 @@ impl<'a> TransactionExecutor<'a> {
         Self {
             tree,
             players,
+            levels,
             host,
             proposer,
             spawn_counter,
             version,
             first_effect: effects.len(),
+            is_declaration: false,
             effects,
         }
     }
@@ -84,7 +90,8 @@ impl<'a> TransactionExecutor<'a> {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
         // Each of many short reports would publish the last one, which may be long.
-        let is_report = |step: &Mutation| matches!(step, Mutation::SetWhereabouts(_));
+        let is_report =
+            |step: &Mutation| matches!(step, Mutation::SetWhereabouts(_) | Mutation::EndRound(_));
         if steps.len() > 1 && steps.iter().any(is_report) {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
@@ -94,6 +101,12 @@ impl<'a> TransactionExecutor<'a> {
         if steps.iter().filter(is_kick).count() > 1 {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
+        self.is_declaration = steps.iter().skip(1).all(|step| {
+            matches!(
+                step,
+                Mutation::Locate { .. } | Mutation::SetVisibility { .. }
+            )
+        });
         for (index, guard) in (0..).zip(guards) {
             if !self.guard_holds(guard) {
                 return Err(Rejection::GuardFailed(index));
@@ -176,6 +189,7 @@ impl<'a> TransactionExecutor<'a> {
 
     fn step(&mut self, index: usize, mutation: &Mutation) -> Result<(), Rejection> {
         match mutation {
+            Mutation::Spawn(spawn) if self.is_renewal(spawn) => self.renew(spawn),
             Mutation::Spawn(spawn) => self.spawn(spawn),
             Mutation::Despawn { node } => self.remove(*node, Tombstones::Add),
             Mutation::Reparent { node, parent } => self.reparent(*node, parent),
@@ -191,7 +205,10 @@ impl<'a> TransactionExecutor<'a> {
                 Err(Rejection::PlayerMissing(*player))
             }
             Mutation::Kick { .. } | Mutation::Unban { .. } => Ok(()),
-            Mutation::SetWhereabouts(_) => self.check_whereabouts(),
+            // The caller runs these steps, because they change more than the tree.
+            Mutation::SetWhereabouts(_) | Mutation::EndRound(_) => {
+                self.check_player(self.proposer.player)
+            }
             Mutation::Locate { nodes } => self.locate(nodes),
             // No player is authorized for these steps.
             Mutation::InRoom(_) | Mutation::Add(_) => Ok(()),
@@ -222,6 +239,7 @@ impl<'a> TransactionExecutor<'a> {
         if is_gift {
             node.set_owner(spawn.owner, is_gift);
         }
+        node.set_round(self.round_for(spawn)?);
         node.set_creator(self.proposer.network);
         node.set_uninvited(self.check_invitation(spawn.parent.anchor).is_err());
         self.tree.insert(node)?;
@@ -277,6 +295,10 @@ impl<'a> TransactionExecutor<'a> {
             self.effects.push(Effect::PropertySet { node, property });
         }
         if is_at_rest {
+            if let Some(Location::Left(position, _)) = self.tree.get(node)?.location() {
+                self.tree.set_location(node, Some(Location::At(position)))?;
+                self.effects.push(Effect::Located { node });
+            }
             change_simulator(self.tree, node, Simulator::default(), self.effects)?;
         }
         Ok(())
@@ -291,7 +313,7 @@ impl<'a> TransactionExecutor<'a> {
         }
         let target = self.tree.get(node)?;
         let may_simulate = |player| {
-            Proposer::find(self.players, self.host, player)
+            Proposer::find(self.players, self.levels, self.host, player)
                 .is_some_and(|owner| owner.may_simulate_unowned(target.policy()))
         };
         // A player who releases a body keeps simulating it, if that player could claim it.
@@ -393,14 +415,6 @@ impl<'a> TransactionExecutor<'a> {
         Ok(())
     }
 
-    /// The caller changes the player, as for [`Self::check_team`].
-    fn check_whereabouts(&mut self) -> Result<(), Rejection> {
-        let player = self.proposer.player;
-        self.check_player(player)?;
-        self.effects.push(Effect::WhereaboutsChanged { player });
-        Ok(())
-    }
-
     /// An intent cannot name a player, who could leave before the outcome.
     fn check_player(&self, player: PlayerId) -> Result<(), Rejection> {
         let is_present = self.players.contains_key(&player) && !self.proposer.is_deferred;
@@ -412,7 +426,10 @@ impl<'a> TransactionExecutor<'a> {
     fn locate(&mut self, nodes: &[(NodeId, Location)]) -> Result<(), Rejection> {
         self.tree.visit(nodes.len())?;
         for &(node, location) in nodes {
-            if location.is_valid() && self.may_locate(node) {
+            if location.is_valid()
+                && !matches!(location, Location::Left(..))
+                && self.may_locate(node)
+            {
                 self.tree.set_location(node, Some(location))?;
                 self.effects.push(Effect::Located { node });
             }

@@ -30,16 +30,18 @@ impl TransactionExecutor<'_> {
         let proposer = self.proposer;
         match *step {
             Mutation::Spawn(ref spawn) => self.authorize_spawn(spawn),
-            Mutation::Despawn { node } => proposer.may_despawn(self.get(node)?),
+            Mutation::Despawn { node } => proposer.may_despawn(self.get_current(node)?),
             Mutation::Reparent { node, ref parent } => {
-                proposer.may_write(self.get(node)?)?;
+                proposer.may_write(self.get_current(node)?)?;
                 self.check_anchor(parent.anchor)
             }
             Mutation::SetProperties {
                 node,
                 ref properties,
             } => self.authorize_write(self.get(node)?, properties),
-            Mutation::TransferOwnership { node, to } => proposer.may_transfer(self.get(node)?, to),
+            Mutation::TransferOwnership { node, to } => {
+                proposer.may_transfer(self.get_current(node)?, to)
+            }
             Mutation::Call { node, .. } => proposer.may_call(self.get(node)?),
             Mutation::SetVisibility { node, .. } => match self.get(node)? {
                 // A player could have spawned its own scene as the owner, but not an authored node.
@@ -55,12 +57,10 @@ impl TransactionExecutor<'_> {
                 }
             }
             Mutation::EndScene { .. } if proposer.hosts => Ok(()),
-            Mutation::EndScene { ref nodes } => nodes.iter().try_for_each(|&node| {
-                if node == NodeId::ROOT || !proposer.acts_as_server {
-                    return Err(Rejection::ServerOnly(node));
-                }
-                proposer.may_despawn(self.get(node)?)
-            }),
+            Mutation::EndScene { ref nodes } => Err(Rejection::ServerOnly(
+                nodes.first().copied().unwrap_or(NodeId::ROOT),
+            )),
+            Mutation::EndRound(round) => self.authorize_end(round),
             Mutation::SetWhereabouts(_) => Ok(()),
             Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
             // Searching the departures is not worth it for a player who outranks nobody.
@@ -154,7 +154,7 @@ impl TransactionExecutor<'_> {
         is_muted: bool,
         muted_by: Option<Rank>,
     ) -> Result<(), Rejection> {
-        let target = Proposer::find(self.players, self.host, player);
+        let target = Proposer::find(self.players, self.levels, self.host, player);
         let target = target.ok_or(Rejection::PlayerMissing(player))?;
         let (rank, muted_by) = (self.proposer.rank(), muted_by.unwrap_or(Rank::Host));
         let is_allowed = match (is_muted, player == self.proposer.player) {
@@ -178,7 +178,9 @@ impl TransactionExecutor<'_> {
         if spawn.origin != Origin::Authored && !is_own(spawn.node) {
             return Err(Rejection::ForeignId(spawn.node));
         }
-        self.tree.check_unused(spawn.node)?;
+        if !self.is_renewal(spawn) {
+            self.tree.check_unused(spawn.node)?;
+        }
         check_owner(&self.proposer, spawn)?;
         self.check_anchor(anchor)?;
         match spawn.origin {
@@ -196,6 +198,13 @@ impl TransactionExecutor<'_> {
         node: &Node,
         values: &[(PropertyId, Value)],
     ) -> Result<(), Rejection> {
+        if !self.levels.is_empty()
+            && !values
+                .iter()
+                .all(|(id, _)| node.policy().is_saved(id.0.into()))
+        {
+            self.get_current(node.id())?;
+        }
         let is_body_value = |(id, _): &(PropertyId, Value)| {
             node.property(*id).is_some_and(|it| it.lane() == Lane::Body)
         };

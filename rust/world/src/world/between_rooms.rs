@@ -277,8 +277,7 @@ impl World {
         let proposer = Proposer::with_rights(&part.rights).seeing_all();
         let result = TransactionExecutor::new(
             &mut self.tree,
-            &self.players,
-            self.host,
+            (&self.players, &self.levels, self.host),
             proposer,
             0,
             self.log_index,
@@ -415,16 +414,17 @@ impl World {
         self.tree.limit_touched(Some(touched_max));
         let proposer = match author {
             Author::Present(PlayerId::SERVER) => Proposer::SERVER,
-            Author::Present(player) => Proposer::find(&self.players, self.host, player)
-                .ok_or(Rejection::PlayerMissing(player))?,
+            Author::Present(player) => {
+                Proposer::find(&self.players, &self.levels, self.host, player)
+                    .ok_or(Rejection::PlayerMissing(player))?
+            }
             Author::Deferred(rights) => {
                 Proposer::with_rights(rights).with_sight_of(self.players.get(&rights.player))
             }
         };
         let result = TransactionExecutor::new(
             &mut self.tree,
-            &self.players,
-            self.host,
+            (&self.players, &self.levels, self.host),
             proposer,
             counter,
             self.log_index,

@@ -3,6 +3,7 @@
 mod bans;
 mod between_rooms;
 mod host_role;
+mod levels;
 mod moderation;
 mod patch;
 mod restore;
@@ -16,7 +17,9 @@ use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
-    message::{Admission, Change, FinalValue, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
+    message::{
+        Admission, Change, FinalValue, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry, Tombstone,
+    },
     moderation::RoomBan,
     mutation::{
         Access, Lane, Limit, Mutation, OnOwnerLeft, Origin, Policy, Rejection, Transaction,
@@ -24,7 +27,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
-    view::{Sight, VisibilityChange},
+    view::{Location, Sight, VisibilityChange},
 };
 
 use crate::{
@@ -34,7 +37,7 @@ use crate::{
     leaky_bucket::TouchBucket,
     moderation::Moderation,
     node::{Node, Property, check_name},
-    permissions::{Proposer, is_protected},
+    permissions::{Levels, Proposer, is_protected},
     player::Player,
     shares::Amount,
     transaction::{self, TransactionExecutor},
@@ -55,6 +58,7 @@ pub struct World {
     last_player: PlayerId,
     /// [`PlayerId::SERVER`] while there are no players.
     host: PlayerId,
+    levels: Levels,
     /// The leaky bucket that all players share.
     shared_touched: TouchBucket,
     players_digest: u64,
@@ -163,6 +167,12 @@ impl World {
         self.tree.is_tombstone(node)
     }
 
+    /// Returns the tombstone of a despawned authored node. A client may not know its level.
+    #[must_use]
+    pub fn tombstone(&self, node: NodeId) -> Option<Tombstone> {
+        self.is_despawned(node).then(|| self.tree.tombstone(node))
+    }
+
     /// The number of tombstones.
     #[must_use]
     pub fn count_despawned(&self) -> usize {
@@ -187,7 +197,8 @@ impl World {
         self.last_player
     }
 
-    /// Whether the player owns the node. The host also counts as the owner of the server's nodes.
+    /// Whether the player has the owner's rights. The host and the level's authority have them for
+    /// the server's nodes.
     #[must_use]
     pub fn owns(&self, player: PlayerId, node: &Node) -> bool {
         self.proposer(player)
@@ -218,12 +229,19 @@ impl World {
         proposer.may_use(access, spawner)
     }
 
+    /// Whether the player owns the node, or [stands in](Self::stand_in) for an owner.
+    #[must_use]
+    pub fn is_sender(&self, player: PlayerId, node: &Node) -> bool {
+        node.owner() == player || self.stand_in(node) == player && self.owns(player, node)
+    }
+
     /// Whether the player may send live data for the node. The player must either own the node and
     /// have write access, or simulate the body.
     #[must_use]
     pub fn may_stream(&self, player: PlayerId, node: &Node) -> bool {
         let may = |proposer: Proposer<'_>| {
-            proposer.simulates(node) || (proposer.owns(node) && proposer.may_write(node).is_ok())
+            proposer.simulates(node)
+                || (self.is_sender(player, node) && proposer.may_write(node).is_ok())
         };
         self.proposer(player).is_some_and(may)
     }
@@ -325,6 +343,9 @@ impl World {
                 }
                 if joined == Ok(ApplyOutcome::Applied) {
                     self.continue_mute(now, player.player);
+                    if self.host == player.player {
+                        self.review_levels(effects);
+                    }
                 }
                 joined
             }
@@ -339,7 +360,12 @@ impl World {
                 client.network = *network;
                 self.return_player(player.player, client, *numbering, effects)
             }
-            Change::HostChanged { player } => self.change_host(*player, effects),
+            Change::HostChanged { player } => self
+                .change_host(*player, effects)
+                .inspect(|_| self.review_levels(effects)),
+            Change::AuthorityChanged { level, player } => {
+                Ok(self.change_authority(*level, *player, effects))
+            }
             Change::PlayerLeft { player } => match self.blocker_of_departure(*player) {
                 Some(blocker) => Err(Rejection::Locked(blocker.node)),
                 None => self.depart(now, *player, effects),
@@ -408,6 +434,9 @@ impl World {
         self.players_digest = self.players_digest.wrapping_sub(player.hash(id));
         self.intents.forget_player(id);
         self.pass_on_host_role(id, effects);
+        if !self.levels.is_empty() {
+            self.review_levels(effects);
+        }
         self.stop_simulating(id, |_, _| true, effects)?;
         self.unlist(id, effects)?;
         let goes_with_owner = |node: &Node| {
@@ -470,8 +499,19 @@ impl World {
             return Err(Rejection::PlayerMissing(player));
         }
         for final_value in values {
-            if self.accepts_final_value(player, final_value) && self.set_final_value(final_value) {
-                let FinalValue { node, property, .. } = *final_value;
+            let FinalValue { node, property, .. } = *final_value;
+            if !self.accepts_final_value(player, final_value) {
+                continue;
+            }
+            if let Value::Body(state) = final_value.value {
+                // A property is relative to the parent, whose pose only the games know.
+                self.tree.set_location(
+                    node,
+                    Some(Location::left_at(state.position, state.rotation)),
+                )?;
+                self.tree.commit();
+                effects.push(Effect::Located { node });
+            } else if self.set_final_value(final_value) {
                 effects.push(Effect::PropertySet { node, property });
             }
         }
@@ -483,10 +523,17 @@ impl World {
             return false;
         };
         let property = node.property(final_value.property);
-        self.owns(owner, node)
-            && !self.intents.locks_properties(node.id())
+        !self.intents.locks_properties(node.id())
             && property.is_some_and(|property| {
-                property.lane() == Lane::Live && property.version() <= final_value.newer_than
+                let is_sent = match (property.lane(), &final_value.value) {
+                    (Lane::Live, Value::Body(_)) | (Lane::Confirmed | Lane::Spawn, _) => false,
+                    (Lane::Live, _) => self.is_sender(owner, node),
+                    (Lane::Body, value) => {
+                        [node.owner(), node.simulator().player].contains(&owner)
+                            && self.accepts_live(node.id(), final_value.property, value)
+                    }
+                };
+                is_sent && property.version() <= final_value.newer_than
             })
     }
 
@@ -573,7 +620,7 @@ impl World {
         let proposer = if proposer == PlayerId::SERVER {
             Proposer::SERVER
         } else {
-            let player = Proposer::find(&self.players, self.host, proposer);
+            let player = Proposer::find(&self.players, &self.levels, self.host, proposer);
             player.ok_or(Rejection::PlayerMissing(proposer))?
         };
         let author = proposer.player;
@@ -582,25 +629,38 @@ impl World {
         let left_before = self.intents.has_locks().then(|| self.tree.left());
         let executor = TransactionExecutor::new(
             &mut self.tree,
-            &self.players,
-            self.host,
+            (&self.players, &self.levels, self.host),
             proposer,
             spawn_counter,
             self.log_index,
             effects,
         );
         let mut result = executor.execute(transaction, &self.intents, &self.moderation);
+        let mut planned = transaction
+            .steps
+            .first()
+            .filter(|_| result.is_ok())
+            .and_then(|step| self.plan_move(author, step));
+        if let Some(planned) = &mut planned {
+            result = self.end_rounds(planned, effects).and(result);
+        }
         if let (Some(left_before), Ok(counter)) = (left_before, &result) {
             result = self
                 .check_intents(now, transaction, &effects[effects_before..], left_before)
                 .map(|()| *counter);
         }
         let counter = self.finish(savepoint, result, effects, effects_before)?;
+        if let Some(planned) = planned {
+            self.finish_move(*planned, effects)?;
+        }
+        self.change_players(now, author, transaction);
+        Ok(counter)
+    }
+
+    /// Runs the steps that cannot be rolled back, once their transaction has succeeded.
+    fn change_players(&mut self, now: Micros, author: PlayerId, transaction: &Transaction) {
         for step in &transaction.steps {
             match *step {
-                Mutation::SetWhereabouts(ref to) => {
-                    self.change_player(author, |known| known.whereabouts = Some(to.clone()))
-                }
                 Mutation::SetTeam { player, team } => {
                     self.change_player(player, |known| known.team = team)
                 }
@@ -616,7 +676,6 @@ impl World {
                 _ => {}
             }
         }
-        Ok(counter)
     }
 
     fn change_player(&mut self, id: PlayerId, change: impl FnOnce(&mut Player)) {
@@ -673,7 +732,7 @@ impl World {
     }
 
     fn proposer(&self, player: PlayerId) -> Option<Proposer<'_>> {
-        Proposer::find(&self.players, self.host, player)
+        Proposer::find(&self.players, &self.levels, self.host, player)
     }
 }
 

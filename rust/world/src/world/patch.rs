@@ -7,7 +7,7 @@ use synced_protocol::{
     message::JoinKeyHash,
     mutation::Rejection,
     sketch::{Correction, Item, Slot},
-    whereabouts::Whereabouts,
+    whereabouts::{SceneKey, Whereabouts},
 };
 
 use crate::{
@@ -67,8 +67,11 @@ impl World {
                 )
             }),
             Slot::TOMBSTONE => self
-                .is_despawned(node)
-                .then_some((Correction::Tombstone(node), ITEM_BYTES)),
+                .tombstone(node)
+                .map(|tombstone| (Correction::Tombstone(tombstone), ITEM_BYTES)),
+            Slot::LEVEL => self
+                .level(SceneKey(item.id))
+                .map(|entry| (Correction::Level(SceneKey(item.id), entry), ITEM_BYTES)),
             Slot::PLAYER => {
                 let id = PlayerId(item.id.try_into().ok()?);
                 self.player(id)
@@ -114,6 +117,13 @@ impl World {
             id: id.0,
             slot: Slot::TOMBSTONE,
         }));
+        let levels = self
+            .levels()
+            .filter(|(level, own)| other.level(*level) != Some(*own));
+        items.extend(levels.map(|(level, _)| Item {
+            id: level.0,
+            slot: Slot::LEVEL,
+        }));
         let players = self.players().filter(|(id, own)| {
             other
                 .player(*id)
@@ -129,6 +139,9 @@ impl World {
     /// Describes an item for a log: the path of its node, and the name of its property.
     #[must_use]
     pub fn describe(&self, item: Item) -> String {
+        if item.slot == Slot::LEVEL {
+            return format!("level {:016x}", item.id);
+        }
         let Some(node) = self
             .node(NodeId(item.id))
             .filter(|_| item.slot != Slot::PLAYER)
@@ -225,7 +238,12 @@ impl PatchReader {
                     },
                 )
             }
-            Correction::Tombstone(node) => (node, world.add_tombstone(node)),
+            Correction::Tombstone(tombstone) => (tombstone.node, world.add_tombstone(tombstone)),
+            Correction::Level(level, entry) => {
+                return world
+                    .put_level(level, Some(entry), &mut Vec::new())
+                    .map_err(|_| SnapshotError::Level);
+            }
         };
         world.tree.commit();
         result.map_err(|reason| SnapshotError::Node { node, reason })
@@ -271,6 +289,7 @@ impl PatchReader {
         match (item.slot, item.id.try_into().map(PlayerId)) {
             (Slot::HEADER, _) => world.tree.remove(NodeId(item.id)),
             (Slot::TOMBSTONE, _) => _ = world.tree.clear_tombstone(NodeId(item.id)),
+            (Slot::LEVEL, _) => world.set_level(SceneKey(item.id), None, &mut Vec::new()),
             (Slot::PLAYER, Ok(id)) => {
                 if let Some(player) = world.players.remove(&id) {
                     world.players_digest = world.players_digest.wrapping_sub(player.hash(id));

@@ -10,6 +10,7 @@ use synced_protocol::{
     message::NetworkHash,
     replica::PlayerRecord,
     time::Micros,
+    whereabouts::Round,
 };
 
 use crate::{
@@ -148,6 +149,10 @@ impl World {
             part.log_index = log_index;
             for node in &mut part.nodes {
                 node.versions.fill(log_index);
+                // The numbers of rounds follow the log index too.
+                if !node.round.is_vacant() {
+                    node.round.number = Round::UNKNOWN;
+                }
             }
             reader.add(part)?;
         }

@@ -7,6 +7,7 @@ use synced_protocol::{
     simulation::Simulator,
     update::{Cause, Update, ViewChange, ViewChanges},
     value::Value,
+    whereabouts::Round,
 };
 
 use crate::{effect::Effect, node::is_gift_from, world::World};
@@ -55,10 +56,16 @@ impl World {
 
     fn result(&self, effect: &Effect, stated: &mut StatedChanges) -> Option<ViewChange> {
         Some(match *effect {
-            Effect::Spawned { .. }
-            | Effect::Reparented { .. }
-            | Effect::Called { .. }
-            | Effect::SceneEnded => stated.take()?,
+            Effect::Spawned { node } => {
+                let mut change = stated.take()?;
+                if let (ViewChange::Enter(entry), Some(node)) = (&mut change, self.node(node)) {
+                    entry.round = node.round();
+                }
+                change
+            }
+            Effect::Reparented { .. } | Effect::Called { .. } | Effect::SceneEnded => {
+                stated.take()?
+            }
             Effect::PropertySet { node, property } => match stated.take() {
                 Some(change) => change,
                 None => ViewChange::Set {
@@ -67,11 +74,14 @@ impl World {
                     value: self.node(node)?.property(property)?.value().clone(),
                 },
             },
-            // A step covers the descendants. A departure has no steps, and lists each node, so that
-            // clients can spread it over frames.
+            // A step covers the descendants. A departure and the end of a round list each node, so
+            // that clients can spread them over frames.
             Effect::Despawned { node } => match stated.peek() {
                 Some(ViewChange::Despawn(top)) if *top == node => stated.take()?,
                 Some(_) => return None,
+                None if node.is_derived() && !node.is_part() && !self.is_despawned(node) => {
+                    ViewChange::EndScene(vec![node])
+                }
                 None => ViewChange::Despawn(node),
             },
             Effect::Detached {
@@ -82,6 +92,8 @@ impl World {
                 is_detached: true,
             },
             Effect::Reshaped { node } => ViewChange::Reshape(Box::new(self.node(node)?.entry())),
+            Effect::RoundChanged { node } => ViewChange::Round(node, self.node(node)?.round()),
+            Effect::LevelChanged { level, .. } => ViewChange::Level(level, self.level(level)),
             Effect::OwnerChanged {
                 node,
                 to: owner,
@@ -160,6 +172,7 @@ impl StatedChanges {
                     moved_from: None,
                     audience: None,
                     location: None,
+                    round: Round::default(),
                 })),
                 Mutation::Despawn { node } => ViewChange::Despawn(node),
                 Mutation::EndScene { nodes } => ViewChange::EndScene(nodes),
@@ -188,6 +201,7 @@ impl StatedChanges {
                 | Mutation::SetVisibility { .. }
                 | Mutation::SetTeam { .. }
                 | Mutation::SetWhereabouts(_)
+                | Mutation::EndRound(_)
                 | Mutation::SetMuted { .. }
                 | Mutation::Kick { .. }
                 | Mutation::Unban { .. }

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
-    message::{JoinKeyHash, NetworkHash, NodeEntry, PlayerEntry, SnapshotPart},
+    message::{JoinKeyHash, NetworkHash, NodeEntry, PlayerEntry, SnapshotPart, Tombstone},
     mutation::Rejection,
 };
 
@@ -24,14 +24,15 @@ impl World {
         reader.finish()
     }
 
-    pub(super) fn add_tombstone(&mut self, node: NodeId) -> Result<(), Rejection> {
+    pub(super) fn add_tombstone(&mut self, tombstone: Tombstone) -> Result<(), Rejection> {
+        let node = tombstone.node;
         if !node.is_derived() || node.is_part() {
             return Err(Rejection::ForeignId(node));
         }
         let tree = &mut self.tree;
         tree.check_unused(node)?;
         tree.check_capacity()?;
-        tree.add_tombstone(node, NetworkHash::UNKNOWN);
+        tree.add_tombstone(tombstone, NetworkHash::UNKNOWN);
         tree.commit();
         Ok(())
     }
@@ -70,6 +71,11 @@ impl SnapshotReader {
         }
         for node in part.despawned {
             self.add_despawned(node)?;
+        }
+        for (level, entry) in part.levels {
+            self.world
+                .put_level(level, Some(entry), &mut Vec::new())
+                .map_err(|_| SnapshotError::Level)?;
         }
         self.complete = part.last;
         Ok(self.complete)
@@ -120,9 +126,10 @@ impl SnapshotReader {
         Ok(())
     }
 
-    fn add_despawned(&mut self, node: NodeId) -> Result<(), SnapshotError> {
+    fn add_despawned(&mut self, tombstone: Tombstone) -> Result<(), SnapshotError> {
+        let node = tombstone.node;
         self.world
-            .add_tombstone(node)
+            .add_tombstone(tombstone)
             .map_err(|reason| SnapshotError::Node { node, reason })
     }
 }
@@ -145,6 +152,9 @@ pub enum SnapshotError {
     /// A node's number of versions differs from its number of properties.
     #[error("{0} has different numbers of versions and properties")]
     Versions(NodeId),
+    /// A level has an impossible round, or there are too many levels.
+    #[error("the snapshot has an invalid level")]
+    Level,
     /// A node is invalid.
     #[error("invalid {node} in the snapshot: {reason}")]
     Node {

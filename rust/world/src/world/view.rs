@@ -81,6 +81,7 @@ impl World {
             players: self.players.clone(),
             tree,
             host: self.host,
+            levels: self.levels.clone(),
             players_digest: self.players_digest,
             ..Self::default()
         }
@@ -93,7 +94,7 @@ impl World {
     pub fn of_cached(nodes: impl IntoIterator<Item = Node>, despawned: &[NodeId]) -> Self {
         let mut world = Self::default();
         for &node in despawned {
-            _ = world.add_tombstone(node);
+            _ = world.add_tombstone(node.into());
         }
         for node in nodes {
             let (tree, id) = (&mut world.tree, node.id());
@@ -146,7 +147,7 @@ impl World {
             ViewChange::Despawn(node) if matches!(known, Some(None)) => {
                 if node.is_derived() && !node.is_part() {
                     self.tree.check_capacity()?;
-                    self.tree.add_tombstone(node, NetworkHash::UNKNOWN);
+                    self.tree.add_tombstone(node.into(), NetworkHash::UNKNOWN);
                 }
             }
             _ if matches!(known, Some(None)) => {}
@@ -227,6 +228,10 @@ impl World {
                 self.tree.set_audience(node, (**audience).clone())?;
                 effects.push(Effect::AudienceChanged { node });
             }
+            ViewChange::Round(node, round) => {
+                self.tree.set_round(node, round)?;
+                effects.push(Effect::RoundChanged { node });
+            }
             ViewChange::Locate(node, location) => {
                 self.tree
                     .set_location(node, location.filter(|it| it.is_valid()))?;
@@ -251,6 +256,7 @@ impl World {
                 self.change_player(player, |known| known.whereabouts = Some(to.clone()));
                 effects.push(Effect::WhereaboutsChanged { player });
             }
+            ViewChange::Level(level, entry) => self.put_level(level, entry, effects)?,
             // A join may have moved the role already.
             ViewChange::Host(to) if to == self.host => {}
             ViewChange::Host(to) => {
@@ -319,12 +325,15 @@ impl World {
         effects: &mut Vec<Effect>,
     ) -> Result<(), Rejection> {
         for node in self.tree.subtree(top)?.nodes.into_iter().rev() {
-            let Some(origin) = self.node(node).map(Node::origin) else {
+            let Some((origin, tombstone)) = self
+                .node(node)
+                .map(|known| (known.origin(), known.tombstone()))
+            else {
                 continue;
             };
             self.tree.remove(node);
             if removal == Removal::Despawned && origin == Origin::Authored {
-                self.tree.add_tombstone(node, NetworkHash::UNKNOWN);
+                self.tree.add_tombstone(tombstone, NetworkHash::UNKNOWN);
             }
             effects.push(Effect::Despawned { node });
         }
@@ -439,7 +448,10 @@ pub fn push_differences(before: &Node, now: &Node, live: LiveData, effects: &mut
             .into_iter()
             .filter_map(|(differs, effect)| differs.then_some(effect)),
     );
-    if live == LiveData::Void || !before.has_shape_of(now) {
+    if live == LiveData::Void
+        || !before.has_shape_of(now)
+        || before.round().is_vacant() != now.round().is_vacant()
+    {
         return effects.push(Effect::Reshaped { node });
     }
     for ((index, before), now) in (0..).zip(before.properties()).zip(now.properties()) {

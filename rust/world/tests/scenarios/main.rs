@@ -16,6 +16,7 @@ mod final_values;
 mod histories;
 mod host_role;
 mod intents;
+mod levels;
 mod limits;
 mod memory;
 mod moderation;

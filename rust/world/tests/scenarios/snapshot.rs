@@ -44,6 +44,7 @@ fn entry(spawn: Spawn) -> NodeEntry {
         simulator: Default::default(),
         audience: None,
         location: None,
+        round: Default::default(),
     }
 }
 
@@ -145,11 +146,11 @@ fn an_invalid_snapshot_is_refused_with_the_reason() {
         ..part()
     };
     let dead = SnapshotPart {
-        despawned: vec![id],
+        despawned: vec![id.into()],
         ..node(cup.clone())
     };
     let counted = SnapshotPart {
-        despawned: vec![NodeId::spawned(A, 1)],
+        despawned: vec![NodeId::spawned(A, 1).into()],
         ..part()
     };
     let unversioned = SnapshotPart {
@@ -199,7 +200,7 @@ fn corrupt(parts: &mut Vec<SnapshotPart>, how: u8, at: usize, id: NodeId) {
         3 => parts[at].last ^= true,
         4 => parts[at].nodes.reverse(),
         5 => parts[at].players.clear(),
-        6 => parts[at].despawned.push(id),
+        6 => parts[at].despawned.push(id.into()),
         _ => {
             for entry in &mut parts[at].nodes {
                 entry.spawn.parent.anchor = id;

@@ -202,6 +202,7 @@ fn spawn(node: NodeId, owner: &Bot) -> Spawn {
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
             visibility: Default::default(),
+            saved: 0,
         },
         ..spawn_number(node, owner.player())
     }

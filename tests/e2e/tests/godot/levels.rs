@@ -11,6 +11,9 @@ use crate::scene_rules;
 /// Both levels have a synced root with the same name.
 const FOREST: &str = "\"res://things/level.tscn\"";
 const CAVE: &str = "\"res://things/cave.tscn\"";
+/// It has a coin, a raft, and a walking guard. It saves `value` and the guard's position.
+const YARD: &str = "\"res://things/yard.tscn\"";
+const GUARD: &str = "player.get_tree().current_scene.get_node(\"Guard\")";
 /// A level that the editor has listed, and that this build lacks. It must cause no errors.
 const ABSENT: &str = "\"uid://cq3k5m2n7p4rb\"";
 const LEVEL: &str = "player.get_tree().current_scene";
@@ -26,7 +29,7 @@ fn list(player: &mut Player, levels: &[&str]) -> Outcome {
 /// Starts a player whose `SyncedAvatar` outlasts the current scene.
 fn start(session: &GameSession, name: &str) -> Outcome<Player> {
     let mut player = session.open(name, "avatars")?;
-    list(&mut player, &[FOREST, CAVE, ABSENT])?;
+    list(&mut player, &[FOREST, CAVE, YARD, ABSENT])?;
     player.run(&format!(
         "{LEVEL} = null\nSyncedSession.debug.set_network_conditions({{round_trip_msec = 80}})"
     ))?;
@@ -264,13 +267,11 @@ fn reload_in_turns(
         join(&session, player)?;
         walk(player, FOREST)?;
     }
-    let reload = format!(
-        "{}\nplayer.get_tree().reload_current_scene(); await player.get_tree().scene_changed",
-        spawn_two(LEVEL, "late")
-    );
-    play_round([&mut ben, &mut ann], &reload, LEVEL, "1")?;
-    play_round([&mut ann, &mut ben], &reload, LEVEL, "2")?;
-    play_round([&mut ben, &mut ann], &reload, LEVEL, "3")?;
+    let reload = "player.get_tree().reload_current_scene(); await player.get_tree().scene_changed";
+    let late = format!("{}\n{reload}", spawn_two(LEVEL, "late"));
+    play_round([&mut ben, &mut ann], &late, LEVEL, "1")?;
+    play_round([&mut ann, &mut ben], reload, LEVEL, "2")?;
+    play_round([&mut ben, &mut ann], &late, LEVEL, "3")?;
     session.end([ben, ann])
 }
 
@@ -358,4 +359,171 @@ player.set_meta(&\"level\", load({CAVE}).instantiate()); above.add_child({level}
     wait_for_same_tree(&mut both)?;
     all_run(&mut both, &format!("{level}.free(); await seconds(0.1)"))?;
     session.end(both.into_iter().rev())
+}
+
+/// Lets three players enter the yard of a server's default room, which is persistent.
+fn in_yard(name: &str) -> Outcome<(GameSession, [Player; 3])> {
+    let session = GameSession::begin_with(name, &game_server().set("host_rights", true))?;
+    let mut players = [
+        start(&session, "ann")?,
+        start(&session, "ben")?,
+        start(&session, "cid")?,
+    ];
+    for player in &mut players {
+        session.connect(player)?;
+        walk(player, YARD)?;
+    }
+    Ok((session, players))
+}
+
+fn sees_guard_walk(player: &mut Player) -> Outcome<f64> {
+    let goal = player.get::<f64>(&format!("{GUARD}.position.x"))? + 0.5;
+    player.until(&format!("{GUARD}.position.x > {goal}"))?;
+    Ok(goal)
+}
+
+#[test]
+fn a_guard_walks_on_without_the_host_and_waits_where_the_last_player_left_it() -> Outcome {
+    let (session, [mut ann, mut ben, mut cid]) = in_yard("levels-guard")?;
+    for guest in [&mut cid, &mut ben] {
+        sees_guard_walk(guest)?;
+        guest.run(&format!(
+            "{GUARD}.steps_back = 0; {GUARD}.longest_stop_msec = 0"
+        ))?;
+    }
+    walk(&mut ann, CAVE)?;
+    for guest in [&mut ben, &mut cid] {
+        guest.until(&format!(
+            "journal.last(\"level_authority_changed\") == [{YARD}, 2]"
+        ))?;
+        sees_guard_walk(guest)?;
+        assert_eq!(guest.get::<u32>(&format!("{GUARD}.steps_back"))?, 0);
+        println!(
+            "stop: {} ms",
+            guest.get::<u32>(&format!("{GUARD}.longest_stop_msec"))?
+        );
+    }
+    ben.quit()?;
+    cid.until(&format!("{GUARD}.synced.is_authority()"))?;
+    for is_owned in [false, true] {
+        cid.run(&format!(
+            "if {is_owned}: {GUARD}.synced.request_ownership()"
+        ))?;
+        let reached = sees_guard_walk(&mut cid)?;
+        walk(&mut cid, CAVE)?;
+        walk(&mut cid, YARD)?;
+        assert!(cid.get::<f64>(&format!("{GUARD}.position.x"))? >= reached);
+    }
+    session.end([cid, ann])
+}
+
+#[test]
+fn a_moving_body_stays_where_its_last_player_left_it() -> Outcome {
+    let (session, [mut ann, mut ben, mut cid]) = in_yard("levels-raft")?;
+    let raft = format!("{LEVEL}.get_node(\"Raft\")");
+    let sail = |player: &mut Player| {
+        let goal = player.get::<f64>(&format!("{raft}.position.x"))? + 3.0;
+        player.run(&format!("{raft}.apply_central_impulse(Vector3(3, 0, 0))"))?;
+        player.until(&format!("{raft}.position.x > {goal}"))?;
+        Outcome::Ok(format!(
+            "{raft}.sleeping and {raft}.position.x > {goal} - 1"
+        ))
+    };
+    walk(&mut ann, CAVE)?;
+    walk(&mut ben, CAVE)?;
+    let has_stayed = sail(&mut cid)?;
+    walk(&mut cid, CAVE)?;
+    walk(&mut ben, YARD)?;
+    ben.until(&has_stayed)?;
+    let has_stayed = sail(&mut ben)?;
+    ben.quit()?;
+    ann.until("journal.count(\"player_left\") == 1")?;
+    walk(&mut ann, YARD)?;
+    ann.until(&has_stayed)?;
+    session.end([cid, ann])
+}
+
+#[test]
+fn a_persistent_room_restarts_a_level_and_keeps_its_saved_score() -> Outcome {
+    let (session, mut players) = in_yard("levels-score")?;
+    let restarts = [
+        format!("SyncedSession.change_level({YARD})"),
+        "player.get_tree().reload_current_scene()".to_owned(),
+    ];
+    for (score, restart) in (1..).zip(restarts) {
+        mark(&mut players[1], LEVEL, "played")?;
+        players[1].run(&format!(
+            "{LEVEL}.value = {score}; {LEVEL}.get_node(\"Coin\").synced.despawn()"
+        ))?;
+        players[0].until(&format!("not {LEVEL}.has_node(\"Coin\")"))?;
+        let reached = sees_guard_walk(&mut players[2])?;
+        players[0].run(&restart)?;
+        for player in &mut players {
+            player.until(&format!(
+                "{} and {LEVEL}.value == {score} and {LEVEL}.has_node(\"Coin\") and is_settled()",
+                shows(LEVEL, "", 3)
+            ))?;
+            assert!(sees_guard_walk(player)? >= reached + 0.5);
+        }
+    }
+    session.end(players)
+}
+
+#[test]
+fn a_saved_score_survives_a_restart_during_a_restart() -> Outcome {
+    let (session, mut players) = in_yard("levels-twice")?;
+    players[0].run(&format!("{LEVEL}.value = 9"))?;
+    players[1].until(&format!("{LEVEL}.value == 9"))?;
+    players[0].run(
+        "SyncedSession.debug.simulate_outage(500)
+for turn in 2:
+\tplayer.get_tree().reload_current_scene()
+\tawait seconds(0.1)
+await seconds(1.0)",
+    )?;
+    players[0].until("is_settled()")?;
+    assert_eq!(players[0].get::<u32>(&format!("{LEVEL}.value"))?, 9);
+    session.end(players)
+}
+
+#[test]
+fn players_see_each_other_while_they_share_any_level() -> Outcome {
+    let session = GameSession::begin_hosted("levels-wings")?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for (player, levels) in [(&mut ann, &[FOREST][..]), (&mut ben, &[FOREST, YARD])] {
+        session.connect(player)?;
+        for level in levels {
+            player.run(&format!("world.add_child(load({level}).instantiate())"))?;
+            player.until(&is_in(level))?;
+        }
+    }
+    ann.until(&format!(
+        "SyncedSession.get_player_level(2) == {YARD} and {}",
+        sees_avatars(2)
+    ))?;
+    ben.run("thing(\"Level\").queue_free()")?;
+    ann.until(&sees_avatars(1))?;
+    session.end([ben, ann])
+}
+
+#[test]
+fn the_end_of_a_large_level_is_spread_over_frames() -> Outcome {
+    let session = GameSession::begin_hosted("levels-large")?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    for player in [&mut ann, &mut ben] {
+        session.connect(player)?;
+        walk(player, FOREST)?;
+    }
+    ann.run(&format!("for number in 600: {LEVEL}.{SPAWN}"))?;
+    ben.until(&shows(LEVEL, "", 600))?;
+    ben.run(&format!(
+        "player.set_meta(&\"frames\", {{}})\n\
+         {LEVEL}.get_node(\"SyncedSpawner\").despawned.connect(func(_node): \
+         player.get_meta(&\"frames\")[Engine.get_process_frames()] = true)"
+    ))?;
+    ann.run("player.get_tree().reload_current_scene()")?;
+    ben.until(&shows(LEVEL, "", 0))?;
+    // The default budget covers freeing 200 of these scenes, if nothing else takes time.
+    assert!(ben.get::<u32>("player.get_meta(&\"frames\").size()")? >= 3);
+    session.end([ben, ann])
 }

@@ -6,7 +6,7 @@ const SESSION: Array[StringName] = [
 	&"session_joined", &"session_failed", &"session_lost", &"session_resumed", &"session_left", &"server_changed",
 	&"player_joined", &"player_left", &"mutation_confirmed", &"mutation_rejected", &"capture_started", &"capture_lost",
 	&"changes_skipped", &"host_changed", &"player_returned", &"transaction_decided", &"player_team_changed",
-	&"level_failed",
+	&"level_authority_changed", &"level_failed",
 ]
 const NODE: Array[StringName] = [
 	&"ownership_changed", &"ownership_denied", &"property_confirmed", &"write_rejected", &"despawned",

@@ -46,6 +46,7 @@ pub fn spawn_own(
             on_owner_left: OnOwnerLeft::Despawn,
             players_can_despawn: false,
             visibility: Default::default(),
+            saved: 0,
         },
         owner,
         properties,

@@ -110,6 +110,7 @@ impl StaticWorld {
                 on_owner_left: OnOwnerLeft::Release,
                 players_can_despawn: false,
                 visibility: Default::default(),
+                saved: 0,
             },
             ..spawn_own(
                 node,

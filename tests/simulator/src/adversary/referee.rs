@@ -13,7 +13,7 @@ use synced_protocol::{
     limits::MAX_PROPERTIES,
     live::Datagram,
     message::{Change, LogEntry},
-    mutation::{Access, Mutation, Origin, Transfer},
+    mutation::{Access, Mutation, Origin, Policy, Transfer},
     room::RoomCode,
     time::Micros,
     value::Value,
@@ -115,6 +115,8 @@ impl Referee {
             &before,
             world,
         )?;
+        let is_restart = matches!(&entry.change, Change::Transaction { transaction, .. }
+            if matches!(transaction.steps[..], [Mutation::EndRound(_)]));
         for id in effects
             .iter()
             .filter_map(Effect::node)
@@ -122,7 +124,11 @@ impl Referee {
         {
             match (before.node(id), world.node(id)) {
                 (Some(old), new) if rules_of(&before, old).is_some() => {
-                    actor.check_change(old, new, world)?;
+                    if is_restart {
+                        actor.check_restart(old, new)?;
+                    } else {
+                        actor.check_change(old, new, world)?;
+                    }
                     if new.is_none() {
                         self.coins -= last_coins(old, &before).map_or(0, i128::from);
                         self.items
@@ -267,6 +273,18 @@ impl Referee {
 }
 
 impl Actor {
+    fn check_restart(self, old: &Node, new: Option<&Node>) -> Result<(), Violation> {
+        let is_protected = number(old, COINS).is_some()
+            || old.origin() != Origin::Part && old.policy().required_roles().next().is_some();
+        ensure!(
+            self.has_host_rights && (new.is_some() || !is_protected),
+            Authorization,
+            "{self:?} has ended {}",
+            old.name()
+        );
+        Ok(())
+    }
+
     fn check_change(self, old: &Node, new: Option<&Node>, world: &World) -> Result<(), Violation> {
         let (name, anchor) = (old.name(), old.parent().anchor);
         // A node shares the fate of a despawned anchor, which is judged by itself.
@@ -281,10 +299,12 @@ impl Actor {
             );
             return Ok(());
         };
+        // The totals show whether a renewal has refilled a balance.
+        let is_renewed = old.round().is_vacant() && !new.round().is_vacant();
         let is_written =
             !values(old).eq(values(new)) || old.parent() != new.parent() && !has_lost_anchor;
         ensure!(
-            !is_written || self.may_write(old),
+            !is_written || is_renewed || self.may_write(old),
             Authorization,
             "{self:?} has written or moved {name}"
         );
@@ -292,7 +312,7 @@ impl Actor {
         let is_governed = (old.owner(), old.visibility()) != (new.owner(), new.visibility())
             || listed(new) > listed(old);
         ensure!(
-            !is_governed || self.may_own(old),
+            !is_governed || is_renewed || self.may_own(old),
             Authorization,
             "{self:?} has changed the owner or the audience of {name}"
         );
@@ -320,8 +340,16 @@ impl Actor {
         let has_own_values = values(node)
             .zip(&rules.properties)
             .any(|(value, listed)| Some(value) != listed.value.as_ref());
+        let has_balance = rules
+            .properties
+            .first()
+            .is_some_and(|property| property.path == COINS);
         ensure!(
-            node.policy() == rules.policy
+            node.policy()
+                == Policy {
+                    saved: has_balance.into(),
+                    ..rules.policy
+                }
                 && (!has_own_values || is_arrival || self.has(rules.policy.write)),
             Authorization,
             "{self:?} has chosen the settings or the values of {name}"

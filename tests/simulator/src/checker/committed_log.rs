@@ -107,7 +107,7 @@ impl CommittedLog {
         }
         self.history
             .apply(entry, WorldOracle::timestamp(&entry.data))?;
-        let effect = self.oracle.apply(entry);
+        let effect = self.oracle.apply(entry)?;
         self.effects.insert(index, effect);
         if effect.skips {
             let what = format!(

@@ -195,7 +195,7 @@ fn should_be_in_range(world: &World, witness: &Witness, node: &Node) -> Option<b
         _ if owns_part || world.host() == player => Some(true),
         None => Some(true),
         Some(Location::With(_) | Location::InHand(..)) => None,
-        Some(Location::At(position)) => {
+        Some(Location::At(position) | Location::Left(position, _)) => {
             let distance = witness
                 .observers()
                 .distance_to(position)

@@ -50,6 +50,10 @@ pub enum Invariant {
     SameRest,
     /// All players get the same confirmed contacts, in the same order.
     SameContacts,
+    /// No spawn of a current round is lost, and no node of an ended round remains.
+    WholeRounds,
+    /// Each level with players has exactly one authority, who is in it.
+    OneAuthority,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -79,6 +83,8 @@ impl fmt::Display for Invariant {
             Self::SmoothMotion => "smooth motion",
             Self::SameRest => "same rest",
             Self::SameContacts => "same contacts",
+            Self::WholeRounds => "whole rounds",
+            Self::OneAuthority => "one authority",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",

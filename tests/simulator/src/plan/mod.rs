@@ -90,6 +90,8 @@ pub struct PlayersPlan {
     pub multi_node_transactions: bool,
     /// Whether players hide nodes, change teams, make private calls and move.
     pub views: bool,
+    /// Whether players enter, leave and reload levels instead.
+    pub levels: bool,
 }
 
 /// The network between servers, and between servers and players.
@@ -161,6 +163,7 @@ impl Default for PlayersPlan {
             stay_ms: 30_000,
             multi_node_transactions: false,
             views: false,
+            levels: false,
         }
     }
 }

@@ -69,12 +69,17 @@ impl Environment {
             is_updated: false,
             multi_node_transactions: players.multi_node_transactions,
             views: players.views,
+            levels: players.levels,
             // Only a host with rights assigns teams, and streams the values of unowned nodes.
-            host_rights: players.views || bank.is_some_and(|bank| bank.ballast > 0.0),
+            host_rights: players.views
+                || players.levels
+                || bank.is_some_and(|bank| bank.ballast > 0.0),
             two_phase: bank.is_some_and(|bank| bank.two_phase),
         };
         let oracle = if players.views {
             WorldOracle::with_history()
+        } else if players.levels {
+            WorldOracle::with_levels()
         } else {
             WorldOracle::default()
         };

@@ -81,6 +81,9 @@ pub fn run(config: SimulationConfig, trace: Option<RaftTrace>) -> (RunReport, Op
     let Simulation {
         mut env, cluster, ..
     } = simulation;
+    for &event in env.log.oracle().level_events() {
+        env.report.count(event);
+    }
     let at = env.now();
     let report = RunReport {
         seed: env.config.seed,

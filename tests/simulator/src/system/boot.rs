@@ -10,7 +10,7 @@ use synced_protocol::{
 use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, Server, ServerConfig};
 
 use super::player::Player;
-use crate::{bank::customer::Customer, bug::InjectedBug, views::Witness};
+use crate::{bank::customer::Customer, bug::InjectedBug, levels::Visitor, views::Witness};
 
 /// How long a disconnected player may resume. It is shorter than a run, so that some players return
 /// too late.
@@ -30,6 +30,8 @@ pub struct System {
     pub two_phase: bool,
     /// Whether players use the workload of [`views`](crate::views).
     pub views: bool,
+    /// Whether players use the workload of [`levels`](crate::levels).
+    pub levels: bool,
     /// Whether the host has the server's rights.
     pub host_rights: bool,
     /// Whether servers and players that start now have the second version of the game.
@@ -111,6 +113,7 @@ impl System {
             Session::new(config, key, boot.seed),
             boot.customer,
             self.views.then(|| Witness::new(self.bug)),
+            self.levels.then(|| Visitor::new(self.bug)),
             self.multi_node_transactions,
             self.bug,
         )

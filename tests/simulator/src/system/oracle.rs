@@ -11,7 +11,11 @@ use synced_protocol::{
 use synced_world::{ApplyOutcome, Effect, World};
 
 use super::observation::Op;
-use crate::views::{CommittedCall, History};
+use crate::{
+    checker::Violation,
+    levels::LevelReferee,
+    views::{CommittedCall, History},
+};
 
 /// A world that only applies the committed log.
 #[derive(Debug, Default)]
@@ -19,6 +23,7 @@ pub struct WorldOracle {
     world: World,
     effects: Vec<Effect>,
     history: Option<History>,
+    levels: Option<LevelReferee>,
 }
 
 /// The effect of an entry.
@@ -47,6 +52,19 @@ impl WorldOracle {
         }
     }
 
+    /// Returns an oracle that also checks the rounds and authorities of levels.
+    pub fn with_levels() -> Self {
+        Self {
+            levels: Some(LevelReferee::default()),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the notable events in levels.
+    pub fn level_events(&self) -> &[&'static str] {
+        self.levels.as_ref().map_or(&[], LevelReferee::events)
+    }
+
     /// Reads the timestamp from an entry's data. Raft's own entries have none.
     #[must_use]
     pub fn timestamp(data: &[u8]) -> Option<HlcTimestamp> {
@@ -68,9 +86,12 @@ impl WorldOracle {
     }
 
     /// Applies a committed entry.
-    pub fn apply(&mut self, entry: &RaftEntry) -> EntryEffect {
+    ///
+    /// # Errors
+    /// Returns the violated invariant of levels.
+    pub fn apply(&mut self, entry: &RaftEntry) -> Result<EntryEffect, Violation> {
         let Ok(LogEntry { hlc, change }) = replica::decode::<LogEntry>(&entry.data) else {
-            return self.state();
+            return Ok(self.state());
         };
         self.effects.clear();
         let (op, skips) = match &change {
@@ -97,12 +118,19 @@ impl WorldOracle {
                 call_of(&entry_of_log.change).filter(|_| applied),
             );
         }
-        EntryEffect {
+        if let Some(levels) = self
+            .levels
+            .as_mut()
+            .filter(|_| outcome != Ok(ApplyOutcome::Duplicate))
+        {
+            levels.check(&entry_of_log.change, outcome.err(), &self.world)?;
+        }
+        Ok(EntryEffect {
             op,
             skips,
             applied,
             ..self.state()
-        }
+        })
     }
 
     fn state(&self) -> EntryEffect {

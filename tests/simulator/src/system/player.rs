@@ -26,6 +26,7 @@ use super::{
 use crate::{
     bank::customer::Customer,
     bug::InjectedBug,
+    levels::Visitor,
     views::{Witness, workload::Turn},
 };
 
@@ -42,6 +43,7 @@ pub struct Player {
     customer: Option<Customer>,
     /// Set if the player uses the workload of views.
     witness: Option<Witness>,
+    visitor: Option<Visitor>,
     now: Micros,
     started_at: Option<Micros>,
     clock: Option<ClockEstimate>,
@@ -62,6 +64,7 @@ impl Player {
         session: Session,
         customer: Option<Customer>,
         witness: Option<Witness>,
+        visitor: Option<Visitor>,
         multi_node: bool,
         bug: Option<InjectedBug>,
     ) -> Self {
@@ -69,6 +72,7 @@ impl Player {
             session,
             customer,
             witness,
+            visitor,
             now: Micros::ZERO,
             started_at: None,
             clock: None,
@@ -110,6 +114,16 @@ impl Player {
             return false;
         }
         let spawned = NodeId::spawned(player, self.last_spawned + 1);
+        if let Some(visitor) = &mut self.visitor {
+            self.last_spawned += 1;
+            for step in visitor.act(world, player, spawned, random) {
+                self.last_seq = self.last_seq.next();
+                let (seq, transaction) = (self.last_seq, Box::new(step.into()));
+                self.session
+                    .command(now, SessionCommand::Propose { seq, transaction });
+            }
+            return false;
+        }
         let mut transaction =
             Box::new(propose(world, player, spawned, op, self.multi_node, random));
         if self.witness.is_some() {

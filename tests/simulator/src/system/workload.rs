@@ -130,6 +130,7 @@ fn policy(random: &mut Random) -> Policy {
         },
         players_can_despawn: false,
         visibility: Default::default(),
+        saved: 0,
     }
 }
 

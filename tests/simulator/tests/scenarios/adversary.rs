@@ -51,7 +51,8 @@ fn client_kinds() -> Vec<String> {
 #[test]
 fn the_adversary_sends_every_message_reaches_every_check_and_gains_nothing() {
     let mut seen = BTreeSet::new();
-    for seed in 1..=7 {
+    // Each finale once, and a second flood of lookups, because not every one causes a debt.
+    for seed in (1..=7).chain([9]) {
         let report = run_with("adversary", seed, 3, None);
         assert_eq!(report.violation, None, "seed {seed}");
         seen.extend(report.counts.into_keys());

@@ -86,3 +86,12 @@ fn contacts_that_are_admitted_by_prediction_differ_between_players() {
         &[Invariant::SameContacts],
     );
 }
+
+#[test]
+fn a_spawn_below_a_node_of_the_previous_round_is_lost() {
+    assert_found(
+        "levels",
+        InjectedBug::StaleAnchor,
+        &[Invariant::WholeRounds],
+    );
+}

@@ -6,6 +6,7 @@ mod adversary;
 mod bank;
 mod congestion;
 mod injected_bugs;
+mod levels;
 mod physics;
 mod quic;
 mod runs;

@@ -102,16 +102,24 @@ impl SyncedNode {
     }
 
     /// Returns `true` if this player is the node's authority in the sense of `@rpc("authority")`:
-    /// its confirmed owner, or the host if it has no owner (see [method SyncedSession.is_host]).
+    /// its confirmed owner, or else the authority of its level, which is the host while the host is
+    /// there (see [signal SyncedSession.level_authority_changed]).
     /// Returns `true` without a session.
     #[func]
     fn is_authority(&self) -> bool {
         let is_unowned = |state: &mut SessionState| {
-            let node = self.id.and_then(|id| state.scene.get(id));
+            let node = self.id.and_then(|id| state.scene.alive(id));
             let myself = state.myself();
             // A spawned scene is not registered before it enters the tree.
             let governs = node.map_or(myself.acts_as_server, |node| {
-                myself.governs(node.config().policy)
+                let known = self.id.and_then(|id| state.replicated.get(id));
+                let level = known.map_or_else(
+                    || state.roots.key_around(node.root()),
+                    |known| known.round().level,
+                );
+                state
+                    .connection
+                    .is_mine(state.stand_in(level, node.config().policy))
             });
             match self.known_owner(state) {
                 Some(owner) => governs && owner == PlayerId::SERVER,
@@ -138,7 +146,7 @@ impl SyncedNode {
     /// prints an error and returns `0`.
     ///
     /// The method must be marked with `@rpc` (`[Rpc]` in C#). With `"authority"`, the default, only
-    /// the node's owner may call it, or the host if the node has no owner. With `"any_peer"`, every
+    /// the node's authority may call it (see [method is_authority]). With `"any_peer"`, every
     /// player may call it, and [method SyncedSession.get_remote_sender_id] returns the caller. With
     /// `"call_local"`, the method also runs in the caller's game. Confirmed properties written
     /// before the call arrive before it.

@@ -5,6 +5,7 @@ mod methods;
 mod recording;
 mod registration;
 mod samples;
+mod saved;
 mod visibility;
 
 use godot::{classes::Node, prelude::*};
@@ -100,6 +101,17 @@ pub(crate) struct SyncedNode {
     /// to a handler of [signal SyncedSession.session_left].
     #[export]
     carry_over: bool,
+
+    /// If `true`, the node stays as it is when its level restarts or ends. If it is despawned, the
+    /// next round does not bring it back.
+    #[export]
+    saved: bool,
+
+    /// The synced properties that keep their values when the level restarts or ends, such as a
+    /// score. A spawned scene with such a property stays as a whole. Balances are always saved.
+    /// The next round does not bring such a node back if it was despawned.
+    #[export]
+    saved_properties: PackedStringArray,
 
     /// Determines who can set the node's properties, reparent it and despawn it. See also
     /// [member players_can_despawn].
@@ -480,6 +492,7 @@ impl SyncedNode {
             },
             players_can_despawn: self.players_can_despawn,
             visibility: self.authored_visibility(properties),
+            saved: self.saved_mask(properties),
         }
     }
 

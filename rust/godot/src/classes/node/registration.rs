@@ -111,8 +111,13 @@ impl SyncedNode {
         if let Some(fault) = ReplicationConfig::list_faults(&config.properties).pop() {
             return Err(fault);
         }
-        // A misspelled setting must not publish what it was meant to hide.
-        if let Some(fault) = self.visibility_faults(&root, &config.properties).pop() {
+        // A misspelled setting must not publish what it was meant to hide, or lose a score.
+        let unsaved = self.saved_faults(&config.properties).next();
+        if let Some(fault) = self
+            .visibility_faults(&root, &config.properties)
+            .pop()
+            .or(unsaved)
+        {
             return Err(fault);
         }
         self.finish_authoring();
@@ -237,6 +242,7 @@ impl SyncedNode {
         warnings.extend(
             self.visibility_faults(&root, &properties)
                 .into_iter()
+                .chain(self.saved_faults(&properties))
                 .map(|fault| fault + "."),
         );
         let is_idle = properties.is_empty() && self.tracker.is_empty();

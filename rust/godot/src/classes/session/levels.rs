@@ -50,7 +50,7 @@ impl SyncedSession {
         Error::OK
     }
 
-    /// Returns the scene file of the level that a player is in, or the level's name if it has no
+    /// Returns the scene file of the newest level that a player is in, or its name if it has no
     /// file. A `player_id` of `0` means this player. Returns an empty string until the session has
     /// confirmed the level. The player's game chooses this text, so never load it unchecked.
     #[func]
@@ -61,7 +61,7 @@ impl SyncedSession {
         })
     }
 
-    /// Returns `true` if a player is in this player's level, or if either level is not known yet.
+    /// Returns `true` if a player shares a level with this one, or if either level is not known.
     #[func]
     fn is_in_same_level(&self, player_id: i64) -> bool {
         let state = self.state.borrow();

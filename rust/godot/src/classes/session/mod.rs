@@ -274,13 +274,19 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn player_team_changed(player_id: i64, team: i64);
 
-    /// Emitted for every player when a player has entered another level, including this player.
+    /// Emitted for every player when a player has entered or left a level, including this player.
     /// See [method get_player_level].
     #[signal]
     pub(crate) fn player_level_changed(player_id: i64, level: GString);
 
+    /// Emitted when a level that this player is in gets its first or another authority. See
+    /// [method SyncedNode.is_authority].
+    #[signal]
+    pub(crate) fn level_authority_changed(level: GString, player_id: i64);
+
     /// Emitted when this game cannot follow [method change_level]. The player stays in the session
-    /// and in the present level. `code` is `level_missing` or `level_broken`.
+    /// and in the present level. `code` is `level_missing` or `level_broken`. It is
+    /// `restart_refused` if the room keeps the old round, for example because of a mod.
     #[signal]
     pub(crate) fn level_failed(level: GString, code: GString, message: GString);
 

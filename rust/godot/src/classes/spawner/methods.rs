@@ -73,7 +73,7 @@ impl SyncedSpawner {
 
     /// Despawns this spawner's scenes for every player, for example before a new round or level. In
     /// a hosting game, this despawns all of them. Otherwise it despawns the scenes of which this
-    /// player is the authority: those that the player owns and, on the host, the unowned ones.
+    /// player is the authority: those that the player owns, and possibly the unowned ones.
     #[func(gd_self)]
     fn despawn_all(this: Gd<Self>) {
         let Some(spawner) = this.bind().id else {

@@ -201,7 +201,11 @@ fn holders(state: &SessionState, id: NodeId) -> (PlayerId, PlayerId) {
     let Some(node) = state.replicated.get(id) else {
         return (PlayerId::SERVER, PlayerId::SERVER);
     };
-    let host = Some(state.roster.host()).filter(|host| state.is_authority(id, *host));
+    let host = state
+        .replicated
+        .get(id)
+        .map(|node| state.stand_in(node.round().level, node.spawn().policy))
+        .filter(|player| *player != PlayerId::SERVER);
     let mut candidates = [node.owner(), node.simulator().player]
         .into_iter()
         .chain(host);

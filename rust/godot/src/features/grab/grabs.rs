@@ -109,6 +109,20 @@ impl Grabs {
         Some(hold)
     }
 
+    /// Removes the hold of a node whose round has ended, if there is one.
+    pub(super) fn take_ended(&mut self, state: &SessionState) -> Option<Hold> {
+        let is_ended = |hold: &Hold| {
+            hold.has_root()
+                && hold
+                    .synced()
+                    .class()
+                    .id()
+                    .is_some_and(|id| state.waiting.is_ended(id))
+        };
+        let index = self.holds.iter().position(is_ended)?;
+        Some(self.holds.swap_remove(index))
+    }
+
     /// The nodes that are not held, and that a player owns only while holding them.
     pub(crate) fn loose(&self) -> impl Iterator<Item = NodeHandle> {
         let loose = self.in_scene.iter().filter(|grab| {

@@ -25,6 +25,13 @@ pub(crate) struct GrabPass {
 }
 
 impl GrabPass {
+    /// Releases the nodes whose round has ended, so that they can return to their authored places.
+    pub(crate) fn drop_ended(session: &SessionHandle, grabs: &Shared<Grabs>) {
+        while let Some(hold) = session.with(|state| grabs.with(|grabs| grabs.take_ended(state))) {
+            actions::release(session, &hold, Throw::default());
+        }
+    }
+
     /// Runs auto-grab, processes the session's responses, and moves held nodes to their hands.
     pub(crate) fn run(
         &mut self,

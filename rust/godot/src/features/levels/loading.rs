@@ -8,6 +8,7 @@ use godot::{
 
 use crate::{
     engine::{hierarchy, level_list},
+    scene::levels,
     state::SessionHandle,
 };
 
@@ -91,13 +92,6 @@ fn open(session: &SessionHandle, file: &str, scene: &Gd<PackedScene>) -> bool {
 }
 
 fn fail(session: &SessionHandle, file: &str, code: &str, advice: &str) {
-    let message = format!("the level {file:?} {advice}");
-    if !session.has_listeners("level_failed")
-        && session
-            .with(|state| state.reported.remote_error(&message))
-            .is_some()
-    {
-        godot_error!("SyncedSession: {message}. Connect level_failed to notify the player");
-    }
-    session.emit("level_failed", vslice![file, code, message]);
+    session.with(|state| state.levels.give_up_order());
+    levels::fail(session, file, code, advice);
 }

@@ -6,7 +6,11 @@ mod mismatch;
 use godot::prelude::*;
 
 use self::loading::LevelLoading;
-use crate::{engine::hierarchy, scene::levels, state::SessionHandle};
+use crate::{
+    engine::hierarchy,
+    scene::{authored, levels},
+    state::SessionHandle,
+};
 
 /// Reports this player's level, and takes the player to the host's destination.
 #[derive(Debug, Default)]
@@ -23,9 +27,7 @@ impl LevelPass {
             }
             if state.connection.is_joined() {
                 levels::follow_host(state, false);
-                levels::finish_restart(state);
                 levels::report(state);
-                levels::end_deserted(state);
             }
         });
         mismatch::warn(session);
@@ -33,7 +35,7 @@ impl LevelPass {
 
     /// May run scripts, and replace the current scene.
     pub(crate) fn load(&mut self, session: &SessionHandle) {
-        levels::reopen_ended(session);
+        authored::reset_ended(session);
         self.loading.run(session);
     }
 }
@@ -46,7 +48,7 @@ pub(crate) fn watch_tree(session: SessionHandle) {
     let notice = move |node: &Gd<Node>| {
         session.with(|state| {
             state.roots.notice(node);
-            levels::restart_reloaded(state);
+            levels::note_loaded(state);
         });
     };
     let mut stack = vec![root];

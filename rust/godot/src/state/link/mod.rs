@@ -5,7 +5,6 @@ pub(super) mod levels;
 pub(super) mod local_session;
 pub(super) mod peer;
 pub(super) mod presence;
-mod reloads;
 pub(super) mod replay;
 pub(super) mod room_change;
 pub(super) mod room_requests;

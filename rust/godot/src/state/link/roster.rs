@@ -122,7 +122,7 @@ impl SessionRoster {
         self.rights(player).rank()
     }
 
-    /// The host if it streams unowned nodes, and otherwise [`PlayerId::SERVER`].
+    /// The host if it has host rights, and otherwise [`PlayerId::SERVER`].
     pub(crate) fn acting_host(&self) -> PlayerId {
         if self.acts_as_server(self.host) {
             self.host

@@ -28,6 +28,8 @@ pub(crate) enum AuthoredStage {
 /// A property of an [`AuthoredNode`].
 #[derive(Debug)]
 pub(crate) struct AuthoredValue {
+    /// The position in the node's list.
+    pub index: usize,
     pub target: PropertyTarget,
     pub is_global: bool,
     /// It names nodes by their ids, which outlast a despawn. `Err` has a value that cannot be sent.
@@ -99,6 +101,13 @@ impl AuthoredScene {
     pub(crate) fn lacks(&self, node: &NodeHandle) -> bool {
         self.stage == AuthoredStage::InSession
             && !self.nodes.contains_key(&node.instance_id_unchecked())
+    }
+
+    /// The recorded values of a node.
+    pub(crate) fn values(&self, node: &NodeHandle) -> &[AuthoredValue] {
+        self.nodes
+            .get(&node.instance_id_unchecked())
+            .map_or(&[], |node| &node.values)
     }
 
     pub(crate) fn insert(&mut self, node: AuthoredNode) {

@@ -10,6 +10,7 @@ use synced_protocol::{
     simulation::Simulator,
     value::Value,
     view::{Audience, Location, Visibility},
+    whereabouts::Round,
 };
 
 use super::node_map::NodeMap;
@@ -43,6 +44,10 @@ impl ReplicatedNode {
 
     pub(crate) const fn simulator(&self) -> Simulator {
         self.spawned.simulator
+    }
+
+    pub(crate) const fn round(&self) -> Round {
+        self.spawned.round
     }
 
     pub(crate) const fn is_confirmed(&self) -> bool {
@@ -113,6 +118,8 @@ impl ConfirmedValue<'_> {
 #[derive(Debug, Default)]
 pub(crate) struct ReplicatedNodes {
     nodes: NodeMap<ReplicatedNode>,
+    /// The nodes that wait for their next declaration. They count as missing, but have descendants.
+    vacant: NodeMap<ReplicatedNode>,
     /// `(anchor, node)` pairs, so that walking a subtree does not scan the whole world.
     children: BTreeSet<(NodeId, NodeId)>,
     /// `(spawner, root)` pairs of spawned scenes.
@@ -126,6 +133,11 @@ pub(crate) struct ReplicatedNodes {
 impl ReplicatedNodes {
     pub(crate) fn get(&self, id: NodeId) -> Option<&ReplicatedNode> {
         self.nodes.get(&id)
+    }
+
+    /// Like [`Self::get`], but also returns a [vacant](Round::VACANT) node.
+    pub(crate) fn get_any(&self, id: NodeId) -> Option<&ReplicatedNode> {
+        self.get(id).or_else(|| self.vacant.get(&id))
     }
 
     /// An estimate of the engine's copies of the values, in bytes. It includes the nodes that are
@@ -165,6 +177,7 @@ impl ReplicatedNodes {
 
     /// Adds this player's pending spawn.
     pub(crate) fn add_proposed(&mut self, spawn: Spawn) {
+        let level = spawn.level(|anchor| Some(self.get_any(anchor)?.round().level));
         let versions = vec![LogIndex::ZERO; spawn.properties.len()];
         let node = ReplicatedNode {
             spawned: Box::new(SpawnedNode {
@@ -174,6 +187,10 @@ impl ReplicatedNodes {
                 audience: None,
                 location: None,
                 is_gift: false,
+                round: Round {
+                    level,
+                    number: Round::UNKNOWN,
+                },
             }),
             is_confirmed: false,
         };
@@ -181,9 +198,9 @@ impl ReplicatedNodes {
     }
 
     /// Marks this player's pending spawn as confirmed.
-    pub(crate) fn confirm(&mut self, id: NodeId) {
+    pub(crate) fn confirm(&mut self, id: NodeId, round: Round) {
         if let Some(node) = self.nodes.get_mut(&id) {
-            node.is_confirmed = true;
+            (node.is_confirmed, node.spawned.round) = (true, round);
         }
     }
 
@@ -194,13 +211,17 @@ impl ReplicatedNodes {
         self.spawned
             .extend(node.scene().map(|(spawner, _)| (spawner, id)));
         self.memory_bytes += node.memory_bytes();
+        if node.round().is_vacant() {
+            self.vacant.insert(id, node);
+            return;
+        }
         let location = node.location();
         self.nodes.insert(id, node);
         self.set_location(id, location);
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) {
-        let Some(node) = self.nodes.remove(&id) else {
+        let Some(node) = self.nodes.remove(&id).or_else(|| self.vacant.remove(&id)) else {
             return;
         };
         self.memory_bytes -= node.memory_bytes();
@@ -295,7 +316,7 @@ impl ReplicatedNodes {
             nodes.extend(values_of(&self.children, parent).filter(|child| *child != top));
             next += 1;
         }
-        if !self.contains(top) {
+        if self.get_any(top).is_none() {
             nodes.remove(0);
         }
         nodes

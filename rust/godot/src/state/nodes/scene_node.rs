@@ -39,12 +39,15 @@ pub(crate) struct SceneNode {
     body: Option<SharedBody>,
     /// Whether `entered_view` was emitted, and `left_view` has not been since.
     has_entered_view: bool,
+    is_declared: bool,
 }
 
 /// The state of a node that is bound to the session.
 #[derive(Debug)]
 pub(crate) struct NodeBinding {
     ownership: NodeOwnership,
+    /// The authority while the node is unowned, or [`PlayerId::SERVER`].
+    stand_in: PlayerId,
     properties: Vec<SyncedProperty>,
     /// Identifies this player's last teleport. Sent with each streamed value.
     mark: TeleportMark,
@@ -120,6 +123,7 @@ impl SceneNode {
             binding: None,
             receives_live,
             has_entered_view: false,
+            is_declared: false,
         }
     }
 
@@ -177,6 +181,7 @@ impl SceneNode {
     pub(crate) fn bind(&mut self, ownership: NodeOwnership, properties: Vec<SyncedProperty>) {
         self.binding = Some(NodeBinding {
             ownership,
+            stand_in: PlayerId::SERVER,
             properties,
             mark: TeleportMark::default(),
             has_just_lost: false,
@@ -186,6 +191,15 @@ impl SceneNode {
 
     pub(crate) fn unbind(&mut self) {
         self.binding = None;
+    }
+
+    /// Whether a declaration was read from this instance of the node.
+    pub(crate) const fn is_declared(&self) -> bool {
+        self.is_declared
+    }
+
+    pub(crate) const fn mark_declared(&mut self) {
+        self.is_declared = true;
     }
 
     pub(crate) const fn has_entered_view(&self) -> bool {
@@ -222,15 +236,15 @@ impl SceneNode {
     }
 
     /// Whether this player is the source of the node's live properties: it holds the node, or is
-    /// the host and the node is unowned.
+    /// the authority of the unowned node.
     pub(crate) fn is_streamed_by(&self, me: PlayerId) -> bool {
         self.ownership()
             .is_some_and(|ownership| ownership.is_held_by(me) || ownership.stands_in())
     }
 
-    /// Whether the host streams the node while it is unowned. A body has its own simulator, and a
-    /// tracker needs an owner.
-    pub(crate) fn follows_host(&self) -> bool {
+    /// Whether its authority streams the node while it is unowned. A body has its own simulator,
+    /// and a tracker needs an owner.
+    pub(crate) fn has_plain_stream(&self) -> bool {
         self.body.is_none()
             && self.tracker.is_none()
             && self
@@ -240,29 +254,32 @@ impl SceneNode {
                 .any(|(_, lane)| lane.is_live())
     }
 
-    /// Records whether this player is the node's authority while the node is unowned.
-    pub(crate) fn set_governed(&mut self, is_governed: bool) {
-        let stands_in = is_governed && self.follows_host();
-        if let Some(binding) = &mut self.binding {
-            binding.ownership.set_stands_in(stands_in);
-        }
+    /// Records who the authority is while the node is unowned. Returns the previous one.
+    pub(crate) fn set_stand_in(&mut self, player: PlayerId, me: PlayerId) -> Option<PlayerId> {
+        let stands_in = player == me && me != PlayerId::SERVER && self.has_plain_stream();
+        let binding = self.binding.as_mut()?;
+        binding.ownership.set_stands_in(stands_in);
+        Some(std::mem::replace(&mut binding.stand_in, player))
     }
 
-    /// The player who streams the node, given the host that streams unowned nodes, if any.
-    pub(crate) fn sender(&self, host: impl FnOnce() -> PlayerId) -> Option<PlayerId> {
-        let sender = self.ownership()?.sender();
-        Some(if sender == PlayerId::SERVER && self.follows_host() {
-            host()
-        } else {
-            sender
+    /// The player who streams the node, if it is bound.
+    pub(crate) fn sender(&self) -> Option<PlayerId> {
+        let binding = self.binding()?;
+        Some(match binding.ownership.sender() {
+            PlayerId::SERVER if self.has_plain_stream() => binding.stand_in,
+            sender => sender,
         })
     }
 
     /// Whether the node is bound, and this player's next write will have access to it.
     pub(crate) fn is_writable_by(&self, me: Proposer<'_>) -> bool {
         let policy = self.config().policy;
-        self.ownership().is_some_and(|ownership| {
-            me.has_access(policy.write, policy, ownership.expected_owner(me.player))
+        self.binding().is_some_and(|binding| {
+            let owner = match binding.ownership.expected_owner(me.player) {
+                PlayerId::SERVER if binding.stand_in == me.player => me.player,
+                owner => owner,
+            };
+            me.has_access(policy.write, policy, owner)
         })
     }
 

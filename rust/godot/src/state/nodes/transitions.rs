@@ -62,6 +62,8 @@ pub(crate) struct ReturnedScene {
 /// A `SyncedNode` that left the tree in this frame.
 #[derive(Debug)]
 pub(crate) struct Departure {
+    /// The last values of this player's streams that the leader will not confirm by itself.
+    pub last_values: Vec<(PropertyId, Value)>,
     pub id: NodeId,
     pub node: InstanceId,
     pub root: Option<Gd<Node>>,
@@ -88,6 +90,8 @@ pub(crate) struct Departure {
 /// The original location of a scene node.
 #[derive(Debug)]
 pub(crate) struct HomeLocation {
+    /// The instance of the level around the node.
+    pub level: Option<InstanceId>,
     /// The path below the tree's root.
     pub path: String,
     /// The scenes whose files may contain the node, as `(root path, file)` pairs. The outermost

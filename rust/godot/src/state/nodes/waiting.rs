@@ -6,7 +6,10 @@ use std::{
     ops::Bound,
 };
 
-use synced_protocol::{id::NodeId, mutation::ParentRef};
+use synced_protocol::{
+    id::NodeId,
+    mutation::{ParentRef, Spawn},
+};
 
 use super::{
     outdated::OutdatedNodes,
@@ -24,11 +27,10 @@ pub(crate) struct WaitingNodes {
     parentless: BTreeSet<NodeId>,
     /// Despawned parts of spawned scenes, which are removed with their scene's root.
     postponed_parts: BTreeSet<NodeId>,
-    /// Nodes whose scene was unloaded locally, but which are still in the session.
-    ending: BTreeSet<NodeId>,
-    /// Nodes whose scene was unloaded by the host but is still loaded locally, in two batches:
-    /// `[newer, older]`. This player redeclares them unless another player does so first.
-    ended: [Vec<NodeId>; 2],
+    /// Nodes whose removal this player has proposed, each with the declaration that follows it.
+    ending: BTreeMap<NodeId, Option<Box<Spawn>>>,
+    /// Scene nodes that still show a round that has ended.
+    ended: BTreeSet<NodeId>,
     /// The original locations of despawned scene nodes.
     away: BTreeMap<NodeId, HomeLocation>,
     /// The despawned scene nodes that are scheduled to be restored, by path.
@@ -45,6 +47,8 @@ pub(crate) struct WaitingNodes {
     /// On the host: the nodes that a guest has added and that are not bound yet, each with its
     /// declared parent.
     unchecked: BTreeMap<NodeId, ParentRef>,
+    /// The nodes that were vacant, and whose settings and saved values need no such check.
+    renewed: BTreeSet<NodeId>,
     /// Pooled scenes that are back in the tree and must be proposed.
     returned: Vec<ReturnedScene>,
     /// Nodes that have lost their carrier and are waiting for their new transform.
@@ -140,35 +144,52 @@ impl WaitingNodes {
 
     /// Records that this player has proposed removing these nodes along with their scene.
     pub(crate) fn begin_ending(&mut self, nodes: &[NodeId]) {
-        self.ending.extend(nodes);
+        for &id in nodes {
+            self.finish_ending(id);
+            self.ending.insert(id, None);
+        }
     }
 
     pub(crate) fn is_ending(&self, id: NodeId) -> bool {
-        self.ending.contains(&id)
+        self.ending.contains_key(&id)
     }
 
-    pub(crate) fn finish_ending(&mut self, id: NodeId) {
-        self.ending.remove(&id);
+    pub(crate) fn has_ending(&self) -> bool {
+        !self.ending.is_empty()
     }
 
-    /// Records that the host has unloaded the scene of a node that is still loaded locally.
+    /// Records the declaration that replaces a node, if that node is ending.
+    pub(crate) fn set_successor(&mut self, spawn: Spawn) {
+        if let Some(successor) = self.ending.get_mut(&spawn.node) {
+            *successor = Some(Box::new(spawn));
+        }
+    }
+
+    /// Keeps a node with a successor out of the binding passes until it has ended, because the end
+    /// of a large level takes many frames.
+    pub(crate) fn await_end(&mut self, id: NodeId) {
+        if !matches!(self.ending.get(&id), Some(Some(_))) {
+            self.queue_binding(id);
+        }
+    }
+
+    /// Returns the declaration that replaces the node, and schedules its binding.
+    pub(crate) fn finish_ending(&mut self, id: NodeId) -> Option<Box<Spawn>> {
+        let successor = self.ending.remove(&id)??;
+        self.queue_binding(id);
+        Some(successor)
+    }
+
     pub(crate) fn add_ended(&mut self, id: NodeId) {
-        self.ended[0].push(id);
+        self.ended.insert(id);
     }
 
-    /// Takes the nodes that [`Self::add_ended`] added before the previous call to this method.
-    pub(crate) fn take_overdue(&mut self) -> Vec<NodeId> {
-        let [newer, older] = &mut self.ended;
-        mem::replace(older, mem::take(newer))
+    pub(crate) fn is_ended(&self, id: NodeId) -> bool {
+        self.ended.contains(&id)
     }
 
-    pub(crate) fn has_ended(&self) -> bool {
-        self.ended.iter().any(|batch| !batch.is_empty())
-    }
-
-    /// Takes all nodes that [`Self::add_ended`] has added.
     pub(crate) fn take_ended(&mut self) -> BTreeSet<NodeId> {
-        mem::take(&mut self.ended).into_iter().flatten().collect()
+        mem::take(&mut self.ended)
     }
 
     pub(crate) fn remember_home(&mut self, id: NodeId, location: HomeLocation) {
@@ -255,6 +276,14 @@ impl WaitingNodes {
         self.unchecked.insert(id, parent);
     }
 
+    pub(crate) fn mark_renewed(&mut self, id: NodeId) {
+        self.renewed.insert(id);
+    }
+
+    pub(crate) fn take_renewed(&mut self, id: NodeId) -> bool {
+        self.renewed.remove(&id)
+    }
+
     pub(crate) fn is_unchecked(&self, id: NodeId) -> bool {
         self.unchecked.contains_key(&id)
     }
@@ -297,6 +326,7 @@ impl WaitingNodes {
         self.postponed_parts.remove(&id);
         self.unloaded.remove(&id);
         self.unchecked.remove(&id);
+        self.renewed.remove(&id);
         self.outdated.remove(id);
     }
 }

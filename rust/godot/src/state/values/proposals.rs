@@ -1,12 +1,16 @@
 //! This player's pending proposals and their optimistic changes.
 
-use std::collections::{HashMap, VecDeque, hash_map::Entry};
+use std::{
+    collections::{HashMap, VecDeque, hash_map::Entry},
+    ops::RangeInclusive,
+};
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Mutation, Transaction},
     simulation::SimulationClaim,
     view::Grip,
+    whereabouts::SceneKey,
 };
 
 use super::synced_property::PropertyKey;
@@ -33,7 +37,7 @@ pub(crate) enum OptimisticChange {
     GiveAway(NodeId),
     /// This player claims the simulation of an unowned body.
     Simulate(NodeId, SimulationClaim),
-    /// Confirms the resting pose of a body.
+    /// Confirms the resting pose of a body, or the last values of an unloaded node.
     Rest(NodeId),
     /// Changes nothing. Its answer shows that the commits from the time of a stall have arrived.
     CatchUp,
@@ -50,6 +54,10 @@ pub(crate) enum OptimisticChange {
     FreedBelow(NodeId),
     /// This player, the host, ends the node's scene.
     EndScene(NodeId),
+    /// This player ends a level's round, and does not show these nodes until that is decided.
+    EndRound(SceneKey, Box<[NodeId]>),
+    /// Declares a node again, so that a spawn below it does not depend on a round that may end.
+    Anchor(NodeId),
     Call(NodeId),
     /// A call of an authority-only method that only other players receive.
     AuthorityCall(NodeId, Box<str>),
@@ -99,6 +107,8 @@ impl OptimisticChange {
                 | Self::Contacts
                 | Self::Kick
                 | Self::EndScene(_)
+                | Self::EndRound(..)
+                | Self::Anchor(_)
                 | Self::EffectEnd(_)
                 | Self::Locate
                 | Self::LeaveHand(..)
@@ -121,6 +131,7 @@ impl OptimisticChange {
             | Self::Despawn(node)
             | Self::FreedBelow(node)
             | Self::EndScene(node)
+            | Self::Anchor(node)
             | Self::Call(node)
             | Self::AuthorityCall(node, _)
             | Self::Visibility(node)
@@ -132,6 +143,7 @@ impl OptimisticChange {
             | Self::Whereabouts
             | Self::Kick
             | Self::Locate
+            | Self::EndRound(..)
             | Self::LeaveHand(..) => NodeId(u64::MAX),
         }
     }
@@ -167,8 +179,8 @@ impl Proposal {
 #[derive(Debug, Default)]
 pub(crate) struct PendingProposals {
     queue: VecDeque<(ClientSeq, Vec<OptimisticChange>)>,
-    /// The number of queued changes per node, so that queries about other nodes skip the queue.
-    counts: HashMap<NodeId, u32>,
+    /// The number of queued changes per node, and the proposals among which they are.
+    counts: HashMap<NodeId, (u32, RangeInclusive<ClientSeq>)>,
     /// The last proposal for which `transaction_decided` was emitted.
     decided: Option<ClientSeq>,
 }
@@ -176,7 +188,8 @@ pub(crate) struct PendingProposals {
 impl PendingProposals {
     pub(crate) fn push(&mut self, seq: ClientSeq, changes: Vec<OptimisticChange>) {
         for change in &changes {
-            *self.counts.entry(change.node()).or_default() += 1;
+            let (count, span) = self.counts.entry(change.node()).or_insert((0, seq..=seq));
+            (*count, *span) = (*count + 1, *span.start()..=seq);
         }
         self.queue.push_back((seq, changes));
     }
@@ -188,8 +201,8 @@ impl PendingProposals {
         let changes = resolved.map(|(_, changes)| changes).unwrap_or_default();
         for change in &changes {
             if let Entry::Occupied(mut count) = self.counts.entry(change.node()) {
-                *count.get_mut() -= 1;
-                if *count.get() == 0 {
+                count.get_mut().0 -= 1;
+                if count.get().0 == 0 {
                     count.remove();
                 }
             }
@@ -259,7 +272,15 @@ impl PendingProposals {
     }
 
     fn any(&self, node: NodeId, is_wanted: impl Fn(&OptimisticChange) -> bool) -> bool {
-        let mut changes = self.queue.iter().flat_map(|(_, changes)| changes);
-        self.has_node(node) && changes.any(|change| change.node() == node && is_wanted(change))
+        let Some((_, span)) = self.counts.get(&node) else {
+            return false;
+        };
+        let first = self.queue.partition_point(|(seq, _)| seq < span.start());
+        let within = self
+            .queue
+            .range(first..)
+            .take_while(|(seq, _)| span.contains(seq));
+        let mut changes = within.flat_map(|(_, changes)| changes);
+        changes.any(|change| change.node() == node && is_wanted(change))
     }
 }

@@ -220,6 +220,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         Mutation::Unban { .. } => write!(text, "lifts bans"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
         Mutation::Locate { .. } => write!(text, "reports locations"),
+        Mutation::EndRound(_) => write!(text, "restarts a level"),
         Mutation::SetWhereabouts(_) => write!(text, "reports its level"),
         Mutation::EndScene { .. } => write!(text, "ends a scene"),
         Mutation::InRoom(part) => write!(text, "changes the room {:?}", part.room),

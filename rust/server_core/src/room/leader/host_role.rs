@@ -42,6 +42,15 @@ impl HostRole {
         self.review_at
     }
 
+    pub(super) const fn host(&self) -> PlayerId {
+        self.host
+    }
+
+    /// Whether a player's game can be expected to run.
+    pub(super) fn is_available(&self, player: PlayerId, registry: &PlayerRegistry) -> bool {
+        registry.is_connected(player) && !self.away.contains(&player)
+    }
+
     pub(super) fn set_away(&mut self, player: PlayerId, is_away: bool) {
         if is_away {
             self.away.insert(player);

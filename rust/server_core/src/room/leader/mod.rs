@@ -4,6 +4,7 @@ mod applicant;
 mod between_rooms;
 mod game_server;
 mod host_role;
+mod levels;
 mod registry;
 mod seat;
 mod touches;
@@ -28,13 +29,14 @@ use synced_world::{Node, World, resolve_additions};
 use self::{
     applicant::Applicant,
     host_role::HostRole,
+    levels::AbsentAuthorities,
     registry::{Client, PlayerRegistry},
     seat::GameServerSeat,
     touches::RecentTouches,
     waiting::{Request, WaitList},
 };
 use super::{
-    context::{LeaderContext, append},
+    context::{LeaderContext, append, commit_final_values},
     io::{RoomIo, network_of},
     kicks,
     tally::reserve_growth,
@@ -54,6 +56,7 @@ const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
 pub(super) struct LeaderState {
     registry: PlayerRegistry,
     host_role: HostRole,
+    authorities: AbsentAuthorities,
     seat: GameServerSeat,
     touches: RecentTouches,
     sequences: BTreeMap<PlayerId, ProposalSequence>,
@@ -85,6 +88,7 @@ impl LeaderState {
         Self {
             registry: PlayerRegistry::from_world(world, leaves_at),
             host_role: HostRole::new(world, now),
+            authorities: AbsentAuthorities::default(),
             seat: GameServerSeat::new(world, now),
             touches: RecentTouches::default(),
             sequences,
@@ -103,6 +107,7 @@ impl LeaderState {
         earliest([
             self.grace_timers.deadline(),
             self.host_role.deadline(),
+            self.authorities.deadline(),
             self.seat.deadline(),
             self.review_at,
         ])
@@ -366,8 +371,11 @@ impl LeaderState {
             tracing::info!(player = player.0, before = from.0, "host changed");
             // The previous host continues to send the values of its own nodes.
             commit_final_values(from, |node| node.owner() != from, context);
+            levels::before_host_change(player, context);
             append(Change::HostChanged { player }, context);
         }
+        self.authorities
+            .review(&self.host_role, &self.registry, context);
     }
 
     fn propose(
@@ -447,7 +455,7 @@ impl LeaderState {
         let checked = rules.check_request(world, player, &transaction);
         match checked
             .and_then(|()| resolve_additions(world, player, &mut transaction))
-            .and_then(|()| rules.check_ending(world, player, &transaction, is_persistent))
+            .and_then(|()| rules.check_ending(world, player, &mut transaction, is_persistent))
             .and_then(|()| self.touches.decide(now, world, player, &mut transaction))
             .and_then(|()| rules.admit(now, world, queued, player, seq.0, &mut transaction))
             .and_then(|()| reserve_growth(player, network, &transaction, context))
@@ -455,6 +463,7 @@ impl LeaderState {
             Ok(()) => {
                 self.mark_appended(player, seq);
                 self.touches.record(player, &transaction, context);
+                levels::before_proposal(player, &transaction, context);
                 append(
                     Change::Transaction {
                         player,
@@ -558,7 +567,12 @@ impl LeaderState {
             node.owner() != player || node.policy().on_owner_left != OnOwnerLeft::Despawn
         };
         commit_final_values(player, outlives, context);
-        if let Some(player) = self.host_role.on_left(player, &self.registry) {
+        let was_host = self.host_role.host() == player;
+        let better_host = self.host_role.on_left(player, &self.registry);
+        if was_host {
+            levels::before_host_change(self.host_role.host(), context);
+        }
+        if let Some(player) = better_host {
             append(Change::HostChanged { player }, context);
         }
         append(Change::PlayerLeft { player }, context);
@@ -585,25 +599,6 @@ fn expected_networks(
     expected
         .filter(move |it| Some(it.identity) != identity)
         .map(|it| it.network)
-}
-
-/// Commits the last live values of a player's nodes for which `is_wanted` holds.
-fn commit_final_values(
-    player: PlayerId,
-    is_wanted: impl Fn(&Node) -> bool,
-    context: &mut LeaderContext<'_, '_>,
-) {
-    let (world, log) = (context.world, &*context.log);
-    let last_entry_before = |stamp| {
-        log.last_in_flight_before(stamp)
-            .unwrap_or(world.log_index())
-    };
-    for values in context
-        .live
-        .final_values(player, is_wanted, world, last_entry_before)
-    {
-        append(Change::FinalValues { player, values }, context);
-    }
 }
 
 /// The leader's progress through the proposals of one player.

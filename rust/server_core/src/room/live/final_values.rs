@@ -1,7 +1,7 @@
-//! Collects the last live values of a player who leaves.
+//! Collects the last live values of a player who leaves the room or a level.
 //!
 //! Live values are not in the log, so clients that missed a datagram disagree on them. The leader
-//! therefore commits its own copy of the values before it removes the player.
+//! therefore commits its own copy of the values before the stream gets another sender.
 
 use synced_protocol::{
     id::{LogIndex, PlayerId},
@@ -10,7 +10,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_world::{Node, World};
+use synced_world::{Node, Player, World};
 
 use super::values::LiveValues;
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
@@ -36,8 +36,8 @@ pub(super) fn streamed_by(
         .collect()
 }
 
-/// Returns the values of the player's nodes for which `is_wanted` holds. Bodies are left out,
-/// because another player continues to simulate them.
+/// Returns the values of the player's nodes for which `is_wanted` holds. A body is left out if
+/// another player has its level open, because that player continues it from its stream.
 pub(super) fn owned_by(
     player: PlayerId,
     is_wanted: impl Fn(&Node) -> bool,
@@ -45,9 +45,21 @@ pub(super) fn owned_by(
     values: &LiveValues,
     last_entry_before: impl Fn(Micros) -> LogIndex,
 ) -> Vec<Vec<FinalValue>> {
-    let nodes = world
-        .nodes()
-        .filter(|node| world.owns(player, node) && !node.is_body() && is_wanted(node));
+    let ends = |node: &Node| {
+        let has_it = |other: &Player| {
+            other
+                .whereabouts()
+                .is_none_or(|report| report.scene(node.round().level).is_some())
+        };
+        if !node.is_body() {
+            return world.is_sender(player, node);
+        }
+        [node.owner(), node.simulator().player].contains(&player)
+            && !world
+                .players()
+                .any(|(id, other)| id != player && has_it(other))
+    };
+    let nodes = world.nodes().filter(|node| is_wanted(node) && ends(node));
     let entries = nodes
         .flat_map(|node| values.of_node(node.id()))
         .map(|entry| FinalValue {

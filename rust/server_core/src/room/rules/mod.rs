@@ -135,24 +135,29 @@ impl ActiveRules {
         })
     }
 
-    /// Keeps a mere host from ending a level whose state must last. Its nodes would return with
-    /// their first values, which would refill balances and undo what mods have decided.
+    /// Lets only a level's restart reset a world whose state must last. Any player can leave a
+    /// level empty, and that would undo what mods have decided.
     pub(super) fn check_ending(
         &self,
         world: &World,
         player: PlayerId,
-        request: &Transaction,
+        request: &mut Transaction,
         is_persistent: bool,
     ) -> Result<(), Rejection> {
-        let ended = request.steps.iter().find_map(|step| match step {
-            Mutation::EndScene { nodes } => nodes.first(),
-            _ => None,
-        });
-        let refused = ended.filter(|_| {
-            (is_persistent || self.has_game_rules() || self.has_balances())
-                && !world.player(player).is_some_and(Player::hosts)
-        });
-        refused.map_or(Ok(()), |node| Err(Rejection::ServerOnly(*node)))
+        let is_lasting = || {
+            (is_persistent || self.has_game_rules() || self.has_balances()) && !world.is_hosted()
+        };
+        let hosts = || world.player(player).is_some_and(Player::hosts);
+        match request.steps.as_mut_slice() {
+            [Mutation::SetWhereabouts(report)] => {
+                report.keeps_levels = report.keeps_levels && hosts() || is_lasting()
+            }
+            [Mutation::EndRound(round)] if round.level.is_nested() && is_lasting() => {
+                return Err(Rejection::ServerOnly(NodeId::ROOT));
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     /// Decides whether a transaction may enter the log. `queued` is the number of changes that are

@@ -182,6 +182,7 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_) => {
                 return Err(Rejection::TooLarge(Limit::Steps));

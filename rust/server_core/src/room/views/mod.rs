@@ -263,6 +263,17 @@ impl Views {
             let players = effects
                 .iter()
                 .flat_map(|effect| players_with_new_sight(effect, former_host));
+            if effects.iter().any(|effect| {
+                matches!(
+                    effect,
+                    Effect::LevelChanged {
+                        is_handed_over: true,
+                        ..
+                    }
+                )
+            }) {
+                self.invalidate(io.now);
+            }
             let is_team_change = matches!(update.cause, Cause::Proposal { .. });
             for player in players.flatten().collect::<BTreeSet<_>>() {
                 outdated.extend(self.exposures.outdated_for(player, is_team_change, world));

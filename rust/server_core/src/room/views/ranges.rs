@@ -165,6 +165,19 @@ impl Units {
                 }
             }
         }
+        // An authority moves the nodes of its level for players who are anywhere in it.
+        if world
+            .levels()
+            .any(|(_, level)| level.authority == seeker.player)
+        {
+            *work += self.len();
+            let led = self.cells.keys().filter(|unit| {
+                world
+                    .node(**unit)
+                    .is_some_and(|node| world.is_sender(seeker.player, node))
+            });
+            led.for_each(|unit| _ = found.entry(*unit).or_insert(f32::MAX));
+        }
         found.extend(held.filter_map(|node| Some((exposures.get(node).unit?, 0.0))));
         *work += found.len() + self.unplaced.len();
         self.add_dependents(seeker.player, &mut found, exposures, world);
@@ -236,7 +249,7 @@ impl Units {
 
 impl Place {
     fn of(node: &Node) -> Option<Self> {
-        let Some(Location::At(position)) = node.location() else {
+        let Some(Location::At(position) | Location::Left(position, _)) = node.location() else {
             return None;
         };
         Some(Self {

@@ -76,6 +76,7 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
         | Change::TokenUsed { .. }
         | Change::PlayerReturned { .. }
         | Change::HostChanged { .. }
+        | Change::AuthorityChanged { .. }
         | Change::Restore { .. }
         | Change::BetweenRooms(_) => {}
     }
@@ -130,6 +131,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         Mutation::InRoom(_)
         | Mutation::SetTeam { .. }
         | Mutation::SetWhereabouts(_)
+        | Mutation::EndRound(_)
         | Mutation::SetMuted { .. }
         | Mutation::Kick { .. }
         | Mutation::Unban { .. } => {}
@@ -326,6 +328,7 @@ fn policy() -> impl Strategy<Value = Policy> {
             on_owner_left,
             players_can_despawn,
             visibility: Default::default(),
+            saved: 0,
         },
     )
 }

@@ -37,6 +37,7 @@ pub const OPEN: Policy = Policy {
     on_owner_left: OnOwnerLeft::Release,
     players_can_despawn: true,
     visibility: Visibility::OPEN,
+    saved: 0,
 };
 pub const OWNED: Policy = Policy {
     write: Access::Owner,
@@ -45,6 +46,7 @@ pub const OWNED: Policy = Policy {
     on_owner_left: OnOwnerLeft::Release,
     players_can_despawn: true,
     visibility: Visibility::OPEN,
+    saved: 0,
 };
 
 /// A world and its log.

@@ -52,6 +52,7 @@ impl Siege {
             audience: None,
             location: None,
             is_gift: false,
+            round: Default::default(),
         };
         let per_part = (MAX_NODE_MEMORY_BYTES / 4 / node(0).memory_bytes()).max(1);
         for first in (0..count).step_by(per_part) {

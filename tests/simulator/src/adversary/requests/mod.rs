@@ -20,7 +20,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
     view::{Location, Team, Visibility, VisibilityChange},
-    whereabouts::{Destination, LevelText, SceneKey, Whereabouts},
+    whereabouts::{Destination, LevelText, OpenScene, Round, SceneKey, Whereabouts},
 };
 use synced_testbed::{
     Random,
@@ -335,12 +335,25 @@ impl<'a> Requests<'a> {
 
     fn level_report(&mut self) -> Mutation {
         let name = self.random.pick(&["Main", "Cellar"]);
+        if self.random.chance(0.2) {
+            return Mutation::EndRound(Round {
+                level: SceneKey::of(name),
+                number: self.random.pick(&[Round::UNKNOWN, 1, u64::MAX]),
+            });
+        }
         Mutation::SetWhereabouts(Box::new(Whereabouts {
             level: SceneKey::of(name),
-            scenes: vec![SceneKey::of(name)],
+            scenes: vec![OpenScene {
+                round: Round {
+                    level: SceneKey::of(name),
+                    number: u64::MAX,
+                },
+                ..OpenScene::default()
+            }],
             destination: Destination {
                 number: self.random.below(3) as u32,
                 file: LevelText::new(name),
+                ends: Default::default(),
             },
             ..Whereabouts::default()
         }))

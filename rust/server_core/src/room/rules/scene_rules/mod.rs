@@ -91,6 +91,14 @@ impl SceneRules {
     /// Indexes the rules of an exported file.
     #[must_use]
     pub fn new(mut file: SceneRulesFile) -> Self {
+        // A new round must not refill a balance.
+        for node in file.scenes.values_mut().flat_map(|scene| &mut scene.nodes) {
+            let balances = (0..u64::BITS)
+                .zip(&node.properties)
+                .filter(|(_, property)| file.balances.contains(&property.path));
+            node.policy.saved =
+                balances.fold(node.policy.saved, |mask, (index, _)| mask | 1 << index);
+        }
         let spawnable: HashMap<_, Arc<[NodeRules]>> = file
             .scenes
             .iter()

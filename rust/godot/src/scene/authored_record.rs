@@ -1,0 +1,54 @@
+//! Records the state that a scene's own node has before a session changes it.
+
+use godot::prelude::*;
+use synced_protocol::id::NodeId;
+
+use crate::{
+    engine::{pose, property::PropertyTarget, raw::EngineValue, variant},
+    state::{AuthoredNode, AuthoredValue, SessionHandle},
+};
+
+/// Records the state of a scene node, unless that was done in this session. Runs getters.
+pub(super) fn record(session: &SessionHandle, id: NodeId) -> Option<()> {
+    let (mut authored, properties) = session.with(|state| {
+        let node = state.scene.alive(id)?;
+        if node.spawned_with().is_some()
+            || !state.authored.lacks(node.handle())
+            || state.view.is_outside(id)
+        {
+            return None;
+        }
+        let parent = node.root().get_parent().filter(|it| it.is_inside_tree())?;
+        let authored = AuthoredNode {
+            node: node.handle().clone(),
+            root: node.root().clone(),
+            parent_path: parent.get_path(),
+            parent,
+            index: node.root().get_index(),
+            transform: Variant::nil(),
+            visibility: node.handle().class().audience().visibility,
+            values: Vec::new(),
+        };
+        Some((authored, node.config().properties.clone()))
+    })?;
+    authored.transform = authored.root.get("transform");
+    let values = properties
+        .iter()
+        .enumerate()
+        .filter_map(|(index, (path, _))| {
+            let target = PropertyTarget::resolve(&authored.root, path).ok()?;
+            let local = target.read()?;
+            let value = session.with(|state| variant::to_value(&local, &state.directory));
+            Some(AuthoredValue {
+                index,
+                target,
+                is_global: pose::is_global(path),
+                value: value
+                    .map_err(|_| variant::detached(&local, EngineValue::default).into_owned()),
+                last: None,
+            })
+        });
+    authored.values = values.collect();
+    session.with(|state| state.authored.insert(authored));
+    Some(())
+}

@@ -1,0 +1,92 @@
+//! Confirms the last values of the streams that end because this game has unloaded their scene.
+//!
+//! The leader does that for a level's bodies and unowned nodes, and for a player who leaves.
+
+use synced_physics::BodyOffset;
+use synced_protocol::{
+    id::{NodeId, PlayerId, PropertyId},
+    mutation::Mutation,
+    value::{BodyState, Value},
+};
+
+use crate::{
+    engine::variant,
+    state::{OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
+};
+
+/// Returns the unconfirmed values that this player streams for a node that is leaving the tree.
+pub(super) fn collect(state: &SessionState, id: NodeId) -> Option<Vec<(PropertyId, Value)>> {
+    let node = state
+        .scene
+        .get(id)
+        .filter(|node| node.is_streamed_by(state.connection.me()))?;
+    let values = (0..)
+        .map(PropertyId)
+        .zip(node.binding()?.properties())
+        .filter_map(|(index, property)| {
+            let live = property
+                .live()
+                .filter(|live| !live.is_settled() && !property.is_body())?;
+            let value = variant::to_value(&live.last_value(), &state.directory).ok()?;
+            (value != Value::Nil).then_some((index, value))
+        });
+    Some(values.collect())
+}
+
+/// Lets the next instance of a scene begin with the result of [`collect`], even if that is loaded
+/// before the values are confirmed.
+pub(super) fn keep(
+    state: &mut SessionState,
+    node: NodeId,
+    values: &[(PropertyId, Value)],
+) -> Option<()> {
+    for &(property, ref value) in values {
+        let version = *state
+            .replicated
+            .get(node)?
+            .versions()
+            .get(usize::from(property.0))?;
+        state
+            .replicated
+            .value_mut(PropertyKey { node, property })?
+            .replace(value.clone(), version);
+    }
+    Some(())
+}
+
+/// Proposes the result of [`collect`], before the node is released.
+pub(super) fn propose(
+    state: &mut SessionState,
+    node: NodeId,
+    values: &[(PropertyId, Value)],
+) -> Option<()> {
+    let known = state.replicated.get(node).filter(|_| !values.is_empty())?;
+    if known.owner() == PlayerId::SERVER && state.roots.file_of(known.round().level).is_none() {
+        return None;
+    }
+    let step = Mutation::SetProperties {
+        node,
+        properties: values.to_vec(),
+    };
+    state
+        .propose(Proposal::new(step, OptimisticChange::Rest(node)))
+        .map(drop)
+}
+
+/// Moves a body that was just bound to where its last player has left it. Runs scripts.
+pub(super) fn show_pose(session: &SessionHandle, id: NodeId) -> Option<()> {
+    let (mut body, (position, rotation)) = session.with(|state| {
+        let pose = state.replicated.get(id)?.location()?.left_pose()?;
+        Some((state.scene.alive(id)?.body()?.engine_body(), pose))
+    })?;
+    let from = body.state();
+    body.jump(&BodyOffset::between(
+        &from,
+        &BodyState {
+            position,
+            rotation,
+            ..from
+        },
+    ));
+    Some(())
+}

@@ -1,0 +1,157 @@
+//! Removes the nodes of a round that has ended.
+
+use std::collections::BTreeSet;
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::{Origin, Policy, Rejection},
+    whereabouts::{Round, SceneKey},
+};
+
+use crate::{
+    despawn::{Fate, Tombstones, despawn},
+    effect::Effect,
+    node::Node,
+    permissions::Proposer,
+    shares::Amount,
+    tree::Tree,
+};
+
+/// Hashing this many bytes of paths counts as one touched node.
+const HASHED_BYTES_PER_NODE: usize = 1_024;
+
+/// The end of a level's rounds, or of a nested scene.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RoundEnd<'a> {
+    /// The scene, and the last round that ends.
+    pub(crate) last: Round,
+    /// The level that contains the scene.
+    pub(crate) level: SceneKey,
+    /// The nodes that need a role which this host lacks stay as they are.
+    pub(crate) host: Proposer<'a>,
+}
+
+impl RoundEnd<'_> {
+    /// Removes the nodes, children first. An authored node that cannot go becomes
+    /// [vacant](Round::VACANT).
+    pub(crate) fn run(self, tree: &mut Tree, effects: &mut Vec<Effect>) -> Result<(), Rejection> {
+        for top in self.tops(tree)? {
+            tree.touch(1)?;
+            let nodes = tree.subtree(top)?.nodes;
+            self.end_scenes(&nodes, tree, effects)?;
+            for node in nodes.into_iter().rev() {
+                self.end_authored(node, tree, effects)?;
+            }
+        }
+        tree.visit(tree.count_tombstones())?;
+        let returning = tree
+            .tombstones(NodeId(0)..)
+            .filter(|node| tree.tombstone(*node).level == self.last.level);
+        for node in returning.collect::<Vec<_>>() {
+            tree.clear_tombstone(node);
+            effects.push(Effect::Despawned { node });
+        }
+        Ok(())
+    }
+
+    /// Returns the topmost nodes that are in the scene now. Those that were carried out stay.
+    fn tops(self, tree: &mut Tree) -> Result<Vec<NodeId>, Rejection> {
+        let mut stack: Vec<_> = tree.tops_of(self.level).map(|id| (id, 0)).collect();
+        let (mut tops, mut path) = (Vec::new(), String::new());
+        let mut hashed_bytes = 0;
+        while let Some((id, anchor_length)) = stack.pop() {
+            let node = tree.get(id)?;
+            path.truncate(anchor_length);
+            let mut names = node
+                .parent()
+                .path
+                .split_terminator('/')
+                .chain([node.name()]);
+            let is_inside = names.any(|name| {
+                path.extend([if path.is_empty() { "" } else { "/" }, name]);
+                hashed_bytes += path.len();
+                SceneKey::of(&path) == self.last.level
+            });
+            let is_below = names.next().is_some();
+            drop(names);
+            // A spawned scene lasts until it is despawned, or the scene around it ends.
+            if is_inside && (is_below || id.is_derived()) {
+                tops.push(id);
+            } else if !is_inside && node.origin() == Origin::Authored {
+                stack.extend(tree.children(id).map(|child| (child, path.len())));
+            }
+            tree.touch(hashed_bytes / HASHED_BYTES_PER_NODE)?;
+            hashed_bytes %= HASHED_BYTES_PER_NODE;
+        }
+        Ok(tops)
+    }
+
+    /// Despawns the spawned scenes among `nodes`. Parents go first, so that a node that stays is
+    /// detached only once.
+    fn end_scenes(
+        self,
+        nodes: &[NodeId],
+        tree: &mut Tree,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let saved_parts = nodes
+            .iter()
+            .filter_map(|id| tree.node(*id))
+            .filter(|node| node.id().is_part() && node.policy().saved != 0);
+        let saved_scenes: BTreeSet<_> = saved_parts.map(Node::home).collect();
+        let fate = |node: &Node| match node.origin() {
+            Origin::Part => Fate::GoesUnlessCarried,
+            _ if !self.covers(node)
+                || self.is_needed(node)
+                || saved_scenes.contains(&node.id()) =>
+            {
+                Fate::Stays
+            }
+            _ => Fate::Goes,
+        };
+        for &id in nodes.iter().filter(|id| !id.is_derived()) {
+            if tree.node(id).map(fate) == Some(Fate::Goes) {
+                despawn(tree, id, Tombstones::Omit, Amount::default(), fate, effects)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn end_authored(
+        self,
+        id: NodeId,
+        tree: &mut Tree,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let Some(node) = tree
+            .node(id)
+            .filter(|node| node.origin() == Origin::Authored && self.covers(node))
+        else {
+            return Ok(());
+        };
+        if !self.is_needed(node) && tree.children(id).next().is_none() {
+            tree.remove(id);
+            effects.push(Effect::Despawned { node: id });
+        } else if !node.round().is_vacant() {
+            tree.replace(node.vacated()?)?;
+            effects.push(Effect::Reshaped { node: id });
+        }
+        Ok(())
+    }
+
+    /// Whether a node has saved properties, or belongs to the next round.
+    fn is_needed(self, node: &Node) -> bool {
+        let Round { level, number } = node.round();
+        node.policy().saved != 0 || (level, number) == (self.last.level, self.last.number + 1)
+    }
+
+    fn covers(self, node: &Node) -> bool {
+        let policy = node.policy();
+        // Otherwise a player could reset any node by carrying it into a level of its own.
+        let is_litter =
+            !node.id().is_derived() && node.owner() == PlayerId::SERVER && policy.follows_level();
+        ([self.level, SceneKey::NONE].contains(&node.round().level) || is_litter)
+            && policy.saved != Policy::SAVED_NODE
+            && self.host.governs(policy)
+    }
+}

@@ -1,0 +1,220 @@
+//! Checks rounds and authorities after each entry, with its own record of the spawns.
+
+use std::collections::BTreeMap;
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    message::Change,
+    mutation::{Mutation, Rejection, Spawn},
+    whereabouts::{Round, SceneKey},
+};
+use synced_world::World;
+
+use super::visitor::{level_of, levels};
+use crate::checker::{Invariant, Violation, ensure};
+
+/// Follows the log of a room in which [visitors](super::Visitor) play.
+#[derive(Debug, Default)]
+pub struct LevelReferee {
+    before: World,
+    /// The scenes that must exist, with their rounds. A saved scene has the highest number.
+    scenes: BTreeMap<NodeId, Round>,
+    events: Vec<&'static str>,
+}
+
+impl LevelReferee {
+    /// Checks the world after an entry, which was applied unless it has a `rejection`.
+    ///
+    /// # Errors
+    /// Returns the violated invariant.
+    pub fn check(
+        &mut self,
+        change: &Change,
+        rejection: Option<Rejection>,
+        world: &World,
+    ) -> Result<(), Violation> {
+        let (player, step) = match change {
+            Change::Transaction {
+                player,
+                transaction,
+                ..
+            } => (*player, transaction.steps.first()),
+            _ => (PlayerId::SERVER, None),
+        };
+        if let Some(Mutation::Spawn(spawn)) = step
+            && !spawn.node.is_derived()
+        {
+            self.check_spawn(player, spawn, rejection)?;
+        }
+        if matches!(change, Change::AuthorityChanged { .. }) {
+            self.events.push("absent authorities");
+        }
+        for level in levels() {
+            check_authority(level, world)?;
+            self.check_round(level, player, step, world)?;
+        }
+        let present = world
+            .nodes()
+            .map(|node| node.id())
+            .filter(|id| !id.is_derived());
+        let present: Vec<_> = present.collect();
+        ensure!(
+            self.scenes.keys().eq(&present),
+            WholeRounds,
+            "{change:?} leaves {present:?} instead of {:?}",
+            self.scenes
+        );
+        self.before = world.clone();
+        Ok(())
+    }
+
+    /// The notable events so far.
+    pub fn events(&self) -> &[&'static str] {
+        &self.events
+    }
+
+    fn check_spawn(
+        &mut self,
+        player: PlayerId,
+        spawn: &Spawn,
+        rejection: Option<Rejection>,
+    ) -> Result<(), Violation> {
+        let level = level_of(spawn.parent.anchor).unwrap_or_default();
+        let current = self.before.level(level).map_or(0, |level| level.round);
+        let own = round_of(&self.before, player, level).unwrap_or(current);
+        let is_saved = spawn.policy.saved != 0;
+        if rejection.is_none() {
+            self.scenes.insert(
+                spawn.node,
+                Round {
+                    level,
+                    number: if is_saved { u64::MAX } else { own },
+                },
+            );
+        }
+        self.events
+            .extend((own > current).then_some("spawns for the next round"));
+        self.events
+            .extend((own < current).then_some("spawns for an ended round"));
+        let is_right = if own < current {
+            is_saved || rejection.is_some()
+        } else {
+            matches!(rejection, None | Some(Rejection::PlayerMissing(_)))
+        };
+        ensure!(
+            is_right,
+            WholeRounds,
+            "{} of round {own} got {rejection:?} in round {current}",
+            spawn.node
+        );
+        Ok(())
+    }
+
+    /// Checks why a round has ended or goes on, and forgets the scenes of an ended one.
+    fn check_round(
+        &mut self,
+        level: SceneKey,
+        player: PlayerId,
+        step: Option<&Mutation>,
+        world: &World,
+    ) -> Result<(), Violation> {
+        let Some(current) = self.before.level(level).map(|level| level.round) else {
+            return Ok(());
+        };
+        let (own, host) = (round_of(&self.before, player, level), self.before.host());
+        let order = self
+            .before
+            .player(host)
+            .and_then(|host| Some(host.whereabouts()?.destination.ends));
+        let is_alone = occupants(&self.before, level).eq([player]);
+        let ended = match step {
+            Some(Mutation::EndRound(round)) if round.level != level => None,
+            Some(Mutation::EndRound(round)) if round.number == Round::UNKNOWN => own
+                .filter(|_| player == host)
+                .zip(Some("restarts by a reload")),
+            Some(Mutation::EndRound(round)) if player == host || order == Some(*round) => {
+                Some((round.number.min(current + 1), "ordered restarts"))
+            }
+            Some(Mutation::SetWhereabouts(report)) if is_alone && !report.keeps_levels => {
+                match round_of(world, player, level) {
+                    None => Some((current + 1, "deserted levels")),
+                    now => (now > own.max(Some(current))).then_some((current, "lone reloads")),
+                }
+            }
+            _ => None,
+        };
+        let ended = ended.filter(|(last, _)| *last >= current);
+        let expected = ended.map_or(current, |(last, _)| last + 1);
+        let found = world.level(level).map_or(expected, |level| level.round);
+        ensure!(
+            found == expected,
+            WholeRounds,
+            "{step:?} of {player} leads to round {found} instead of {expected}"
+        );
+        if let Some((last, event)) = ended {
+            self.events.push(event);
+            self.scenes
+                .retain(|_, round| round.level != level || round.number > last);
+            let root = world
+                .nodes()
+                .find(|node| level_of(node.id()) == Some(level));
+            ensure!(
+                root.is_none_or(|root| root.round().is_vacant()),
+                WholeRounds,
+                "{root:?} outlasts its round"
+            );
+        }
+        Ok(())
+    }
+}
+
+fn check_authority(level: SceneKey, world: &World) -> Result<(), Violation> {
+    let players: Vec<_> = occupants(world, level).collect();
+    let authority = world
+        .level(level)
+        .map_or(PlayerId::SERVER, |level| level.authority);
+    let is_right = match players.as_slice() {
+        [] => authority == PlayerId::SERVER,
+        _ if players.contains(&world.host()) => authority == world.host(),
+        _ => players.contains(&authority),
+    };
+    ensure!(
+        is_right,
+        OneAuthority,
+        "{authority} is the authority of {players:?}"
+    );
+    if let Some(root) = world
+        .nodes()
+        .find(|node| level_of(node.id()) == Some(level) && !players.is_empty())
+    {
+        let senders: Vec<_> = world
+            .players()
+            .map(|(id, _)| id)
+            .filter(|id| world.may_stream(*id, root))
+            .collect();
+        ensure!(
+            senders == [authority],
+            OneAuthority,
+            "{senders:?} may stream for {authority}"
+        );
+    }
+    Ok(())
+}
+
+fn occupants(world: &World, level: SceneKey) -> impl Iterator<Item = PlayerId> {
+    world
+        .players()
+        .map(|(id, _)| id)
+        .filter(move |id| round_of(world, *id, level).is_some())
+}
+
+fn round_of(world: &World, player: PlayerId, level: SceneKey) -> Option<u64> {
+    Some(
+        world
+            .player(player)?
+            .whereabouts()?
+            .scene(level)?
+            .round
+            .number,
+    )
+}
