@@ -87,12 +87,13 @@ impl TokenBucket {
 
     /// Adopts a limit as of the last use, and fills the bucket up to `now`. Returns the tokens that
     /// it has earned but cannot hold.
+    #[inline]
     pub fn refill(&mut self, now: Micros, limit: RateLimit) -> usize {
         self.rate = limit;
         self.level = self.level.min(self.capacity());
-        let excess = self.unbounded_level_at(now).saturating_sub(self.capacity());
-        self.fill(now);
-        whole_tokens(excess)
+        let level = self.unbounded_level_at(now);
+        (self.level, self.filled_at) = (level.min(self.capacity()), self.filled_at.max(now));
+        whole_tokens(level.saturating_sub(self.level))
     }
 
     /// The number of tokens that can be taken.
@@ -132,12 +133,14 @@ impl TokenBucket {
     }
 
     /// Takes `tokens` tokens for something that has already happened. The bucket may go into debt.
+    #[inline]
     pub fn overdraw(&mut self, now: Micros, tokens: usize) {
         self.fill(now);
         self.level = self.level.saturating_sub(micro_tokens(tokens));
     }
 
     /// Returns `tokens` to the bucket, up to the burst.
+    #[inline]
     pub fn refund(&mut self, tokens: usize) {
         self.level = self
             .level
@@ -155,6 +158,7 @@ impl TokenBucket {
         self.filled_at + Micros(wait.unsigned_abs())
     }
 
+    #[inline]
     fn fill(&mut self, now: Micros) {
         self.level = self.level_at(now);
         self.filled_at = self.filled_at.max(now);
@@ -164,10 +168,12 @@ impl TokenBucket {
         self.rate.burst as i64 * TOKEN
     }
 
+    #[inline]
     fn level_at(&self, now: Micros) -> i64 {
         self.unbounded_level_at(now).min(self.capacity())
     }
 
+    #[inline]
     fn unbounded_level_at(&self, now: Micros) -> i64 {
         let elapsed = i64::try_from(now.since(self.filled_at).0).unwrap_or(i64::MAX);
         let gained = elapsed.saturating_mul(self.rate.per_second.into());
@@ -261,10 +267,12 @@ impl<K, V: Idle> Idle for Buckets<K, V> {
     }
 }
 
+#[inline]
 fn whole_tokens(level: i64) -> usize {
     usize::try_from(level.max(0) / TOKEN).unwrap_or(usize::MAX)
 }
 
+#[inline]
 fn micro_tokens(tokens: usize) -> i64 {
     i64::try_from(tokens).map_or(i64::MAX, |tokens| tokens.saturating_mul(TOKEN))
 }
