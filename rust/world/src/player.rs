@@ -7,7 +7,7 @@ use synced_protocol::{
     moderation::{ClientMarks, KnownPlayer, Rank},
     short_text::Role,
     view::Team,
-    whereabouts::Whereabouts,
+    whereabouts::{Round, Whereabouts},
 };
 
 use crate::{digest, leaky_bucket::TouchBucket};
@@ -34,6 +34,14 @@ pub struct Player {
 }
 
 impl Player {
+    /// Whether this player, as the host, has ordered the end of a round.
+    pub(crate) fn has_ordered(&self, round: Round) -> bool {
+        (self.hosts || self.host_rights)
+            && self
+                .whereabouts()
+                .is_some_and(|report| report.destination.ends == round)
+    }
+
     pub(crate) fn new(
         entry: &PlayerEntry,
         key_hash: JoinKeyHash,

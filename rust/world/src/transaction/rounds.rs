@@ -10,7 +10,6 @@ use super::TransactionExecutor;
 use crate::{
     effect::Effect,
     node::{Node, check_name},
-    player::Player,
 };
 
 impl TransactionExecutor<'_> {
@@ -107,13 +106,10 @@ impl TransactionExecutor<'_> {
     }
 
     pub(super) fn authorize_end(&self, round: Round) -> Result<(), Rejection> {
-        let host = self
+        let is_ordered = self
             .players
             .get(&self.host)
-            .filter(|host| host.hosts || host.host_rights);
-        let is_ordered = host
-            .and_then(Player::whereabouts)
-            .is_some_and(|host| host.destination.ends == round);
+            .is_some_and(|host| host.has_ordered(round));
         let is_over = self
             .rounds(round.level)
             .is_some_and(|(_, current)| round.number < current);

@@ -71,6 +71,19 @@ impl World {
                 .is_some_and(|known| runs_server || known.hosts || known.host_rights)
     }
 
+    /// Whether a player's [`Mutation::EndRound`] would end a round of a level now.
+    #[must_use]
+    pub fn would_end(&self, player: PlayerId, round: Round) -> bool {
+        let is_allowed = self.acts_as_server(player)
+            || self
+                .player(self.host)
+                .is_some_and(|host| host.has_ordered(round));
+        is_allowed
+            && self
+                .plan_move(player, &Mutation::EndRound(round))
+                .is_some_and(|planned| !planned.ended.is_empty())
+    }
+
     pub(crate) fn first_level_from(&self, from: SceneKey) -> Option<(SceneKey, LevelEntry)> {
         self.levels
             .range(from..)

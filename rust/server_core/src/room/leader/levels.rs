@@ -86,16 +86,7 @@ pub(super) fn before_proposal(
 /// Commits the streams of the nodes that keep their saved properties in a restart.
 fn before_end(player: PlayerId, round: Round, context: &mut LeaderContext<'_, '_>) {
     let world = context.world;
-    let is_ordered = world
-        .player(world.host())
-        .and_then(Player::whereabouts)
-        .is_some_and(|host| host.destination.ends == round);
-    let is_due = world
-        .level(round.level)
-        .is_some_and(|level| level.round <= round.number);
-    if !(is_ordered && is_due
-        || world.acts_as_server(player) && (is_due || round.number == Round::UNKNOWN))
-    {
+    if !world.would_end(player, round) {
         return;
     }
     let is_saved = |node: &Node| {
