@@ -73,13 +73,17 @@ public record SyncedGrab(Node Native)
     public double VelocityWindowMsec { get => Native.Get("velocity_window_msec").As<double>(); set => Native.Set("velocity_window_msec", value); }
     public double ThrowScale { get => Native.Get("throw_scale").As<double>(); set => Native.Set("throw_scale", value); }
     public bool KeepOwnership { get => Native.Get("keep_ownership").As<bool>(); set => Native.Set("keep_ownership", value); }
+    public bool Shareable { get => Native.Get("shareable").As<bool>(); set => Native.Set("shareable", value); }
+    public bool StayInLevel { get => Native.Get("stay_in_level").As<bool>(); set => Native.Set("stay_in_level", value); }
     public bool AutoGrab { get => Native.Get("auto_grab").As<bool>(); set => Native.Set("auto_grab", value); }
     public double Reach { get => Native.Get("reach").As<double>(); set => Native.Set("reach", value); }
     public double GripThreshold { get => Native.Get("grip_threshold").As<double>(); set => Native.Set("grip_threshold", value); }
     public bool CanGrab() => Native.Call("can_grab").As<bool>();
     public SyncedNode GetHolder() => Native.Call("get_holder").As<Node>() is { } native ? new(native) : null;
+    public long GetHolderId() => Native.Call("get_holder_id").As<long>();
     public bool Grab(SyncedNode hand) => Native.Call("grab", hand?.Native).As<bool>();
     public bool IsHeld() => Native.Call("is_held").As<bool>();
+    public bool IsHeldLocally() => Native.Call("is_held_locally").As<bool>();
     public void Release() => Native.Call("release");
     public void ReleaseHand(SyncedNode hand) => Native.Call("release_hand", hand?.Native);
     public event System.Action<Node> Grabbed { add => Native.Connect("grabbed", Callable.From(value)); remove => Native.Disconnect("grabbed", Callable.From(value)); }
@@ -149,6 +153,7 @@ public record SyncedNode(Node Native)
     public SyncedNode.Transfer OwnershipTransfer { get => Native.Get("ownership_transfer").As<SyncedNode.Transfer>(); set => Native.Set("ownership_transfer", (long)value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public bool DespawnWithOwner { get => Native.Get("despawn_with_owner").As<bool>(); set => Native.Set("despawn_with_owner", value); }
+    public bool DespawnWithMaker { get => Native.Get("despawn_with_maker").As<bool>(); set => Native.Set("despawn_with_maker", value); }
     public bool PlayersCanDespawn { get => Native.Get("players_can_despawn").As<bool>(); set => Native.Set("players_can_despawn", value); }
     public bool PublicVisibility { get => Native.Get("public_visibility").As<bool>(); set => Native.Set("public_visibility", value); }
     public long VisibilityTeam { get => Native.Get("visibility_team").As<long>(); set => Native.Set("visibility_team", value); }
@@ -160,14 +165,18 @@ public record SyncedNode(Node Native)
     public string TraceFile { get => Native.Get("trace_file").As<string>(); set => Native.Set("trace_file", value); }
     public SyncedNode.Precision TrackerPrecision { get => Native.Get("tracker_precision").As<SyncedNode.Precision>(); set => Native.Set("tracker_precision", (long)value); }
     public void AcceptOwnership() => Native.Call("accept_ownership");
+    public long Attach(Node3D holder, bool loose = false) => Native.Call("attach", holder, loose).As<long>();
     public long CallSynced(StringName method, Array args = null, bool immediate = false) => Native.Call("call_synced", method, args ?? new(), immediate).As<long>();
     public long CallSyncedTo(long playerId, StringName method, Array args = null) => Native.Call("call_synced_to", playerId, method, args ?? new()).As<long>();
     public long Despawn() => Native.Call("despawn").As<long>();
+    public long Detach() => Native.Call("detach").As<long>();
     public long GetAcceptedOwnerId() => Native.Call("get_accepted_owner_id").As<long>();
     public Transform3D GetAim() => Native.Call("get_aim").As<Transform3D>();
     public Dictionary GetControls() => Native.Call("get_controls").As<Dictionary>();
     public Array<Transform3D> GetHandJoints() => Native.Call("get_hand_joints").As<Array<Transform3D>>();
+    public Node3D GetHolder() => Native.Call("get_holder").As<Node3D>();
     public long GetLastToucher() => Native.Call("get_last_toucher").As<long>();
+    public long GetMakerId() => Native.Call("get_maker_id").As<long>();
     public long GetOwnerId() => Native.Call("get_owner_id").As<long>();
     public long GetPropertyVersion(string property) => Native.Call("get_property_version", property).As<long>();
     public Node GetRoot() => Native.Call("get_root").As<Node>();
@@ -200,6 +209,7 @@ public record SyncedNode(Node Native)
     public event System.Action<Node, long> HitConfirmed { add => Native.Connect("hit_confirmed", Callable.From(value)); remove => Native.Disconnect("hit_confirmed", Callable.From(value)); }
     public event System.Action<Node, long> AreaEntryConfirmed { add => Native.Connect("area_entry_confirmed", Callable.From(value)); remove => Native.Disconnect("area_entry_confirmed", Callable.From(value)); }
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
+    public event System.Action HolderChanged { add => Native.Connect("holder_changed", Callable.From(value)); remove => Native.Disconnect("holder_changed", Callable.From(value)); }
     public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }
     public event System.Action LeftView { add => Native.Connect("left_view", Callable.From(value)); remove => Native.Disconnect("left_view", Callable.From(value)); }
 }
@@ -377,6 +387,22 @@ public record SyncedSessionVoice(GodotObject Native)
     public long MaxSpeakers { get => Native.Get("max_speakers").As<long>(); set => Native.Set("max_speakers", value); }
     public double GetPlayerVolume(long playerId) => Native.Call("get_player_volume", playerId).As<double>();
     public void SetPlayerVolume(long playerId, double volume) => Native.Call("set_player_volume", playerId, volume);
+}
+
+public record SyncedSocket(Node3D Native)
+{
+    public SyncedSocket() : this(ClassDB.Instantiate("SyncedSocket").As<Node3D>()) { }
+    public bool Enabled { get => Native.Get("enabled").As<bool>(); set => Native.Set("enabled", value); }
+    public double Radius { get => Native.Get("radius").As<double>(); set => Native.Set("radius", value); }
+    public string[] AcceptedGroups { get => Native.Get("accepted_groups").As<string[]>(); set => Native.Set("accepted_groups", value); }
+    public bool TakeFromHand { get => Native.Get("take_from_hand").As<bool>(); set => Native.Set("take_from_hand", value); }
+    public NodePath InitialContent { get => Native.Get("initial_content").As<NodePath>(); set => Native.Set("initial_content", value); }
+    public bool CanInsert(Node3D thing) => Native.Call("can_insert", thing).As<bool>();
+    public void Eject() => Native.Call("eject");
+    public Node3D GetContent() => Native.Call("get_content").As<Node3D>();
+    public bool Insert(Node3D thing) => Native.Call("insert", thing).As<bool>();
+    public event System.Action<Node3D> Inserted { add => Native.Connect("inserted", Callable.From(value)); remove => Native.Disconnect("inserted", Callable.From(value)); }
+    public event System.Action<Node3D> Removed { add => Native.Connect("removed", Callable.From(value)); remove => Native.Disconnect("removed", Callable.From(value)); }
 }
 
 public record SyncedSpawner(Node Native)

@@ -5,8 +5,9 @@ extends Node3D
 ## The SyncedNode lists [member cards] in its Owner Only Properties, so the server sends them to no
 ## other player. The others receive only [member count], and show that many backs.
 
-const FAN_RADIUS := 0.4
-const FAN_STEP_RADIANS := 0.125
+const FAN_RADIUS := 0.1
+const FAN_STEP_RADIANS := 0.28
+const FAN_RADIANS_MAX := 2.2
 
 var cards := PackedInt32Array()
 var count := 0
@@ -15,7 +16,7 @@ var _shown := PackedInt32Array()
 
 @onready var synced: SyncedNode = $SyncedNode
 @onready var button: PushButton = $Button
-@onready var fan: Node3D = $Fan
+@onready var fan: Fan = $Fan
 @onready var _table: CardTable = get_parent()
 
 
@@ -55,7 +56,7 @@ func _lay_out(hand: PackedInt32Array) -> void:
 	for i in hand.size():
 		var kept := old.find_custom(func(shown: Card) -> bool: return shown.number == hand[i])
 		var card: Card = old.pop_at(kept) if kept >= 0 else _take(hand[i])
-		var tilt := Basis(Vector3.BACK, ((hand.size() - 1) / 2.0 - i) * FAN_STEP_RADIANS)
+		var tilt := Basis(Vector3.BACK, ((hand.size() - 1) / 2.0 - i) * minf(FAN_STEP_RADIANS, FAN_RADIANS_MAX / hand.size()))
 		card.place = Transform3D(tilt, (tilt.y - Vector3.UP) * FAN_RADIUS + Vector3.BACK * i * 0.003)
 	for card in old:
 		card.free()

@@ -52,7 +52,7 @@ func _process(delta: float) -> void:
 		_raise(hand)
 	_player.world.whiteboard.use_pen(eyes, Input.is_action_pressed(&"draw"), _player.avatar.color)
 	_target = _player.cast_ray(eyes).get("collider")
-	pointed_at.emit(_target.hint if _target is Pressable else "Grab" if _target is Throwable and _target.grab.can_grab() else "")
+	pointed_at.emit(_target.hint if _target is Pressable else "Grab" if _target is Throwable and _target.can_put_into(hand) else "")
 
 
 func _paddle() -> Paddle:

@@ -19,6 +19,24 @@ var _fade: Tween
 @onready var _notice: Label3D = $Camera/Notice
 
 
+func _ready() -> void:
+	# After the SyncedAvatar, which moves the hands at priority 1000.
+	process_priority = 1001
+
+
+func _process(delta: float) -> void:
+	for seat in world.card_table.seats:
+		var player_id := seat.synced.get_owner_id()
+		var seated := avatars.get_avatar(player_id) if player_id != 0 else null
+		if seated != null and seated.is_local() and not get_viewport().use_xr:
+			seat.fan.raise(seated, delta)
+		seat.fan.follow(seated)
+
+
+func holds_cards() -> bool:
+	return world.card_table.seats.any(func(seat: Seat) -> bool: return seat.synced.is_owner() and seat.fan.has_cards())
+
+
 ## Walks relative to where the player looks. [param step] is in meters, with -Y as forward.
 func walk(step: Vector2) -> void:
 	var moved := Vector3(step.x, 0.0, step.y).rotated(Vector3.UP, camera.global_rotation.y)

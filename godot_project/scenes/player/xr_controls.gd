@@ -38,6 +38,10 @@ func _hand() -> Node3D:
 	return _player.avatar.left_hand if _is_left else _player.avatar.right_hand
 
 
+func _holds_cards() -> bool:
+	return _is_left and _player.holds_cards()
+
+
 ## Turns in steps around the head, which causes less motion sickness than turning smoothly.
 func _turn(stick: float) -> void:
 	if absf(stick) > PRESSED and not _is_turning:
@@ -48,7 +52,7 @@ func _turn(stick: float) -> void:
 
 
 func _point() -> void:
-	var hit := _player.cast_ray(global_transform)
+	var hit := {} if _holds_cards() else _player.cast_ray(global_transform)
 	_target = hit.get("collider") as Pressable
 	_ray.visible = _target != null
 	if _target != null:
@@ -73,7 +77,7 @@ func _grip(is_gripping: bool) -> void:
 	var held := Throwable.held_by(_hand())
 	if held != null and not is_gripping:
 		held.grab.release()
-	elif held == null and is_gripping:
+	elif held == null and is_gripping and not _holds_cards():
 		_grab(_hand())
 
 

@@ -54,18 +54,14 @@ func _on_session_joined() -> void:
 
 
 func _cross() -> void:
-	var luggage: Array[SyncedNode] = []
 	for thing: Throwable in get_tree().get_nodes_in_group(Throwable.GROUP):
-		if not thing.grab.is_held():
-			continue
 		# Only a spawned scene can change rooms. The world's own objects have an owner node.
-		if thing.owner != null:
+		if thing.grab.is_held_locally() and thing.owner != null:
 			player.tell(NOT_SPAWNED)
 			return
-		luggage.append(thing.synced)
 	var options := {password = menu.lobby.get_password()} if night.is_shown else {}
-	# On arrival, each SyncedGrab returns to the same hand of the player's new avatar.
-	if await SyncedSession.change_room(_home if night.is_shown else NIGHT_ROOM, luggage, options):
+	# Held objects go along, and return to the same hand of the player's new avatar.
+	if await SyncedSession.change_room(_home if night.is_shown else NIGHT_ROOM, [], options):
 		Sounds.play(&"portal", player.camera.global_position)
 	elif not night.is_shown and SyncedSession.get_error_code() in ["rooms_disabled", "room_not_found"]:
 		player.tell(CLOSED)

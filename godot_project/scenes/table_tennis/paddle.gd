@@ -38,7 +38,7 @@ func _ready() -> void:
 func _physics_process(delta: float) -> void:
 	var before := _blade
 	_blade = transform * BLADE
-	if not grab.is_held():
+	if not grab.is_held_locally():
 		return
 	var path := _table.ball_path()
 	if _is_coming(path) and path.distance_to(_blade, delta) < HIT_METERS:

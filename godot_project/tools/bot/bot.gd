@@ -8,7 +8,7 @@ extends Node
 ## [code]--port N[/code] instead, bot 1 hosts on this machine, and the others join it. With
 ## [code]--leaves[/code], it leaves in mid-throw. With [code]--bot 0[/code], it only watches.
 
-enum Stage { ARRIVED, AT_TABLE, HAS_PLAYED, AT_TENNIS, AT_TOWER, RESTING, REPORTED }
+enum Stage { ARRIVED, HAS_MINGLED, AT_TABLE, HAS_PLAYED, AT_TENNIS, AT_TOWER, RESTING, REPORTED }
 
 const BEACON_SEC := 0.1
 const STILL_SEC := 1.5
@@ -138,6 +138,7 @@ func _play(seconds: float) -> void:
 	var games := BotGames.new(self)
 	await meet(Stage.ARRIVED)
 	await games.mingle(seconds)
+	await games.pass_a_mug()
 	await games.play_cards()
 	await games.play_table_tennis()
 	await games.throw_at_tower()

@@ -4,6 +4,8 @@ extends RefCounted
 
 ## The interval at which all bots grab the same mug at once.
 const CONTEST_USEC := 1_000_000
+## Where the hands of the first two bots meet.
+const PASS_AT := Vector3(1.2, 1.3, -2.15)
 const BALLS := 3
 ## The time between two players' throws.
 const TURN_SEC := 0.55
@@ -34,13 +36,31 @@ func mingle(seconds: float) -> void:
 		var mug: Throwable = mugs[round_number % mugs.size()]
 		var place := mug.global_transform
 		await _bot.until(func() -> bool: return SyncedSession.get_session_time_usec() >= round_number * CONTEST_USEC)
-		mug.put_into(_body.hand)
+		if not mug.grab.is_held():
+			mug.put_into(_body.hand)
 		await _body.reach(place.origin + Vector3.UP * 0.1, 0.4)
-		await _bot.until(func() -> bool: return not mug.grab.is_held() or not mug.synced.is_pending())
-		_bot.count("grabs_won" if mug.grab.is_held() else "grabs_lost")
+		await _bot.until(func() -> bool: return not mug.grab.is_held_locally() or not mug.synced.is_pending())
+		_bot.count("grabs_won" if mug.grab.is_held_locally() else "grabs_lost")
 		mug.grab.release()
 		if Time.get_ticks_msec() > end_msec:
 			break
+	_body.relax()
+
+
+## The first bot hands a mug to the second, which hands it back.
+func pass_a_mug() -> void:
+	await _bot.meet(Bot.Stage.HAS_MINGLED)
+	var mug: Throwable = _bot.world.get_node(^"Mugs/Mug1")
+	_body.gaze = PASS_AT
+	if _bot.number == 1:
+		await _bot.until(func() -> bool: return not mug.grab.is_held() and mug.put_into(_body.hand))
+		await _give(mug)
+		await _receive(mug)
+		await _body.reach(PASS_AT + Vector3(0.0, -0.15, -0.45), 0.5)
+		mug.grab.release()
+	elif _bot.number == 2:
+		await _receive(mug)
+		await _give(mug)
 	_body.relax()
 
 
@@ -121,6 +141,29 @@ func _draw_a_flower() -> void:
 		board.use_pen(Transform3D(Basis.IDENTITY, tip), step < 40, _body.hand.get_parent().color)
 		if step % 5 == 0:
 			await _body.reach(tip, 0.08)
+
+
+## Holds the mug out, and lets go once another hand has it too.
+func _give(mug: Throwable) -> void:
+	var hands: Array[SyncedNode] = []
+	var on_grabbed := func(hand: SyncedNode) -> void: hands.append(hand)
+	mug.grab.grabbed.connect(on_grabbed)
+	await _body.reach(PASS_AT, 0.3)
+	await _bot.until(func() -> bool: return not hands.is_empty())
+	mug.grab.grabbed.disconnect(on_grabbed)
+	mug.grab.release()
+	_bot.count("mugs_given")
+	await _body.pose(BotBody.REST, 0.4)
+	await _bot.until(func() -> bool: return not mug.synced.is_pending())
+
+
+func _receive(mug: Throwable) -> void:
+	await _bot.until(func() -> bool: return mug.grab.is_held() and mug.global_position.distance_to(PASS_AT) < 0.15)
+	await _body.reach(PASS_AT, 0.3)
+	mug.put_into(_body.hand)
+	await _bot.until(func() -> bool: return mug.synced.is_owner() and not mug.synced.is_pending())
+	if mug.grab.is_held_locally():
+		_bot.count("mugs_received")
 
 
 func _take_turn(seat: Seat) -> void:

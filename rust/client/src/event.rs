@@ -1,6 +1,7 @@
 //! Events from the session to the game, in the order in which the game must apply them.
 
 use synced_protocol::{
+    attachment::Attachment,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{Detail, InputFrame, Pose},
@@ -89,6 +90,8 @@ pub enum SessionEvent {
         /// The current settings.
         audience: Box<Audience>,
     },
+    /// A node has another holder or offset, or none.
+    AttachmentChanged(NodeId, Option<Box<Attachment>>),
     /// A node has a new location.
     Located {
         /// The node whose location has changed.
@@ -320,6 +323,7 @@ impl SessionEvent {
                 | Self::SceneEnded { .. }
                 | Self::Left { .. }
                 | Self::AudienceChanged { .. }
+                | Self::AttachmentChanged(..)
                 | Self::Located { .. }
                 | Self::TeamChanged { .. }
                 | Self::WhereaboutsChanged(..)
@@ -395,6 +399,8 @@ pub struct SpawnedNode {
     pub simulator: Simulator,
     /// The visibility, if it was changed at run time.
     pub audience: Option<Box<Audience>>,
+    /// What holds the node.
+    pub attachment: Option<Box<Attachment>>,
     /// The last reported location.
     pub location: Option<Location>,
     /// Whether a player owns the node without having spawned, requested or accepted it.
@@ -411,6 +417,7 @@ impl From<NodeEntry> for SpawnedNode {
             simulator,
             audience,
             location,
+            attachment,
             is_gift,
             round,
             ..
@@ -421,6 +428,7 @@ impl From<NodeEntry> for SpawnedNode {
             simulator,
             audience,
             location,
+            attachment,
             is_gift,
             round,
         }

@@ -44,6 +44,8 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::SetMuted { .. }
         | Mutation::Kick { .. }
         | Mutation::Unban { .. }
+        | Mutation::Attach { .. }
+        | Mutation::Detach { .. }
         | Mutation::Locate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;

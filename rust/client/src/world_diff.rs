@@ -171,6 +171,10 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
             node,
             audience: Box::new(world.node(node)?.audience()?.clone()),
         },
+        Effect::AttachmentChanged { node } => SessionEvent::AttachmentChanged(
+            node,
+            world.node(node)?.attachment().cloned().map(Box::new),
+        ),
         Effect::Located { node } => SessionEvent::Located {
             node,
             location: world.node(node)?.location(),

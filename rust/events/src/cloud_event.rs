@@ -262,6 +262,7 @@ impl EventWriter {
             | ViewChange::Level(..)
             | ViewChange::Simulator(..)
             | ViewChange::Audience(..)
+            | ViewChange::Attachment(..)
             | ViewChange::Locate(..)
             | ViewChange::Leave(_)
             | ViewChange::Edit { .. } => return None,

@@ -46,12 +46,14 @@ struct Values {
 
 /// Whether a mutation is passed to mods. Simulation claims and locations follow from motion,
 /// visibility changes no value, and only the host can end a scene, reshape a node or set a team, so
-/// those are not. The end of a round has its own function.
+/// those are not. The end of a round has its own function. A player can always let go, and an
+/// attachment is passed as the transfer of ownership that it implies.
 pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
     !matches!(
         mutation,
         Mutation::Simulate { .. }
             | Mutation::Locate { .. }
+            | Mutation::Detach { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
             | Mutation::SetWhereabouts(_)
@@ -85,9 +87,18 @@ impl Message {
             Mutation::TransferOwnership { node, to } => {
                 (Kind::TransferOwnership, *node, *to, NodeId::ROOT)
             }
+            Mutation::Attach {
+                node, attachment, ..
+            } => (
+                Kind::TransferOwnership,
+                *node,
+                player,
+                attachment.mount.holder.anchor,
+            ),
             Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
             Mutation::Simulate { .. }
             | Mutation::Locate { .. }
+            | Mutation::Detach { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
             | Mutation::SetWhereabouts(_)

@@ -10,11 +10,13 @@
 //! | [`PhysicsPass`] | runs all bodies in each tick: senses, steps, claims and reports |
 //! | [`EngineBody`], [`Scene`] | what the extension and the simulator implement |
 //! | [`NodeOwnership`], [`Mover`] | who moves a body |
+//! | [`AttachmentState`] | what holds a node on this screen |
 //! | [`ContactRecords`] | the contacts that the log has confirmed |
 //!
 //! Positions are in meters in shared space. Times are local unless they are called session times.
 //! All tuned values are in `thresholds.rs`.
 
+mod attachments;
 mod body;
 mod contacts;
 mod correction;
@@ -33,6 +35,7 @@ mod thresholds;
 mod tick;
 mod tick_clock;
 
+pub use attachments::{AttachmentState, Blend, Grip, GripStatus, Outgoing, Role, separation_m};
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};
 pub use engine::{AreaEntry, Command, EngineBody, Mode, ObjectId, Velocities};

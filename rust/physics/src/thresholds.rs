@@ -259,3 +259,23 @@ pub(crate) const VELOCITY_WEIGHT_S: f32 = 0.1;
 /// the same place, so the body passes through the sender's colliders this near to a touch.
 pub(crate) const PASS_THROUGH_M: f32 = 0.75;
 pub(crate) const PASS_THROUGH_TIME: Micros = Micros::from_millis(200);
+
+// Attachments.
+
+/// The time in which a node moves to a holder that this player has not chosen.
+pub(crate) const ATTACHMENT_BLEND: Micros = Micros::from_millis(200);
+/// A change of holder that is further ahead is shown at once. A game that has just joined dates
+/// changes before it knows the session's clock.
+pub(crate) const ATTACHMENT_WAIT_MAX: Micros = Micros::from_secs(1);
+/// A node that is farther from its new holder jumps there, in meters.
+pub(crate) const ATTACHMENT_BLEND_M_MAX: f32 = 2.0;
+/// A rotation in a hand counts as the movement of a point at this distance, in meters.
+pub(crate) const GRIP_LEVER_M: f32 = 0.15;
+/// A partner loses a node if its hand is this far from its grip, in meters. It allows for a round
+/// trip of 300 ms at a run.
+pub(crate) const GRIP_STRAIN_M_MAX: f32 = 1.0;
+/// A partner begins to steer a node, and steers it fully, at these distances between the two hands,
+/// in meters. The direction between close hands is unsteady.
+pub(crate) const STEERING_SPAN_M: [f32; 2] = [0.2, 0.5];
+/// The time by which the stamp of a physics tick can be ahead of a grab in the same frame.
+pub(crate) const GRAB_STAMP_ERROR: Micros = Micros::from_millis(30);

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    attachment::Attachment,
     bounded,
     id::{LogIndex, NodeId, PlayerId},
     identity::PlayerIdentity,
@@ -70,6 +71,8 @@ pub struct NodeEntry {
     pub is_gift: bool,
     /// The round in which the node was spawned. It is the default if nobody was in any level.
     pub round: Round,
+    /// What holds the node.
+    pub attachment: Option<Box<Attachment>>,
 }
 
 /// What remains of a despawned authored node.

@@ -31,6 +31,7 @@
 //! # Ok::<(), synced_protocol::error::DecodeError>(())
 //! ```
 
+pub mod attachment;
 pub mod bits;
 mod body_value;
 mod bounded;
@@ -60,6 +61,7 @@ pub mod messaging;
 pub mod moderation;
 pub mod mutation;
 pub mod network;
+mod parent_ref;
 pub mod peer;
 pub mod player_report;
 pub mod push;

@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+pub use crate::parent_ref::ParentRef;
 use crate::{
+    attachment::Attachment,
     bounded,
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     memory,
@@ -149,6 +151,26 @@ pub enum Mutation {
     /// they have ended already. It must be the transaction's only step, and needs
     /// [`Access::Server`] unless the host has [ordered](crate::whereabouts::Destination::ends) it.
     EndRound(Round),
+    /// Fixes a node to a holder, in place of its present one. The proposer takes the ownership, and
+    /// needs the right to do so, unless it becomes the [partner](Attachment::partner).
+    Attach {
+        /// The node to hold.
+        node: NodeId,
+        /// The holder. Its player must be the proposer, and a partner is ignored.
+        attachment: Box<Attachment>,
+        /// The player whose hold the proposer wants to join, or [`PlayerId::SERVER`]. Of two
+        /// players who grab a free node at once, only one gets it.
+        beside: PlayerId,
+    },
+    /// Takes a holder off a node, if it has that holder. The ownership stays, unless a partner
+    /// takes over.
+    Detach {
+        /// The node to let go of.
+        node: NodeId,
+        /// The player whose hand lets go, or [`PlayerId::SERVER`] for a holder that is no hand.
+        /// Any holder but the proposer's own hand needs the owner's rights.
+        player: PlayerId,
+    },
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -255,16 +277,6 @@ pub enum Origin {
     Part,
 }
 
-/// A parent in the scene tree: a path from a synced node or the session's root.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ParentRef {
-    /// A synced node, or [`NodeId::ROOT`].
-    pub anchor: NodeId,
-    /// The path relative to the anchor. Empty if the parent is the anchor itself.
-    #[serde(deserialize_with = "bounded::text")]
-    pub path: String,
-}
-
 /// The permissions and lifetime settings of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
@@ -333,10 +345,11 @@ impl Policy {
 
     /// Bit 0 is set if the node is despawned when its owner leaves, and bit 2 if players can
     /// despawn it. Bit 1 is set if the visibility is not the default, and bit 3 if anything is
-    /// saved.
+    /// saved. Bit 4, which excludes bit 0, is set if the node is despawned with its maker.
     #[must_use]
     pub fn flags(self) -> u8 {
-        self.on_owner_left as u8
+        u8::from(self.on_owner_left == OnOwnerLeft::Despawn)
+            | u8::from(self.on_owner_left == OnOwnerLeft::DespawnWithMaker) << 4
             | u8::from(!is_default(&self.visibility)) << 1
             | u8::from(self.players_can_despawn) << 2
             | u8::from(self.saved != 0) << 3
@@ -400,16 +413,17 @@ impl<'de> de::Visitor<'de> for PolicyVisitor {
         } else {
             fields.next_element()?.ok_or_else(missing)?
         };
-        if flags & !0b1111 != 0
+        if flags & !0b1_1111 != 0
+            || flags & 0b1_0001 == 0b1_0001
             || (flags & 8 == 0) != (saved == 0)
             || (flags & 2 == 0) != is_default(&visibility)
         {
             return Err(de::Error::custom("a policy has invalid flags"));
         }
-        let on_owner_left = if flags & 1 == 0 {
-            OnOwnerLeft::Release
-        } else {
-            OnOwnerLeft::Despawn
+        let on_owner_left = match flags & 0b1_0001 {
+            0 => OnOwnerLeft::Release,
+            1 => OnOwnerLeft::Despawn,
+            _ => OnOwnerLeft::DespawnWithMaker,
         };
         Ok(Policy {
             write,
@@ -471,6 +485,9 @@ pub enum OnOwnerLeft {
     Release,
     /// The node is despawned.
     Despawn,
+    /// Ownership returns to the server, and the scene is despawned when the player who has spawned
+    /// it leaves, whoever owns it then.
+    DespawnWithMaker,
 }
 
 /// A property and its initial value.
@@ -560,6 +577,8 @@ impl Transaction {
             | Mutation::Reparent { node, .. }
             | Mutation::SetProperties { node, .. }
             | Mutation::TransferOwnership { node, .. }
+            | Mutation::Attach { node, .. }
+            | Mutation::Detach { node, .. }
             | Mutation::SetVisibility { node, .. }
             | Mutation::Call { node, .. } => Some(*node),
             Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
@@ -607,8 +626,10 @@ impl Mutation {
             | Self::SetTeam { .. }
             | Self::Kick { .. }
             | Self::Unban { .. }
+            | Self::Detach { .. }
             | Self::EndRound(_)
             | Self::SetMuted { .. } => 0,
+            Self::Attach { attachment, .. } => attachment.bytes(),
             Self::SetWhereabouts(_) => Whereabouts::BYTES_MAX,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,
             Self::Reparent { parent, .. } => parent.path.len(),
@@ -719,7 +740,7 @@ pub enum Rejection {
     #[error("the id of {0} was already used or does not belong to this player")]
     ForeignId(NodeId),
     /// The node would become its own ancestor.
-    #[error("{0} cannot be a descendant of itself")]
+    #[error("{0} cannot be a descendant of itself, or hold itself")]
     WouldCycle(NodeId),
     /// The proposing player does not own the node.
     #[error(fmt = not_owner)]
@@ -801,6 +822,12 @@ pub enum Rejection {
     /// The player made the change in a round that has ended since.
     #[error("the level of {0} restarted before the change arrived")]
     RoundEnded(NodeId),
+    /// The socket holds another node.
+    #[error("the socket for {0} is occupied")]
+    SocketFull(NodeId),
+    /// The offset is [too long](crate::attachment::MAX_REACH_M), or is no pose.
+    #[error("{0} is out of its holder's reach")]
+    OutOfReach(NodeId),
 }
 
 macro_rules! limits {
@@ -894,6 +921,8 @@ impl Rejection {
             Self::NotANumber(_) => "not_a_number",
             Self::OutOfBounds(_) => "out_of_bounds",
             Self::RoundEnded(_) => "round_ended",
+            Self::SocketFull(_) => "socket_full",
+            Self::OutOfReach(_) => "out_of_reach",
             Self::Room(fault) => fault.code(),
             Self::Exhausted(resource) => resource.code(),
         }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use crate::{
+    attachment::Attachment,
     bounded,
     edit::Edit,
     entry::{NodeEntry, PlayerEntry},
@@ -158,6 +159,8 @@ pub enum ViewChange {
     Level(SceneKey, Option<LevelEntry>),
     /// An authored node was declared for the next round, and keeps its state until then.
     Round(NodeId, Round),
+    /// A node has another holder or offset, or none.
+    Attachment(NodeId, Option<Box<Attachment>>),
 }
 
 impl Update {
@@ -183,6 +186,7 @@ impl ViewChange {
             | Self::Owner { node, .. }
             | Self::Simulator(node, _)
             | Self::Audience(node, _)
+            | Self::Attachment(node, _)
             | Self::Round(node, _)
             | Self::Locate(node, _) => Some(*node),
             Self::EndScene(_)
@@ -240,7 +244,9 @@ impl ViewChange {
                     + names
                     + properties.sum::<usize>()
                     + entry.audience.as_deref().map_or(0, listed)
+                    + entry.attachment.as_deref().map_or(0, Attachment::bytes)
             }
+            Self::Attachment(_, attachment) => attachment.as_deref().map_or(0, Attachment::bytes),
             Self::EndScene(nodes) => 9 * nodes.len(),
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::Audience(_, audience) => listed(audience),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
-    id::{NodeId, PlayerId, PropertyId},
+    id::{PlayerId, PropertyId},
     limits::{MAX_COORDINATE_M, MAX_OBSERVERS},
     short_text::Role,
 };
@@ -138,56 +138,21 @@ pub enum Sight {
 pub enum Location {
     /// A global position, in meters.
     At([f32; 3]),
-    /// The node is held by this other node, and is in range whenever that node is.
-    With(NodeId),
-    /// Like [`With`](Self::With), and the node is displayed at a fixed pose in this tracked hand.
-    /// A node needs no radius for this.
-    InHand(NodeId, Grip),
-    /// A body was at this global position and [rotation](Grip::rotation) when its last player left.
-    /// That replaces its confirmed pose until it rests again. Only servers set this location.
+    /// A body was at this global position when its last player left, and had this rotation: an
+    /// axis, scaled by the angle in steps of 0.0001 radians. That replaces its confirmed pose until
+    /// it rests again. Only servers set this location.
     Left([f32; 3], [i16; 3]),
 }
 
-/// The pose of a held node relative to its hand. Every value is valid.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Grip {
-    /// The position, in steps of 0.1 mm.
-    pub position: [i16; 3],
-    /// The rotation's axis, scaled by its angle in steps of 0.0001 radians.
-    pub rotation: [i16; 3],
-}
-
-impl Grip {
-    const STEP: f32 = 1e-4;
-
-    /// Rounds a pose. Each coordinate is clamped to 3.27 m.
-    #[must_use]
-    pub fn new(position: Vec3, orientation: Quat) -> Self {
-        let steps = |vector: Vec3| (vector / Self::STEP).round().to_array().map(|it| it as i16);
-        let shortest = orientation * orientation.w.signum();
-        Self {
-            position: steps(position),
-            rotation: steps(shortest.to_scaled_axis()),
-        }
-    }
-
-    /// Returns the position in meters, and the orientation.
-    #[must_use]
-    pub fn pose(self) -> (Vec3, Quat) {
-        let vector = |steps: [i16; 3]| Vec3::from(steps.map(f32::from)) * Self::STEP;
-        let orientation = Quat::from_scaled_axis(vector(self.rotation));
-        (vector(self.position), orientation)
-    }
-}
-
 impl Location {
+    const ANGLE_STEP: f32 = 1e-4;
+
     /// Returns [`Self::Left`] for a position in meters and a unit quaternion.
     #[must_use]
     pub fn left_at(position: [f32; 3], rotation: [f32; 4]) -> Self {
-        Self::Left(
-            position,
-            Grip::new(Vec3::ZERO, Quat::from_array(rotation).normalize()).rotation,
-        )
+        let rotation = Quat::from_array(rotation).normalize();
+        let steps = (rotation * rotation.w.signum()).to_scaled_axis() / Self::ANGLE_STEP;
+        Self::Left(position, steps.round().to_array().map(|step| step as i16))
     }
 
     /// Returns the arguments of [`Self::left_at`], or `None` for another kind of location.
@@ -196,21 +161,9 @@ impl Location {
         let Self::Left(position, rotation) = self else {
             return None;
         };
-        let (_, rotation) = Grip {
-            position: [0; 3],
-            rotation,
-        }
-        .pose();
+        let rotation =
+            Quat::from_scaled_axis(Vec3::from(rotation.map(f32::from)) * Self::ANGLE_STEP);
         Some((position, rotation.to_array()))
-    }
-
-    /// The node that holds this one.
-    #[must_use]
-    pub const fn holder(self) -> Option<NodeId> {
-        match self {
-            Self::At(_) | Self::Left(..) => None,
-            Self::With(holder) | Self::InHand(holder, _) => Some(holder),
-        }
     }
 
     /// Whether all coordinates are within [`MAX_COORDINATE_M`].
@@ -218,7 +171,6 @@ impl Location {
     pub fn is_valid(&self) -> bool {
         match self {
             Self::At(position) | Self::Left(position, _) => is_valid(position),
-            Self::With(_) | Self::InHand(..) => true,
         }
     }
 }

@@ -10,7 +10,7 @@ use synced_protocol::{
     mutation::{Origin, Rejection},
 };
 
-use crate::{effect::Effect, node::Node, shares::Amount, tree::Tree};
+use crate::{attachments, effect::Effect, node::Node, shares::Amount, tree::Tree};
 
 /// Whether despawned authored nodes can be spawned again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +44,10 @@ pub(crate) fn despawn(
     fate: impl Fn(&Node) -> Fate,
     effects: &mut Vec<Effect>,
 ) -> Result<(), Rejection> {
+    // The nodes that stay take the parent of `top`, and nobody would hold them in transit.
+    if tree.get(top)?.parent().left_level().is_some() {
+        attachments::land(tree, top, effects)?;
+    }
     let mut below = BTreeSet::new();
     let mut carried = Vec::new();
     let visited = tree.subtree_where(top, |tree, id| {
@@ -72,6 +76,7 @@ pub(crate) fn despawn(
     }
     let despawned = visited.nodes.into_iter().rev();
     for node in despawned.filter(|node| *node == top || below.contains(node)) {
+        attachments::drop_from(tree, node, effects)?;
         let authored = tree
             .node(node)
             .filter(|node| node.origin() == Origin::Authored);

@@ -12,6 +12,7 @@
 //! collide with a probability of 2^-64. The digest is not cryptographic.
 
 use synced_protocol::{
+    attachment::Attachment,
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
     message::{NetworkHash, PlayerEntry},
     moderation::{Departure, ModerationRecord, RoomBan},
@@ -38,6 +39,7 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) simulator: Simulator,
     pub(crate) audience: Option<&'a Audience>,
     pub(crate) location: Option<Location>,
+    pub(crate) attachment: Option<&'a Attachment>,
     pub(crate) round: Round,
 }
 
@@ -72,15 +74,10 @@ pub(crate) fn hash_header<'a>(
             hasher.numbers(position.map(|axis| axis.to_bits().into()));
             hasher.numbers(rotation.map(|axis| axis.cast_unsigned().into()));
         }
-        Some(Location::With(node)) => hasher.number(node.0),
-        Some(Location::InHand(node, grip)) => {
-            let [position, rotation] = [grip.position, grip.rotation]
-                .map(|steps| steps.map(|it| u64::from(it.cast_unsigned())));
-            hasher.number(node.0);
-            hasher.numbers(position);
-            hasher.numbers(rotation);
-        }
         None => {}
+    }
+    if let Some(attachment) = header.attachment {
+        hasher.attachment(attachment);
     }
     for (path, lane) in properties {
         hasher.bytes(path.as_bytes());
@@ -255,6 +252,22 @@ enum Domain {
 struct Hasher(u64);
 
 impl Hasher {
+    fn attachment(&mut self, attachment: &Attachment) {
+        self.numbers([attachment.is_shared.into(), attachment.travels.into()]);
+        for mount in attachment.mounts() {
+            self.bytes(mount.holder.path.as_bytes());
+            self.numbers([
+                mount.holder.anchor.0,
+                mount.kind as u64,
+                mount.player.0.into(),
+                mount.since.0,
+            ]);
+            self.numbers([mount.is_loose.into(), mount.is_streamed.into()]);
+            self.numbers(mount.offset.position.map(|axis| axis.to_bits().into()));
+            self.numbers(mount.offset.rotation.map(|axis| axis.to_bits().into()));
+        }
+    }
+
     fn new(domain: Domain) -> Self {
         Self(mix(domain as u64))
     }

@@ -29,11 +29,12 @@ pub enum Effect {
         /// The node whose parent has changed.
         node: NodeId,
     },
-    /// A carried node was moved out of a subtree that is about to be despawned.
+    /// A carried node was moved out of a subtree that is about to be despawned, or has followed
+    /// its holder into or out of transit.
     Detached {
         /// The node that outlives its carrier.
         node: NodeId,
-        /// The root of the despawned subtree.
+        /// The root of the despawned subtree, or the holder.
         carrier: NodeId,
         /// The node's new parent. A later step of the same entry may change it again.
         parent: Box<ParentRef>,
@@ -81,6 +82,11 @@ pub enum Effect {
     /// The visibility of a node was changed.
     AudienceChanged {
         /// The node that other players may now see or no longer see.
+        node: NodeId,
+    },
+    /// A node has another holder or offset, or none.
+    AttachmentChanged {
+        /// The node that is held, or was held.
         node: NodeId,
     },
     /// A node has a new location.
@@ -162,6 +168,7 @@ impl Effect {
             | Self::SimulatorChanged { node, .. }
             | Self::AudienceChanged { node }
             | Self::RoundChanged { node }
+            | Self::AttachmentChanged { node }
             | Self::Located { node }
             | Self::Called { node, .. } => Some(node),
             Self::SceneEnded

@@ -15,6 +15,7 @@
 //! applies that replica's [corrections](World::corrections) with a [`PatchReader`].
 
 mod addition;
+mod attachments;
 mod despawn;
 mod digest;
 mod effect;

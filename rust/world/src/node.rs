@@ -1,6 +1,7 @@
 //! A synced node.
 
 use synced_protocol::{
+    attachment::Attachment,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
         MAX_LISTED_PLAYERS, MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
@@ -8,6 +9,7 @@ use synced_protocol::{
     },
     memory,
     message::{NetworkHash, NodeEntry, Tombstone},
+    mutation::OnOwnerLeft,
     mutation::{
         Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Reshape, Spawn,
         Transfer,
@@ -33,13 +35,14 @@ pub struct Node {
     parent: ParentRef,
     /// The anchor below which the node was spawned.
     home: NodeId,
-    name: String,
+    name: Box<str>,
     policy: Policy,
     owner: PlayerId,
     is_gift: bool,
     simulator: Simulator,
     audience: Option<Box<Audience>>,
     location: Option<Location>,
+    attachment: Option<Box<Attachment>>,
     round: Round,
     /// The network of the player who spawned the node. Not included in client snapshots.
     creator: NetworkHash,
@@ -71,7 +74,7 @@ pub(crate) struct VersionedValue {
 
 /// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
 /// these fields take up to 9 bytes.
-const NODE_OVERHEAD_BYTES: usize = 141;
+const NODE_OVERHEAD_BYTES: usize = 142;
 /// The corresponding upper bound for a visibility that is not the default, with its role.
 const VISIBILITY_BYTES: usize = 56;
 /// The corresponding upper bound for a listed player.
@@ -163,6 +166,22 @@ impl Node {
         self.round.level == level && self.owner == PlayerId::SERVER && self.policy.follows_level()
     }
 
+    /// Whether the node's policy has it despawned when this player leaves.
+    #[must_use]
+    pub fn goes_with(&self, player: PlayerId) -> bool {
+        match self.policy.on_owner_left {
+            OnOwnerLeft::Release => false,
+            OnOwnerLeft::Despawn => self.owner == player,
+            OnOwnerLeft::DespawnWithMaker => self.id.spawner() == Some(player),
+        }
+    }
+
+    /// What holds the node.
+    #[must_use]
+    pub fn attachment(&self) -> Option<&Attachment> {
+        self.attachment.as_deref()
+    }
+
     /// The last reported location.
     #[must_use]
     pub const fn location(&self) -> Option<Location> {
@@ -230,7 +249,7 @@ impl Node {
             node: self.id,
             origin: self.origin,
             parent: self.parent.clone(),
-            name: self.name.clone(),
+            name: self.name.to_string(),
             policy: self.policy,
             owner: self.owner,
             properties: properties.collect(),
@@ -241,6 +260,7 @@ impl Node {
             simulator: self.simulator,
             moved_from: (self.home != self.parent.anchor).then_some(self.home),
             audience: self.audience.clone(),
+            attachment: self.attachment.clone(),
             location: self.location,
             is_gift: self.is_gift,
             round: self.round,
@@ -272,6 +292,7 @@ impl Node {
         (node.is_gift, node.round) = (entry.is_gift, entry.round);
         node.home = entry.moved_from.unwrap_or(node.home);
         node.set_audience(entry.audience)?;
+        node.set_attachment(entry.attachment)?;
         Ok(node)
     }
 
@@ -297,12 +318,13 @@ impl Node {
             home: spawn.parent.anchor,
             memory_bytes: spawn.memory_bytes(),
             parent: spawn.parent,
-            name: spawn.name,
+            name: spawn.name.into(),
             policy: spawn.policy,
             owner: spawn.owner,
             is_gift: false,
             simulator: Simulator::default(),
             audience: None,
+            attachment: None,
             location: None,
             round: Round::default(),
             creator: NetworkHash::default(),
@@ -388,6 +410,7 @@ impl Node {
             audience
         });
         node.set_audience(audience)?;
+        node.set_attachment(self.attachment.clone())?;
         Ok(node)
     }
 
@@ -405,6 +428,7 @@ impl Node {
             number: Round::VACANT,
             ..self.round
         });
+        node.set_attachment(None)?;
         let is_hidden = self.policy.visibility.is_public && !self.visibility().is_public;
         let visibility = Visibility {
             is_public: false,
@@ -576,6 +600,28 @@ impl Node {
         Ok(())
     }
 
+    pub(crate) fn set_attachment(
+        &mut self,
+        attachment: Option<Box<Attachment>>,
+    ) -> Result<(), Rejection> {
+        if attachment == self.attachment {
+            return Ok(());
+        }
+        for mount in attachment.iter().flat_map(|held| held.mounts()) {
+            check_name(&mount.holder.path)?;
+            if !mount.offset.is_within(mount.reach_m()) {
+                return Err(Rejection::OutOfReach(self.id));
+            }
+        }
+        let [before, now] = [&self.attachment, &attachment]
+            .map(|held| held.as_deref().map_or(0, Attachment::bytes));
+        self.bytes = self.bytes - before + now;
+        self.memory_bytes = self.memory_bytes - before + now;
+        self.attachment = attachment;
+        self.header_hash = self.compute_header_hash();
+        Ok(())
+    }
+
     /// Returns the previous location.
     pub(crate) fn set_location(&mut self, location: Option<Location>) -> Option<Location> {
         let before = std::mem::replace(&mut self.location, location);
@@ -642,6 +688,7 @@ impl Node {
             owner: self.owner,
             simulator: self.simulator,
             audience: self.audience(),
+            attachment: self.attachment(),
             location: self.location,
             is_gift: self.is_gift,
             round: self.round,

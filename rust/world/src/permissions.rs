@@ -233,7 +233,9 @@ impl<'a> Proposer<'a> {
         }
         // The player could take ownership first, so skip that step. Collecting a coin should need
         // only a despawn.
-        let is_free = node.origin() == Origin::Authored && node.owner() == PlayerId::SERVER;
+        let is_makers = node.id().spawner() == Some(self.player);
+        let is_free =
+            (node.origin() == Origin::Authored || is_makers) && node.owner() == PlayerId::SERVER;
         if is_free && self.may_come_to_write(node.policy()) {
             return Ok(());
         }
@@ -292,6 +294,7 @@ impl<'a> Proposer<'a> {
         node.owner() == PlayerId::SERVER
             && self.may_simulate_unowned(node.policy())
             && node.is_body()
+            && node.attachment().is_none()
     }
 
     /// Whether the player may simulate a body with this policy while no player owns it.
@@ -372,7 +375,7 @@ pub(crate) fn is_protected(node: &Node) -> bool {
     node.origin() == Origin::Authored && !node.policy().players_can_despawn
 }
 
-const fn not_owner(node: &Node) -> Rejection {
+pub(crate) const fn not_owner(node: &Node) -> Rejection {
     Rejection::NotOwner {
         node: node.id(),
         owner: node.owner(),

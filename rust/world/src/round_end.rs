@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    mutation::ParentRef,
     mutation::{Origin, Policy, Rejection},
     whereabouts::{Round, SceneKey},
 };
 
 use crate::{
+    attachments,
     despawn::{Fate, Tombstones, despawn},
     effect::Effect,
     node::Node,
@@ -35,6 +37,10 @@ impl RoundEnd<'_> {
     /// Removes the nodes, children first. An authored node that cannot go becomes
     /// [vacant](Round::VACANT).
     pub(crate) fn run(self, tree: &mut Tree, effects: &mut Vec<Effect>) -> Result<(), Rejection> {
+        // A player can report any level.
+        if self.level == SceneKey::of(ParentRef::TRANSIT) {
+            return Ok(());
+        }
         for top in self.tops(tree)? {
             tree.touch(1)?;
             let nodes = tree.subtree(top)?.nodes;
@@ -129,7 +135,10 @@ impl RoundEnd<'_> {
         else {
             return Ok(());
         };
-        if !self.is_needed(node) && tree.children(id).next().is_none() {
+        let is_needed = self.is_needed(node);
+        attachments::drop_from(tree, id, effects)?;
+        let node = tree.get(id)?;
+        if !is_needed && tree.children(id).next().is_none() {
             tree.remove(id);
             effects.push(Effect::Despawned { node: id });
         } else if !node.round().is_vacant() {
@@ -147,9 +156,20 @@ impl RoundEnd<'_> {
 
     fn covers(self, node: &Node) -> bool {
         let policy = node.policy();
-        // Otherwise a player could reset any node by carrying it into a level of its own.
-        let is_litter =
-            !node.id().is_derived() && node.owner() == PlayerId::SERVER && policy.follows_level();
+        // A player can carry a node into a level of its own. That must reset no value that rules
+        // could guard.
+        let is_disposable = match node.origin() {
+            Origin::Scene { .. } => true,
+            Origin::Authored => node
+                .properties()
+                .iter()
+                .all(|property| property.lane().is_live()),
+            Origin::Part => false,
+        };
+        let is_litter = is_disposable
+            && node.owner() == PlayerId::SERVER
+            && policy.follows_level()
+            && policy.saved == 0;
         ([self.level, SceneKey::NONE].contains(&node.round().level) || is_litter)
             && policy.saved != Policy::SAVED_NODE
             && self.host.governs(policy)

@@ -7,6 +7,7 @@ use std::{
 };
 
 use synced_protocol::{
+    attachment::{Attachment, HolderKind},
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
         MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES, MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH,
@@ -55,6 +56,8 @@ pub(crate) struct Tree {
     /// Nodes are copy-on-write and shared between clones of the world.
     nodes: BTreeMap<NodeId, Arc<Node>>,
     children: BTreeSet<(NodeId, NodeId)>,
+    /// Each attached node, by the anchor of its holder and the path of its socket.
+    held: BTreeSet<(NodeId, SceneKey, NodeId)>,
     /// Only a leader looks up paths, so the index is built on first use.
     names: OnceLock<NameIndex>,
     /// Only spawners with a limit need these, so they are counted on first use.
@@ -456,6 +459,37 @@ impl Tree {
         self.exchange(node)
     }
 
+    pub(crate) fn set_attachment(
+        &mut self,
+        id: NodeId,
+        attachment: Option<Box<Attachment>>,
+    ) -> Result<(), Rejection> {
+        let mut node = self.get(id)?.clone();
+        node.set_attachment(attachment)?;
+        if node.attachment().is_some() {
+            return self.replace(node);
+        }
+        // Attaching has paid for this copy. A few large nodes must not make their holder too costly
+        // to despawn.
+        self.touch(1)?;
+        self.exchange(node)
+    }
+
+    /// Returns the nodes whose holder has this anchor.
+    pub(crate) fn held_by(&self, anchor: NodeId) -> impl Iterator<Item = NodeId> {
+        let later = self.held.range((anchor, SceneKey::NONE, NodeId(0))..);
+        later.map_while(move |&(holder, _, node)| (holder == anchor).then_some(node))
+    }
+
+    /// Returns the node in a socket.
+    pub(crate) fn content_of(&self, socket: &ParentRef) -> Option<NodeId> {
+        let key = |node| (socket.anchor, SceneKey::of(&socket.path), NodeId(node));
+        self.held
+            .range(key(0)..=key(u64::MAX))
+            .next()
+            .map(|(.., node)| *node)
+    }
+
     pub(crate) fn set_round(&mut self, id: NodeId, round: Round) -> Result<(), Rejection> {
         let mut node = self.get(id)?.clone();
         node.set_round(round);
@@ -822,6 +856,9 @@ impl Tree {
         if let Some(counts) = self.spawn_counts.get_mut() {
             counts.add(&node);
         }
+        if node.attachment().is_some() {
+            self.held.extend(held_keys(&node));
+        }
         self.children.insert((node.parent().anchor, node.id()));
         self.nodes.insert(node.id(), node);
     }
@@ -829,6 +866,9 @@ impl Tree {
     fn take(&mut self, id: NodeId) -> Option<Arc<Node>> {
         let node = self.nodes.remove(&id)?;
         self.private_nodes.remove(&id);
+        if node.attachment().is_some() {
+            held_keys(&node).for_each(|key| _ = self.held.remove(&key));
+        }
         if let Some(names) = self.names.get_mut() {
             names.remove(&node);
         }
@@ -889,6 +929,21 @@ impl Tree {
             }
         }
     }
+}
+
+fn held_keys(node: &Node) -> impl Iterator<Item = (NodeId, SceneKey, NodeId)> {
+    node.attachment()
+        .into_iter()
+        .flat_map(Attachment::mounts)
+        .map(|mount| {
+            let socket =
+                (mount.kind == HolderKind::Socket).then(|| SceneKey::of(&mount.holder.path));
+            (
+                mount.holder.anchor,
+                socket.unwrap_or(SceneKey::NONE),
+                node.id(),
+            )
+        })
 }
 
 fn top_key(node: &Node) -> Option<(SceneKey, NodeId)> {

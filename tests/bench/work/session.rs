@@ -198,6 +198,7 @@ fn node(owner: PlayerId, counter: u32) -> NodeEntry {
         simulator: Default::default(),
         audience: None,
         location: None,
+        attachment: None,
         round: Default::default(),
     }
 }

@@ -37,10 +37,12 @@ pub enum InjectedBug {
     PredictedReporter,
     /// A game spawns below a node of the previous round, without declaring it for its own.
     StaleAnchor,
+    /// A game goes on predicting an attachment that was refused.
+    UnheardRefusal,
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 16] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 17] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -57,6 +59,7 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 16] = [
     (InjectedBug::LostInterruption, "lost-interruption"),
     (InjectedBug::PredictedReporter, "predicted-reporter"),
     (InjectedBug::StaleAnchor, "stale-anchor"),
+    (InjectedBug::UnheardRefusal, "unheard-refusal"),
 ];
 
 impl FromStr for InjectedBug {

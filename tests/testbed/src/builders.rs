@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
+    attachment::{Attachment, HolderKind, Mount},
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     input::{InputFrame, Precision},
     limits::MAX_PROPERTIES,
@@ -236,4 +237,15 @@ pub const fn add(node: NodeId, property: PropertyId, amount: i64) -> Mutation {
         sum_min: 0.0,
         sum_max: f64::INFINITY,
     })
+}
+
+/// Attaches a node at the origin of a holder, for `player` alone.
+#[must_use]
+pub fn attach(node: NodeId, holder: NodeId, kind: HolderKind, player: PlayerId) -> Mutation {
+    let attachment = Box::new(Attachment::new(Mount::new(under(holder), kind, player)));
+    Mutation::Attach {
+        node,
+        attachment,
+        beside: PlayerId::SERVER,
+    }
 }

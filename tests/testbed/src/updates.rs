@@ -63,6 +63,7 @@ fn changes_of(step: Mutation, caller: PlayerId, version: LogIndex) -> Vec<ViewCh
             moved_from: None,
             audience: None,
             location: None,
+            attachment: None,
             round: Default::default(),
             is_gift: false,
         })),

@@ -21,7 +21,7 @@ use synced_world::{Node, World};
 use crate::limits::CACHE_FILE_BYTES_MIN;
 
 const MAGIC: [u8; 4] = *b"SYNC";
-const FORMAT_VERSION: u16 = 4;
+const FORMAT_VERSION: u16 = 5;
 /// A file is hashed and written in blocks of this size, so that it is never in memory as a whole.
 const BLOCK_BYTES: usize = 16 * 1024;
 /// The number of tombstones in a frame. Each takes at most nine bytes.
@@ -313,12 +313,9 @@ fn checksum(key: u64, bytes: &[u8]) -> Checksum {
 
 /// Returns a node's position and radius, in meters.
 fn place_of(node: &Node) -> Option<([f32; 3], f32)> {
-    match node.location()? {
-        Location::At(position) | Location::Left(position, _) => {
-            Some((position, node.visibility().radius()?))
-        }
-        Location::With(_) | Location::InHand(..) => None,
-    }
+    let (Location::At(position) | Location::Left(position, _)) =
+        node.location().filter(|_| node.attachment().is_none())?;
+    Some((position, node.visibility().radius()?))
 }
 
 /// Returns a node and its descendants, in the order in which a server sends them.

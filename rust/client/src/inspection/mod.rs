@@ -232,6 +232,8 @@ fn step_part(step: &Mutation) -> (Option<NodeId>, usize) {
         Mutation::Despawn { node }
         | Mutation::Reparent { node, .. }
         | Mutation::TransferOwnership { node, .. }
+        | Mutation::Attach { node, .. }
+        | Mutation::Detach { node, .. }
         | Mutation::SetVisibility { node, .. } => (Some(*node), 0),
         _ => (None, 0),
     }

@@ -213,6 +213,8 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
         ViewChange::EndScene(_) => "a scene was unloaded".to_owned(),
         ViewChange::Reparent { .. } => "reparented".to_owned(),
         ViewChange::Reshape(_) => "updated to a changed scene".to_owned(),
+        ViewChange::Attachment(_, Some(_)) => "attached".to_owned(),
+        ViewChange::Attachment(_, None) => "detached".to_owned(),
         ViewChange::Audience(..) | ViewChange::Locate(..) => "visibility changed".to_owned(),
         ViewChange::Owner { owner, .. } => format!("owned by {}", name(owner)),
         ViewChange::Simulator(_, to) => format!("simulated by {}", name(&to.player)),

@@ -91,6 +91,7 @@ fn a_diverged_replica_is_counted_and_replaced_by_a_snapshot() {
             simulator: Default::default(),
             audience: None,
             location: None,
+            attachment: None,
             round: Default::default(),
         }],
         ..snapshot(12)

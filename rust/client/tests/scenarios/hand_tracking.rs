@@ -166,6 +166,7 @@ fn hands_in_a_snapshot_are_emitted_and_invalid_poses_are_counted() {
         simulator: Default::default(),
         audience: None,
         location: None,
+        attachment: None,
         round: Default::default(),
     });
     let sent_at = Micros::from_secs(1_700_000_000);

@@ -273,6 +273,7 @@ fn full_of_live_values(node: NodeId, last: bool) -> SnapshotPart {
             simulator: Default::default(),
             audience: None,
             location: None,
+            attachment: None,
             round: Default::default(),
         }],
         live: live.collect(),

@@ -126,6 +126,7 @@ fn a_snapshot_is_refused_if_its_world_or_live_values_exceed_the_memory_limit() {
             moved_from: None,
             audience: None,
             location: None,
+            attachment: None,
             is_gift: false,
             round: Default::default(),
         }

@@ -41,6 +41,13 @@ impl Default for Passes {
 #[godot_api]
 impl INode for SyncedDriver {
     fn on_notification(&mut self, what: NodeNotification) {
+        if what == NodeNotification::PREDELETE {
+            // No tree frees the nodes that are between two levels when the game quits.
+            context::session()
+                .with(|state| state.travelers.end_session())
+                .into_iter()
+                .for_each(Gd::free);
+        }
         let is_paused = what == NodeNotification::APPLICATION_PAUSED;
         if is_paused || what == NodeNotification::APPLICATION_RESUMED {
             context::session()

@@ -11,15 +11,12 @@ use synced_protocol::{
 };
 use synced_server_core::scene_rules::SpawnerPolicy;
 
-use super::{
-    grab::SyncedGrab, node::SyncedNode, snap_zone::SyncedSnapZone, spawner::SyncedSpawner,
-    xr_tools::SyncedXrTools,
-};
+use super::{grab::SyncedGrab, node::SyncedNode, spawner::SyncedSpawner, xr_tools::SyncedXrTools};
 use crate::{
     engine::spawnable_scene::SceneFault,
     features::{
         grab::{GrabClass, GrabHandle},
-        xr_tools::{SnapZoneClass, SnapZoneHandle, XrToolsClass, XrToolsHandle},
+        xr_tools::{XrToolsClass, XrToolsHandle},
     },
     state::{
         ClassCasts, LastOwner, NodeClass, NodeHandle, ReplicationConfig, SpawnedPart, SpawnerClass,
@@ -186,6 +183,18 @@ impl GrabClass for Gd<SyncedGrab> {
         self.bind().keeps_ownership()
     }
 
+    fn is_for(&self, root: &Gd<Node3D>) -> bool {
+        self.bind().root().as_ref() == Ok(root)
+    }
+
+    fn is_shared(&self) -> bool {
+        self.bind().is_shared()
+    }
+
+    fn travels(&self) -> bool {
+        self.bind().travels()
+    }
+
     fn grip_threshold(&self) -> f32 {
         self.bind().grip_threshold()
     }
@@ -215,25 +224,5 @@ impl XrToolsClass for Gd<SyncedXrTools> {
 
     fn new_live_node(&self, properties: &[&str], players_can_despawn: bool) -> NodeHandle {
         node(&SyncedNode::for_live(properties, players_can_despawn))
-    }
-
-    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>, is_synced: bool) -> SnapZoneHandle {
-        let mut zone = SyncedSnapZone::new_alloc();
-        zone.set_name("SyncedSnapZone");
-        zone.bind_mut().announce(initial);
-        if is_synced {
-            zone.add_child(&SyncedNode::for_anyone("snapped"));
-        }
-        SnapZoneHandle::new(&zone, Rc::new(zone.clone()))
-    }
-}
-
-impl SnapZoneClass for Gd<SyncedSnapZone> {
-    fn announce(&self, snapped: Option<Gd<Node3D>>) {
-        self.clone().bind_mut().announce(snapped);
-    }
-
-    fn holds(&self, pickable: &Gd<Node3D>) -> bool {
-        self.bind().holds(pickable)
     }
 }

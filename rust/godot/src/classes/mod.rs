@@ -18,7 +18,7 @@ mod peer;
 mod poser;
 mod samples;
 pub(crate) mod session;
-mod snap_zone;
+mod socket;
 mod spawner;
 mod trajectory;
 mod transaction;

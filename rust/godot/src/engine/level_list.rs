@@ -46,6 +46,14 @@ pub(crate) fn file_of(path: &str) -> String {
     }
 }
 
+/// The files of the main scene and of the listed levels.
+pub(crate) fn all() -> Vec<String> {
+    std::iter::once(main_scene())
+        .chain(listed().files.iter().cloned())
+        .filter(|file| !file.is_empty())
+        .collect()
+}
+
 /// Returns the project's own entry for a file, if it is listed as a level.
 pub(crate) fn find(file: &str) -> Option<String> {
     listed().files.iter().find(|it| *it == file).cloned()
@@ -117,6 +125,19 @@ pub(crate) fn is_wrapped(node: &Gd<Node>) -> bool {
 /// root, so it includes the name of the file, unless that adds nothing.
 pub(crate) fn name_of(root: &Gd<Node>) -> String {
     name_as(root, root.get_name().to_string())
+}
+
+/// Like [`name_of`], without an instance of the scene.
+pub(crate) fn name_in(scene: &Gd<PackedScene>) -> String {
+    let root_name = scene
+        .clone()
+        .call("get_state", &[])
+        .call("get_node_name", vslice![0]);
+    let mut stand_in = Node::new_alloc();
+    stand_in.set_scene_file_path(&scene.get_path());
+    let name = name_as(&stand_in, root_name.to_string());
+    stand_in.free();
+    name
 }
 
 /// Like [`name_of`], as if the root had this name.

@@ -69,6 +69,10 @@ pub(crate) struct SceneRoots {
     scenes: BTreeMap<String, OpenScene>,
     /// The paths of the scenes that have just entered, and whether each replaces another instance.
     loaded: Vec<(String, bool)>,
+    /// The session's paths of the instances that were taken out of their levels.
+    homes: BTreeMap<InstanceId, String>,
+    /// The file of each root that was ever open.
+    files: BTreeMap<SceneKey, String>,
     is_stale: bool,
 }
 
@@ -185,6 +189,38 @@ impl SceneRoots {
         nearest.map_or_else(|| path.to_owned(), |(name, rest)| format!("{name}{rest}"))
     }
 
+    /// Lets the nodes of an instance keep their ids, wherever it enters the tree from now on.
+    pub(crate) fn keep_home(&mut self, top: &Gd<Node>, path: &str) {
+        self.homes.retain(|node, _| node.lookup_validity());
+        self.homes
+            .entry(top.instance_id())
+            .or_insert_with(|| path.to_owned());
+    }
+
+    pub(crate) fn has_home(&self, top: &Gd<Node>) -> bool {
+        self.homes.contains_key(&top.instance_id_unchecked())
+    }
+
+    /// Returns the file of a root that is open, or has been.
+    pub(crate) fn known_file(&self, key: SceneKey) -> Option<&str> {
+        self.files
+            .get(&key)
+            .map(String::as_str)
+            .filter(|file| !file.is_empty())
+    }
+
+    pub(crate) fn is_open(&self, key: SceneKey) -> bool {
+        let is_it = |node: &Gd<Node>| is_open(node) && SceneKey::of(&self.name_of(node)) == key;
+        self.roots.iter().any(|root| is_it(&root.node))
+            || super::hierarchy::tree_root()
+                .is_some_and(|top| top.get_children().iter_shared().any(|child| is_it(&child)))
+    }
+
+    /// Whether a scene is open, or may be reloading.
+    pub(crate) fn has_scene(&self, path: &str) -> bool {
+        self.scenes.contains_key(path)
+    }
+
     /// Records any node that has entered the tree, because a level may have no synced nodes.
     pub(crate) fn notice(&mut self, node: &Gd<Node>) {
         if !node.get_scene_file_path().is_empty()
@@ -196,6 +232,15 @@ impl SceneRoots {
 
     /// Records the scenes around a synced node or a spawner. Returns its path in the session.
     pub(crate) fn enter(&mut self, node: &Gd<Node>) -> String {
+        if !self.homes.is_empty()
+            && let Some(top) = self_and_ancestors(node).find(|above| self.has_home(above))
+        {
+            return format!(
+                "{}/{}",
+                self.homes[&top.instance_id()],
+                top.get_path_to(node)
+            );
+        }
         let mut chain = Vec::new();
         let root = self_and_ancestors(node).find_map(|above| {
             let root = self.add(&above);
@@ -255,6 +300,8 @@ impl SceneRoots {
                 .retain(|path, scene| path.contains('/') || is_open(&scene.node));
         }
         self.open(&name, node);
+        self.files
+            .insert(SceneKey::of(&name), node.get_scene_file_path().to_string());
         self.roots.retain(|it| it.node.is_instance_valid());
         self.roots.push(Root {
             node: node.clone(),

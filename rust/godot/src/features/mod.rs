@@ -3,14 +3,16 @@
 pub(crate) mod blocking;
 pub(crate) mod debugger;
 pub(crate) mod grab;
-pub(crate) mod held;
+pub(crate) mod grip_detection;
 pub(crate) mod humanoid;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
 pub(crate) mod levels;
 pub(crate) mod physics;
+pub(crate) mod sockets;
 pub(crate) mod tracking;
+pub(crate) mod travel;
 pub(crate) mod view;
 pub(crate) mod voice;
 pub(crate) mod xr_tools;
@@ -24,10 +26,9 @@ use crate::{state::Shared, tracker::DeviceEvents};
 pub(crate) struct Features {
     pub blocks: Shared<blocking::Blocks>,
     pub grabs: Shared<Grabs>,
-    pub carried: Shared<grab::CarriedHolds>,
+    pub carried: Shared<travel::Luggage>,
+    pub sockets: Shared<sockets::Sockets>,
     pub jumps: Shared<jumps::Jumps>,
-    /// Only the frame's passes may borrow this, because its methods can run scripts.
-    pub held: Shared<held::HeldDisplay>,
     pub lan: Shared<LanDiscovery>,
     pub xr_tools: Shared<XrTools>,
     /// Only the frame's passes may borrow this.

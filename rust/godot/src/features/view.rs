@@ -11,11 +11,10 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::{grab::Grabs, held::is_holdable};
 use crate::{
     engine::viewpoint,
     scene::{declaration, report, view},
-    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState, Shared},
+    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// The number of nodes of each kind that a frame checks.
@@ -55,7 +54,7 @@ enum Tracking {
 
 impl ViewPass {
     /// Runs once per frame, after everything has moved.
-    pub(crate) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
+    pub(crate) fn run(&mut self, session: &SessionHandle) {
         view::show_released(session);
         let now = clock::now();
         let mut unseen = None;
@@ -67,7 +66,7 @@ impl ViewPass {
             }
             self.batch.clear();
             if state.connection.is_joined() {
-                self.locate(state, &grabs.borrow(), now);
+                self.locate(state, now);
                 state
                     .view
                     .undeclared_mut()
@@ -106,13 +105,13 @@ impl ViewPass {
     }
 
     /// Looks for movement among all nodes in turn, and reports the moving nodes at intervals.
-    fn locate(&mut self, state: &mut SessionState, grabs: &Grabs, now: Micros) {
+    fn locate(&mut self, state: &mut SessionState, now: Micros) {
         state
             .view
             .ranged_mut()
             .next(POLLS_PER_FRAME, &mut self.batch);
         for &id in &self.batch {
-            match tracking(state, grabs, id) {
+            match tracking(state, id) {
                 Tracking::Off => state.view.ranged_mut().remove(id),
                 Tracking::Idle => {}
                 Tracking::Watched | Tracking::Outdated(_) => state.view.moving_mut().insert(id),
@@ -125,7 +124,7 @@ impl ViewPass {
         state.view.moving_mut().next(LOCATIONS_MAX, &mut self.batch);
         let mut nodes = Vec::new();
         for &id in &self.batch {
-            match tracking(state, grabs, id) {
+            match tracking(state, id) {
                 Tracking::Off | Tracking::Idle => state.view.moving_mut().remove(id),
                 Tracking::Watched => {}
                 Tracking::Outdated(location) => {
@@ -157,7 +156,7 @@ fn is_overdue(state: &mut SessionState, id: NodeId, now: Micros) -> bool {
     state.view.expect(id, is_expected, now) >= patience
 }
 
-fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
+fn tracking(state: &SessionState, id: NodeId) -> Tracking {
     let found = state.replicated.get(id).zip(state.scene.alive(id));
     let found = found.and_then(|(known, node)| {
         Some((known, node, known.visibility().radius()?, node.ownership()?))
@@ -179,18 +178,14 @@ fn tracking(state: &SessionState, grabs: &Grabs, id: NodeId) -> Tracking {
     if !is_responsible {
         return Tracking::Idle;
     }
-    // The grip detection reports when the node leaves the hand.
-    if ownership.is_owned_by(me)
-        && matches!(known.location(), Some(Location::InHand(..)))
-        && is_holdable(state, id)
+    // The node is in range whenever its holder is.
+    if known
+        .attachment()
+        .is_some_and(|held| held.mount.holder.anchor != NodeId::ROOT)
     {
-        return Tracking::Watched;
+        return Tracking::Idle;
     }
-    let hand = is_mine.then(|| grabs.hand_holding(node.handle())).flatten();
-    let hand = hand.filter(|hand| state.replicated.contains(*hand));
-    let wanted = hand
-        .map(Location::With)
-        .or_else(|| viewpoint::position(node.root()).map(Location::At));
+    let wanted = viewpoint::position(node.root()).map(Location::At);
     let is_outdated = |wanted: &Location| match (known.location(), *wanted) {
         (Some(Location::At(from)), Location::At(to)) => {
             Vec3::from(from).distance(to.into()) > DRIFT_SHARE * radius

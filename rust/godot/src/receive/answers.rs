@@ -7,7 +7,6 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Limit, Rejection},
     value::Value,
-    view::Location,
 };
 use synced_transport::clock;
 
@@ -123,6 +122,18 @@ pub(super) fn rejected(
         let message = "the node was not despawned: by default only the host can despawn a node \
             of the scene. Enable players_can_despawn to let other players do so";
         report::error_at(session, node, message);
+    }
+    if let [OptimisticChange::Step(node), OptimisticChange::Grab(_)] = *changes
+        && !matches!(reason, Rejection::SocketFull(_))
+        && let Some(node) = session
+            .with(|state| {
+                state
+                    .synced_node(node)
+                    .filter(|_| state.reported.node_error(node, NodeError::DeniedRequest))
+            })
+            .filter(|node| node.get_signal_connection_list("write_rejected").is_empty())
+    {
+        report::warning(&node, &format!("the node keeps its holder: {described}"));
     }
     for change in &changes {
         if let OptimisticChange::Spawn(node) = change
@@ -339,15 +350,9 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         OptimisticChange::Visibility(node) => {
             session.with(|state| audience::reconcile(state, node))
         }
-        // Other players still show the node in the hand, so the detection must report it again.
-        OptimisticChange::LeaveHand(node, hand, grip) => session.with(|state| {
-            if state.replicated.is_owned_by(node, state.connection.me()) {
-                state
-                    .replicated
-                    .set_location(node, Some(Location::InHand(hand, grip)));
-            }
-        }),
-        OptimisticChange::Locate
+        OptimisticChange::Attachment(_)
+        | OptimisticChange::Return(_)
+        | OptimisticChange::Locate
         | OptimisticChange::Anchor(_)
         | OptimisticChange::CatchUp
         | OptimisticChange::Contacts

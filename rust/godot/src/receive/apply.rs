@@ -321,6 +321,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::Left { .. }
         | SessionEvent::ConsentChanged { .. }
         | SessionEvent::RoundChanged(..)
+        | SessionEvent::AttachmentChanged(..)
         | SessionEvent::Located { .. }
         | SessionEvent::AudienceChanged { .. }
         | SessionEvent::Clock(_)

@@ -429,6 +429,7 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         simulator,
         audience,
         location,
+        attachment,
         is_gift,
         round,
     } = spawned;
@@ -438,6 +439,7 @@ fn confirm_own(session: &SessionHandle, spawned: SpawnedNode) {
         state.replicated.set_gift(id, is_gift);
         state.replicated.set_audience(id, audience);
         state.replicated.set_location(id, location);
+        state.replicated.set_attachment(id, attachment);
         if simulator != Simulator::default() {
             state.set_simulator(id, simulator, clock::now());
         }

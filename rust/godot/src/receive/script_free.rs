@@ -5,8 +5,8 @@ use synced_physics::{BodyEvent, BodyMotion};
 use synced_protocol::{id::NodeId, time::Micros, value::Value};
 
 use crate::{
-    scene::audience,
-    state::{PropertyKey, SessionState},
+    scene::{attachments, audience},
+    state::{Attachments, PropertyKey, SessionState},
     tracker::Tracker,
 };
 
@@ -59,6 +59,10 @@ pub(super) fn apply(
         SessionEvent::ConsentChanged { node, is_gift } => state.replicated.set_gift(node, is_gift),
         SessionEvent::RoundChanged(node, round) => state.replicated.confirm(node, round),
         SessionEvent::Located { node, location } => state.replicated.set_location(node, location),
+        SessionEvent::AttachmentChanged(node, attachment) => {
+            state.replicated.set_attachment(node, attachment);
+            state.pull_attachments();
+        }
         SessionEvent::AudienceChanged { node, audience } => {
             state.replicated.set_audience(node, Some(audience));
             audience::reconcile(state, node);
@@ -71,12 +75,23 @@ pub(super) fn apply(
             let runs_scripts = end.own.is_some() || state.roster.has_new_host();
             return runs_scripts.then_some(SessionEvent::CommitEnd(end));
         }
+        SessionEvent::Called(call) if call.method == Attachments::ACTION => {
+            let held = state.replicated.get(call.node)?.attachment()?;
+            if let (Some(_), [Value::Bool(is_pressed)]) =
+                (held.hand_of(call.caller), &call.arguments[..])
+            {
+                state.attachments.add_action(call.node, *is_pressed);
+            }
+        }
         event => return Some(event),
     }
     None
 }
 
 fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: Value, now: Micros) {
+    if attachments::receive(state, at, stamp, &value) {
+        return;
+    }
     let Some(value) = state.streams.push(at, stamp, value) else {
         return;
     };

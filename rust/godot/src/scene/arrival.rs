@@ -22,6 +22,13 @@ pub(super) fn local_position(state: &SessionState, id: NodeId) -> Option<[f32; 3
 /// Handles a node that was just bound. `before` is its earlier [`local_position`].
 pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3]>) -> Option<()> {
     let (node, known) = state.scene.alive(id).zip(state.replicated.get(id))?;
+    // An attached node has no stream, and is placed before the next tick.
+    if known
+        .attachment()
+        .is_some_and(|held| !held.mount.is_streamed)
+    {
+        return None;
+    }
     let is_in_snapshot = !state.connection.is_up();
     let is_first = state.connection.is_connecting() || !node.has_entered_view();
     let is_streamed =

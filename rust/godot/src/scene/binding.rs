@@ -11,7 +11,8 @@ use synced_transport::clock;
 
 use super::{
     arrival, authored_record, confirm, confirmed_write::set_confirmed, declaration, host_check,
-    instantiate, last_values, levels, owner_only, report, reshape, scene_export, tree, view,
+    instantiate, last_values, levels, owner_only, report, reshape, scene_export, travel, tree,
+    view,
 };
 use crate::{
     engine::{
@@ -331,7 +332,9 @@ fn waits_for_parent(session: &SessionHandle, id: NodeId) -> bool {
         let parent = &state.replicated.get(id)?.spawn().parent;
         // The game may have freed the parent. Wait until the session has despawned or kept both
         // nodes.
-        let is_undecided = state.proposals.has_node(parent.anchor) || state.waiting.has_changes();
+        let is_undecided = state.proposals.has_node(parent.anchor)
+            || state.waiting.has_changes()
+            || travel::is_elsewhere(state, id);
         let path = parent.path.escape_debug().to_string();
         (!is_undecided).then(|| (path, state.waiting.is_unloaded(id)))
     });
@@ -393,6 +396,11 @@ fn attach(
     let Some(replicated) = state.replicated.get(id) else {
         return;
     };
+    if state.scene.get(id).is_some_and(|node| node.is_attachable()) {
+        state
+            .attachments
+            .bound(id, !replicated.is_confirmed(), &state.replicated);
+    }
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
     let is_held = replicated.owner() != PlayerId::SERVER;
     let stand_in = state.stand_in(replicated.round().level, replicated.spawn().policy);

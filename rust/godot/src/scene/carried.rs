@@ -1,9 +1,9 @@
-//! Keeps a carried node in place when its carrier is despawned or freed.
+//! Keeps a node in place when its holder or the parent that carries it disappears.
 //!
-//! The carrier is the node's parent. The server detaches the node but cannot compute transforms, so
-//! the confirmed transform is still relative to the carrier. Every player therefore computes a
-//! provisional transform that keeps the node in place, and one player proposes it. If no new
-//! transform is confirmed, all players revert to the old transform, which late joiners also see.
+//! The server cannot compute transforms, so the confirmed transform is outdated. Every player
+//! therefore computes a provisional transform that keeps the node in place, and one player proposes
+//! it. If no new transform is confirmed, all players revert to the old transform, which late
+//! joiners also see.
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
@@ -29,7 +29,14 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce(
     let root = session.with(|state| state.directory.root(id));
     let pose = root.as_ref().and_then(GlobalPose::of);
     reparent();
-    if pose.is_none() {
+    if pose.is_none()
+        || session.with(|state| {
+            state
+                .replicated
+                .get(id)
+                .is_some_and(|node| node.attachment().is_some())
+        })
+    {
         return;
     }
     session.with(|state| {
@@ -88,7 +95,11 @@ fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId)
         let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
         let listed = &node.config().properties;
         let mut targets = confirm::targets(state, id);
-        targets.retain(|(property, _)| pose::is_local_of_root(&listed[usize::from(property.0)].0));
+        targets.retain(|(property, _)| {
+            let index = usize::from(property.0);
+            pose::is_local_of_root(&listed[index].0)
+                || node.config().is_pose(index) && pose::is_global(&listed[index].0)
+        });
         Some((node.root().clone(), targets))
     });
     let Some((root, targets)) = bound else {

@@ -91,6 +91,11 @@ pub(crate) fn confirm_value(
         is_simulated && !is_own_write && !is_held && node.binding()?.was_written_by(version);
     let property = node.binding_mut()?.property_mut(at.property)?;
     property.take_diverged_at();
+    if property.is_suspended() {
+        property.live_mut()?.confirmed_by_physics(version);
+        state.attachments.mounted_mut(at.node)?.has_final_pose = true;
+        return None;
+    }
     if property.is_body()
         && is_simulated
         && let Some(live) = property.live_mut()
@@ -293,6 +298,7 @@ pub(crate) fn reset_live(state: &mut SessionState, id: NodeId) -> Vec<PropertyWr
     let properties = state.scene.properties_mut(id).iter_mut();
     for (at, (property, spec)) in PropertyKey::all_of(id).zip(properties.zip(confirmed)) {
         if !property.is_body()
+            && !property.is_suspended()
             && let Some(live) = property.live_mut()
         {
             let value = variant::to_engine(&spec.value, &state.directory);

@@ -12,7 +12,7 @@ use synced_protocol::{
     mutation::OnOwnerLeft,
 };
 
-use super::{last_values, pool, report, returning, tree};
+use super::{last_values, pool, report, returning, travel, tree};
 use crate::{
     engine::{cargo::Cargo, hierarchy::self_and_ancestors},
     state::{Departure, OptimisticChange, Proposal, SessionHandle, SessionState},
@@ -40,18 +40,25 @@ pub(crate) fn left_tree(
     root: Option<Gd<Node>>,
     carried_from: Option<InstanceId>,
 ) {
-    let cargo = carried_from.zip(root.as_ref()).and_then(|(home, root)| {
-        let cargo = Cargo::new(root.clone());
-        // The session decides whether a spawned scene is despawned along with its carrier.
-        if id.is_derived() || !is_below_despawn(session, root) {
-            let is_offline = session.with(|state| state.connection.is_idle());
-            let session = session.clone();
-            cargo.unload_before_deletion(home, is_offline, move || {
-                session.with(|state| state.waiting.mark_unloaded(id));
-            });
-        }
-        id.is_derived().then_some(cargo)
-    });
+    let is_sheltered = root
+        .as_ref()
+        .and_then(|root| travel::shelter(session, id, root))
+        .is_some();
+    let cargo = carried_from
+        .filter(|_| !is_sheltered)
+        .zip(root.as_ref())
+        .and_then(|(home, root)| {
+            let cargo = Cargo::new(root.clone());
+            // The session decides whether a spawned scene is despawned along with its carrier.
+            if id.is_derived() || !is_below_despawn(session, root) {
+                let is_offline = session.with(|state| state.connection.is_idle());
+                let session = session.clone();
+                cargo.unload_before_deletion(home, is_offline, move || {
+                    session.with(|state| state.waiting.mark_unloaded(id));
+                });
+            }
+            id.is_derived().then_some(cargo)
+        });
     let is_opened_scene = !id.is_part()
         && id.is_derived()
         && root.as_ref().is_some_and(|root| {
@@ -309,6 +316,7 @@ fn despawn<'a>(
             "the node was freed only locally, because this player may not despawn it. {advice}"
         );
         report::error_in(&departure.path, &message);
+        let_go(session, departure);
     }
     Vec::new()
 }

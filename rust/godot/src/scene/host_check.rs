@@ -229,7 +229,12 @@ fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRe
                 .map(|spec| (&spec.path, spec.lane))
                 .eq(listed.map(|(path, lane)| (path, *lane)));
         let has_fixed_values = !may_guests_write(theirs.policy) || state.authored.is_continued(id);
-        Some((is_misplaced || !is_alike, has_fixed_values))
+        // A node that a guest has brought from another level is not below its declared parent.
+        let is_at_home = !state.roots.has_home(ours.root());
+        Some((
+            is_misplaced && is_at_home || !is_alike,
+            has_fixed_values && is_at_home,
+        ))
     })?;
     if !is_forged && !has_fixed_values {
         return None;

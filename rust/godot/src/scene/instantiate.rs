@@ -140,16 +140,26 @@ fn find_parent(
     let root = hierarchy::tree_root()?;
     let (spawn, scene, spawner, parent) = session.with(|state| {
         let is_going = state.proposals.has(&OptimisticChange::Despawn(id));
-        if is_going || state.waiting.is_ending(id) || state.scene.contains(id) {
+        if is_going
+            || state.waiting.is_ending(id)
+            || state.scene.contains(id)
+            || state.travelers.parked(id).is_some()
+        {
             return None;
         }
         let node = state.replicated.get(id)?;
         let (spawner, scene) = node.scene()?;
-        let spawner = state.scene.spawner(spawner);
+        let spawner = state.scene.spawner(spawner).or_else(|| {
+            state
+                .travelers
+                .spawner(spawner)
+                .filter(|_| state.replicated.displaced().contains(&id))
+        });
         let parent = tree::resolve_parent(state, &node.spawn().parent, &root);
         let anchor = node.spawn().parent.anchor;
         // The sender of a transferred scene could not check the path, so it may never exist here.
         let may_fall_back = id.spawner() == Some(PlayerId::VISITOR)
+            && !state.replicated.displaced().contains(&id)
             && (anchor == NodeId::ROOT || state.directory.root(anchor).is_some());
         let Some(spawner) = spawner.filter(|_| parent.is_some() || may_fall_back) else {
             state.waiting.queue_instantiation(id);

@@ -9,6 +9,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
+use super::travel;
 use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
 
 /// Returns the session's path of a scene node or a spawner that is entering the tree.
@@ -127,6 +128,7 @@ pub(crate) fn follow_host(state: &mut SessionState, is_joining: bool) {
 /// Tells the session where this player is, if that has changed. A new node gets the round of the
 /// last report, so this must precede each spawn and declaration.
 pub(crate) fn report(state: &mut SessionState) {
+    travel::depart(state);
     if is_player(state) && state.levels.is_report_due(clock::now()) {
         let mut own = state.roots.whereabouts();
         own.keeps_levels = state

@@ -2,6 +2,7 @@
 //! removal of nodes.
 
 pub(crate) mod arrival;
+pub(crate) mod attachments;
 pub(crate) mod audience;
 pub(crate) mod authored;
 mod authored_record;
@@ -29,6 +30,7 @@ pub(crate) mod scene_export;
 pub(crate) mod shift;
 pub(crate) mod spawn_pose;
 pub(crate) mod spawn_properties;
+pub(crate) mod travel;
 pub(crate) mod tree;
 pub(crate) mod unseen;
 pub(crate) mod view;

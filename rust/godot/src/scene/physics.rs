@@ -23,7 +23,7 @@ use crate::{
         driven_body::{node_in_tree, object_id},
         viewpoint,
     },
-    state::{OptimisticChange, Proposal, SessionState, SharedBody, SyncedProperty},
+    state::{OptimisticChange, Proposal, SessionState, SyncedProperty},
 };
 
 pub(crate) struct PhysicsScene<'a> {
@@ -98,7 +98,7 @@ impl Scene for PhysicsScene<'_> {
         let (player, node) = (self.state.accepted_owner(id)?, self.state.scene.get(id)?);
         let kind = if node.tracker().is_some() {
             AnchorKind::Tracker
-        } else if node.body().is_some_and(SharedBody::is_simulated) {
+        } else if node.body().is_some_and(|body| body.logic().is_dynamic()) {
             AnchorKind::Loose
         } else {
             AnchorKind::Moved

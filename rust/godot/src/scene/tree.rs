@@ -33,11 +33,20 @@ pub(crate) fn parent_of(state: &SessionState, node: &Gd<Node>) -> Option<Gd<Node
 /// A reference to `parent` that every machine can resolve: a path from the nearest synced ancestor,
 /// or else from the session's root.
 pub(crate) fn parent_ref(state: &SessionState, parent: &Gd<Node>) -> ParentRef {
+    path_from(state, parent, |node| anchor_at(state, node))
+}
+
+/// Like [`parent_ref`], from the nearest node for which `anchor_at` returns an id.
+pub(super) fn path_from(
+    state: &SessionState,
+    parent: &Gd<Node>,
+    anchor_at: impl Fn(&Gd<Node>) -> Option<NodeId>,
+) -> ParentRef {
     let mut names = Vec::new();
     let mut anchor = NodeId::ROOT;
     let mut current = Some(parent.clone());
     while let Some(node) = current {
-        if let Some(id) = anchor_at(state, &node) {
+        if let Some(id) = anchor_at(&node) {
             anchor = id;
             break;
         }

@@ -260,7 +260,9 @@ impl Comparison<'_> {
         let is_held = is_held && !(is_body && is_simulated && !is_frozen);
         *is_read = property.is_watched(may_write, is_held);
         *has_turns = !property.is_moved_by_others(is_held);
-        let Some(value) = value else { return };
+        let Some(value) = value.filter(|_| !property.is_suspended()) else {
+            return;
+        };
         let is_written = property.is_written(value);
         let diverged_at = property.take_diverged_at().unwrap_or(self.frame.now);
         let is_tolerated = !self.has_just_lost && self.frame.now.since(diverged_at) < self.grace;

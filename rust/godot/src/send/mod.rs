@@ -1,10 +1,12 @@
 //! Turns local changes and script calls into proposals and live values.
 
+pub(crate) mod attach;
 pub(crate) mod call;
 pub(crate) mod change_detection;
 mod jumps;
 pub(crate) mod message;
 pub(crate) mod moderation;
+pub(crate) mod offsets;
 pub(crate) mod positions;
 pub(crate) mod propose;
 pub(crate) mod room_parts;

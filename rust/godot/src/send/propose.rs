@@ -5,10 +5,7 @@ use synced_physics::BodyEvent;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     mutation::{Guard, Mutation, Transaction},
-    simulation::SimulationClaim,
-    time::Micros,
 };
-use synced_transport::clock;
 
 use super::{spawn, written};
 use crate::{
@@ -32,13 +29,7 @@ pub(crate) fn propose(
     build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
 ) -> i64 {
     let id = node.class().id();
-    session.ensure();
-    spawn::propose_returned(session);
-    if !is_known(session, id) {
-        // The node may have entered the scene in this frame.
-        binding::run(session, BindingTime::WithinCommit);
-    }
-    written::flush(session, id);
+    prepare(session, id);
     if !node.is_instance_valid() {
         // A getter has freed the node.
         return 0;
@@ -59,9 +50,20 @@ pub(crate) fn propose(
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
 }
 
+/// Proposes what must precede a change to a node. Runs scripts.
+pub(super) fn prepare(session: &SessionHandle, id: Option<NodeId>) {
+    session.ensure();
+    spawn::propose_returned(session);
+    if !is_known(session, id) {
+        // The node may have entered the scene in this frame.
+        binding::run(session, BindingTime::WithinCommit);
+    }
+    written::flush(session, id);
+}
+
 /// Requests ownership of a node. The request counts as granted while it is pending.
 pub(crate) fn request_ownership(session: &SessionHandle, node: &NodeHandle) -> i64 {
-    request(session, node, OptimisticChange::Ownership, None)
+    request(session, node, OptimisticChange::Ownership)
 }
 
 /// Accepts a gift. Unlike a request, this does not take back a node that was lost meanwhile.
@@ -78,40 +80,23 @@ pub(crate) fn accept_ownership(session: &SessionHandle, node: &NodeHandle) {
     });
 }
 
-/// Requests ownership of a node that a hand has just grabbed. The request is denied if another
-/// player's earlier touch has knocked the body away.
+/// Requests ownership of a node whose handle a hand has just grabbed.
 pub(crate) fn request_grab(session: &SessionHandle, node: &NodeHandle) {
-    request(session, node, OptimisticChange::Grab, Some(clock::now()));
-}
-
-/// Requests ownership of a held node that has lost its owner.
-pub(crate) fn renew_grab(session: &SessionHandle, node: &NodeHandle) {
-    request(session, node, OptimisticChange::Grab, None);
+    request(session, node, OptimisticChange::Grab);
 }
 
 fn request(
     session: &SessionHandle,
     node: &NodeHandle,
     change: fn(NodeId) -> OptimisticChange,
-    grabbed_at: Option<Micros>,
 ) -> i64 {
     let id = node.class().id();
     let sequence = propose(session, node, "request_ownership", |node, state| {
         let to = state.connection.me();
-        let mut proposal = Proposal::new(Mutation::TransferOwnership { node, to }, change(node));
-        let Some(shared) = state.scene.get_mut(node).and_then(|node| node.bound_body()) else {
-            return proposal;
-        };
-        shared.body.handle(BodyEvent::Requested);
-        if let Some(at) = grabbed_at {
-            let time = shared
-                .ownership
-                .touch_time(state.clock.session_time(at), state.replicated.log_index());
-            let (nodes, claim) = (vec![node], SimulationClaim::Grab { time });
-            let steps = &mut proposal.transaction.steps;
-            steps.push(Mutation::Simulate { nodes, claim });
+        if let Some(shared) = state.scene.get_mut(node).and_then(|node| node.bound_body()) {
+            shared.body.handle(BodyEvent::Requested);
         }
-        proposal
+        Proposal::new(Mutation::TransferOwnership { node, to }, change(node))
     });
     if let Some(id) = id {
         apply_authority(session, id);
@@ -137,6 +122,16 @@ pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: Pla
     propose(session, node, "give_ownership", |node, _| {
         Proposal::give(node, to)
     })
+}
+
+/// Like [`release_ownership`], but scripts are not told the result.
+pub(crate) fn give_back(session: &SessionHandle, node: NodeId) {
+    settle(session, node);
+    let release = Mutation::TransferOwnership {
+        node,
+        to: PlayerId::SERVER,
+    };
+    session.with(|state| state.propose(Proposal::new(release, OptimisticChange::Return(node))));
 }
 
 /// Freezes or unfreezes the node's body according to its current ownership.
@@ -202,7 +197,7 @@ fn absence(session: &SessionHandle, id: Option<NodeId>) -> &'static str {
 }
 
 /// Proposes the current values of the live properties of a node that this player holds.
-fn settle(session: &SessionHandle, id: NodeId) {
+pub(super) fn settle(session: &SessionHandle, id: NodeId) {
     let values = read_all(session.with(|state| confirm::held_live_targets(state, id)));
     session.with(|state| confirm::propose_settled(state, id, values));
 }

@@ -417,6 +417,14 @@ fn propose_all(
         if let Some(node) = state.synced_node(spawn.node) {
             node.class().take_unsent();
         }
+        if spawn.owner != PlayerId::SERVER
+            && state
+                .scene
+                .get(spawn.node)
+                .is_some_and(|node| node.config().is_grabbable)
+        {
+            state.inherit(spawn.node);
+        }
         state.replicated.add_proposed(spawn);
     }
     Some(())

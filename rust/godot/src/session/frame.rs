@@ -10,29 +10,33 @@ use crate::{
     engine::{game_server::Heartbeats, heap::allocations},
     features::{
         Features, blocking,
-        grab::GrabPass,
-        held::{GripDetector, HeldDisplay},
+        grab::{self, GrabPass},
+        grip_detection::GripDetector,
         inherited::InheritedPass,
         lan,
         levels::LevelPass,
         physics::BodyPass,
+        sockets,
         tracking::TrackingPass,
+        travel::{self, InstancePass},
         view::ViewPass,
         voice::VoicePass,
-        xr_tools::XrToolsPass,
+        xr_tools::{self, XrToolsPass},
         xr_trackers::XrTrackerPass,
     },
     receive::{
         apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, reports, room_lists,
     },
     scene::{
-        arrival, authored,
+        arrival,
+        attachments::{self, Moment},
+        authored,
         binding::{self, BindingTime},
         carried, departure,
         physics::PhysicsScene,
         reshape, returning, shift,
     },
-    send::{change_detection::ChangeDetector, positions::PositionPass, spawn},
+    send::{change_detection::ChangeDetector, offsets, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
     tracker::openxr,
 };
@@ -60,6 +64,7 @@ pub(crate) struct LateFrame {
     positions: PositionPass,
     retries: RetryPass,
     levels: LevelPass,
+    travelers: InstancePass,
     view: ViewPass,
     voice: VoicePass,
 }
@@ -67,7 +72,6 @@ pub(crate) struct LateFrame {
 impl EarlyFrame {
     /// Applies received events and updates the scene.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features, budget: Micros) {
-        features.held.with(HeldDisplay::restore);
         follow_world_root(session, features);
         server_log::print_new();
         self.heartbeats.run(
@@ -85,7 +89,6 @@ impl EarlyFrame {
         });
         saved_world::report_finished(session);
         if session.with(|state| state.connection.is_idle()) {
-            features.held.with(HeldDisplay::clear);
             self.xr_trackers.show_others(session, &features.blocks);
             session.with(SessionState::begin_frame);
             return;
@@ -99,12 +102,8 @@ impl EarlyFrame {
         follow_world_root(session, features);
         self.playout.run(session);
         self.xr_trackers.show_others(session, &features.blocks);
-        session.with(|state| {
-            features
-                .held
-                .with(|held| held.update(state, &features.blocks.borrow()))
-        });
-        features.held.with(|held| held.show(session));
+        change_holders(session, features);
+        attachments::place(session, Moment::Frame);
         session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
     }
 
@@ -112,14 +111,16 @@ impl EarlyFrame {
     /// zero while physics is paused.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features, delta: f64) {
         let meter = CostMeter::start();
-        features.held.with(HeldDisplay::before_physics);
+
         binding::bind_opened(session);
         follow_world_root(session, features);
         self.playout.before_physics(session);
         // Placing a platform would undo its motion in this tick.
         session.with(arrival::run);
         self.playout.run_physics(session);
+        change_holders(session, features);
         self.physics.run(session, delta);
+        attachments::place(session, Moment::Tick);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
@@ -128,7 +129,7 @@ impl EarlyFrame {
         follow_world_root(session, features);
         session.with(|state| PhysicsPass::after_steps(&mut PhysicsScene::new(state)));
         self.playout.after_physics(session);
-        features.held.with(|held| held.show(session));
+        attachments::place(session, Moment::Frame);
     }
 }
 
@@ -137,6 +138,7 @@ impl LateFrame {
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features) {
         let meter = CostMeter::start();
         follow_world_root(session, features);
+        attachments::place(session, Moment::Tick);
         session.with(|state| {
             PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now());
             state.frame_stats.tick_done(meter.cost(0));
@@ -145,8 +147,7 @@ impl LateFrame {
 
     /// Moves the nodes that follow this player's controllers, and sends local changes.
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
-        features.held.with(HeldDisplay::restore);
-        GrabPass::drop_ended(session, &features.grabs);
+        self.travelers.run(session);
         self.levels.load(session);
         let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
             LevelPass::report(session);
@@ -172,9 +173,10 @@ impl LateFrame {
         binding::run(session, time);
         self.run_features(session, features);
         self.changes.run(session);
-        session.with(|state| self.grips.run(state, self.changes.streamed()));
-        self.view.run(session, &features.grabs);
-        features.held.with(|held| held.show(session));
+        self.grips.run(session, self.changes.streamed());
+        session.with(offsets::run);
+        self.inherited.run(session);
+        self.view.run(session);
         self.run_voice(session, features);
         session.with(|state| {
             self.positions.run(state, clock::now());
@@ -210,11 +212,48 @@ impl LateFrame {
         self.xr_trackers.show_own(session, &features.blocks);
         room_change::run(session, features);
         lan::run(session, &features.lan);
-        self.grabs.run(session, &features.grabs, &features.jumps);
-        self.xr_tools
-            .run(session, &features.xr_tools, &features.jumps, &features.held);
-        self.inherited
-            .run(session, &features.grabs, &features.xr_tools);
+        travel::advance(session);
+        change_holders(session, features);
+        sockets::run(session, &features.sockets);
+        self.grabs
+            .run(session, &features.grabs, &features.sockets, &features.jumps);
+        self.xr_tools.run(
+            session,
+            &features.xr_tools,
+            &features.jumps,
+            &features.sockets,
+        );
+        session.with(|state| {
+            state.attachments.end_frame();
+            state.travelers.end_frame();
+        });
+        announce_holders(session, features);
+        attachments::place(session, Moment::Frame);
+    }
+}
+
+fn change_holders(session: &SessionHandle, features: &Features) {
+    attachments::update(session);
+    announce_holders(session, features);
+}
+
+/// Emits the signals of changed holders. A socket loses its old content before it gets a new one.
+fn announce_holders(session: &SessionHandle, features: &Features) {
+    let changes = session.with(|state| state.attachments.take_changes());
+    if changes.is_empty() {
+        return;
+    }
+    attachments::place(session, Moment::Frame);
+    for change in &changes {
+        sockets::announce_removal(&features.sockets, change);
+    }
+    for change in &changes {
+        grab::announce(session, &features.grabs, change);
+        xr_tools::announce(session, &features.xr_tools, change);
+        sockets::announce_insertion(&features.sockets, change);
+        if let Some(node) = session.with(|state| state.synced_node(change.id)) {
+            node.emit("holder_changed", &[]);
+        }
     }
 }
 

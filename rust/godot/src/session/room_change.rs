@@ -3,6 +3,7 @@
 
 use godot::prelude::*;
 use synced_protocol::{
+    id::PlayerId,
     room::{Password, RoomOptions, RoomRequest},
     time::Micros,
 };
@@ -15,11 +16,15 @@ use super::{
 };
 use crate::{
     engine::room,
-    features::{Features, grab::CarriedHolds},
+    features::{
+        Features,
+        grab::GrabPass,
+        travel::{self, Luggage},
+    },
     receive::{fault, lifecycle},
-    send::{room_parts::RoomParts, spawn, written},
+    send::{propose::request_grab, room_parts::RoomParts, spawn, written},
     state::{
-        ChangeStage, NodeHandle, Proposal, RoomAnswer, RoomChange, SessionHandle, SessionState,
+        ChangeStage, Itinerary, Proposal, RoomAnswer, RoomChange, SessionHandle, SessionState,
     },
 };
 
@@ -48,43 +53,102 @@ pub(crate) fn begin(
         check_player(state)?;
         nodes
             .iter_shared()
-            .map(|node| synced_node(state, &node))
+            .map(|node| state.directory.id_of(node.object_id()?))
             .collect::<Option<Vec<_>>>()
             .ok_or("each carried node must be a SyncedNode in the tree, or the root of one")
     })?;
+    let change = propose(
+        session,
+        features,
+        Itinerary {
+            room: room.to_owned(),
+            password: Password(password),
+            parent,
+            nodes,
+        },
+        true,
+    )?;
+    let answer = RoomAnswer::new();
+    session.with(|state| state.room_requests.begin_change(answer.clone(), change));
+    Ok(answer)
+}
+
+/// With `adds_held`, the scenes that the player holds move too.
+fn propose(
+    session: &SessionHandle,
+    features: &Features,
+    itinerary: Itinerary,
+    adds_held: bool,
+) -> Result<RoomChange, String> {
+    let Itinerary {
+        room,
+        password,
+        parent,
+        ..
+    } = &itinerary;
+    let mut ids = itinerary.nodes.clone();
+    let needed = session.with(|state| {
+        Luggage::complete(state, &mut ids, false);
+        let needed = ids.len();
+        Luggage::complete(state, &mut ids, adds_held);
+        needed
+    });
     let (mut parts, mut proposal) = (RoomParts::default(), Proposal::default());
-    parts.part(room, &password).is_destination = true;
-    for node in &nodes {
-        parts.transfer(node.clone(), room, &password, &parent);
+    parts.part(room, &password.0).is_destination = true;
+    for (index, &id) in ids.iter().enumerate() {
+        let node = session
+            .with(|state| state.synced_node(id))
+            .ok_or("a carried node has been freed")?;
+        if index >= itinerary.nodes.len()
+            && session.with(|state| state.replicated.is_owned_by(id, PlayerId::SERVER))
+        {
+            request_grab(session, &node);
+        }
+        parts.transfer(node, room, &password.0, parent);
     }
     parts.add_to(session, &mut proposal)?;
     session.with(|state| {
-        let ids = nodes
+        let were_owned = ids
             .iter()
-            .map(|node| state.directory.id_of(node.instance_id_unchecked()));
-        let carried: Option<Vec<_>> = ids.map(|id| state.scene.alive(id?)).collect();
-        let carried = carried.ok_or("a carried node has been freed")?;
-        let were_owned = carried
-            .iter()
-            .map(|node| node.is_held_by(state.connection.me()))
+            .map(|id| {
+                state
+                    .scene
+                    .get(*id)
+                    .is_some_and(|node| node.is_held_by(state.connection.me()))
+            })
             .collect();
-        let roots: Vec<_> = carried.iter().map(|node| node.root().clone()).collect();
-        features
-            .carried
-            .with(|holds| holds.leave(state, &features.grabs.borrow(), &roots));
         let mut route = state
             .connection
             .threads()
             .ok_or(NO_SESSION)?
             .route()
             .clone();
-        route.config.room = destination(room, Password(password));
+        route.config.room = destination(room, password.clone());
         route.config.retry.is_changing_room = true;
         let seq = state.propose(proposal).ok_or(NO_SESSION)?;
-        let (answer, change) = (RoomAnswer::new(), RoomChange::new(seq, route, were_owned));
-        state.room_requests.begin_change(answer.clone(), change);
-        Ok(answer)
+        features.carried.with(|luggage| luggage.pack(state, &ids));
+        Ok(RoomChange::new(
+            seq,
+            route,
+            were_owned,
+            (ids.len() > needed).then(|| itinerary.clone()),
+        ))
     })
+}
+
+/// Tries again without the held scenes, which the other room may not take.
+fn fail(session: &SessionHandle, features: &Features) {
+    let Some((answer, change)) = session.with(|state| state.room_requests.take_change()) else {
+        return;
+    };
+    session.with(|state| features.carried.with(|luggage| luggage.unpack(state, &[])));
+    match change
+        .into_fallback()
+        .and_then(|itinerary| propose(session, features, itinerary, false).ok())
+    {
+        Some(change) => session.with(|state| state.room_requests.begin_change(answer, change)),
+        None => answer.give(VarDictionary::new().to_variant()),
+    }
 }
 
 const NO_SESSION: &str = "there is no session. Call join_room() instead";
@@ -105,10 +169,6 @@ fn check_player(state: &SessionState) -> Result<(), &'static str> {
              identity = false, or with a token",
         ),
     }
-}
-
-fn synced_node(state: &SessionState, node: &Variant) -> Option<NodeHandle> {
-    state.synced_node(state.directory.id_of(node.object_id()?)?)
 }
 
 /// The request that joins the room which a transaction finds by this text.
@@ -149,14 +209,9 @@ pub(super) fn run(session: &SessionHandle, features: &Features) {
         Some(ChangeStage::Arriving(until)) if clock::now() >= until || session.with(shows_all) => {
             arrive(session, features)
         }
-        Some(ChangeStage::Failed) => {
-            if let Some((answer, _)) = session.with(|state| state.room_requests.take_change()) {
-                answer.give(VarDictionary::new().to_variant());
-            }
-        }
+        Some(ChangeStage::Failed) => fail(session, features),
         _ => {}
     }
-    CarriedHolds::run(&features.carried, session, &features.grabs);
 }
 
 fn join(state: &mut SessionState) -> Result<(), StartFault> {
@@ -205,9 +260,10 @@ fn arrive(session: &SessionHandle, features: &Features) {
     session.with(|state| {
         features
             .carried
-            .with(|holds| holds.arrive(state, &features.grabs.borrow(), change.arrived()))
+            .with(|luggage| luggage.unpack(state, change.arrived()))
     });
-    CarriedHolds::run(&features.carried, session, &features.grabs);
+    travel::advance(session);
+    GrabPass::take_back(session, &features.grabs);
     let mut result = VarDictionary::new();
     session.with(|state| {
         let nodes = change.arrived().iter().map(|id| state.synced_node(*id));

@@ -21,12 +21,13 @@ pub(crate) use link::local_session::LocalSession;
 pub(crate) use link::peer::{Peer, PeerEnding, Wish};
 pub(crate) use link::presence::AwayReason;
 pub(crate) use link::replay::{Replay, ReplayShared, ReplaySummary};
-pub(crate) use link::room_change::{ChangeStage, RoomChange};
+pub(crate) use link::room_change::{ChangeStage, Itinerary, RoomChange};
 pub(crate) use link::room_requests::RoomAnswer;
 pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
 pub(crate) use link::world_saves::HostedWorld;
 pub(crate) use nodes::arrivals::StreamDue;
+pub(crate) use nodes::attachments::{Attachments, Holder, HolderChange, Measurement, Mounted};
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue};
 pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
@@ -41,6 +42,7 @@ pub(crate) use nodes::transitions::{
     Departure, DetachedNode, HomeLocation, PooledScene, ReturnedScene, SceneInstance,
     SpawnedInstance,
 };
+pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, Stage};
 pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;

@@ -41,12 +41,14 @@ use super::{
     },
     nodes::{
         arrivals::Arrivals,
+        attachments::Attachments,
         authored::AuthoredScene,
         handles::{LastOwner, NodeHandle, SpawnerHandle},
         references::NodeReferences,
         replicated::{ReplicatedNode, ReplicatedNodes},
         scene::SceneNodes,
         scene_node::SceneNode,
+        travelers::Travelers,
         view::LocalView,
         waiting::WaitingNodes,
         watch_list::{WatchList, WatchListSlot},
@@ -92,6 +94,8 @@ pub(crate) struct SessionState {
     pub waiting: WaitingNodes,
     pub view: LocalView,
     pub arrivals: Arrivals,
+    pub attachments: Attachments,
+    pub travelers: Travelers,
     pub authored: AuthoredScene,
     simulators: SimulatorActivity,
     contacts: ContactRecords,
@@ -105,7 +109,7 @@ pub(crate) struct SessionState {
     debug_log: Option<DebugLog>,
     /// The frame in which the session last reloaded the scene.
     reopened_at: Option<u64>,
-    /// The nodes that this player already owned when it returned to the session.
+    /// The nodes that this player owns only because it has spawned them or has returned.
     inherited: HashSet<NodeId>,
     pub world_save: WorldSave,
 }
@@ -284,14 +288,38 @@ impl SessionState {
         })
     }
 
-    /// Whether this player has owned the node since before its game restarted. Returns `true` only
-    /// once for each node.
-    pub(crate) fn take_inherited(&mut self, id: NodeId) -> bool {
-        self.inherited.remove(&id)
+    /// Records that this player owns a node only because it has spawned it.
+    pub(crate) fn inherit(&mut self, id: NodeId) {
+        self.inherited.insert(id);
     }
 
-    pub(crate) fn has_inherited(&self) -> bool {
-        !self.inherited.is_empty()
+    /// Takes over the log's attachments.
+    pub(crate) fn pull_attachments(&mut self) {
+        let now = self.clock.session_time(process_clock::now());
+        self.attachments.pull(
+            &mut self.replicated,
+            now - Micros(self.clock.round_trip().0 / 2),
+        );
+    }
+
+    /// Takes the grabbable nodes that this player owns without having asked for them in this game,
+    /// and neither holds nor wears.
+    pub(crate) fn take_inherited(&mut self) -> Vec<NodeId> {
+        let (scene, me) = (&self.scene, self.connection.me());
+        let bound = self
+            .inherited
+            .extract_if(|id| scene.get(*id).is_some_and(|node| node.binding().is_some()));
+        let is_loose = |id: &NodeId| {
+            scene
+                .get(*id)
+                .is_some_and(|node| node.config().is_grabbable && node.is_held_by(me))
+                && !self.proposals.may_transfer(*id)
+                && self
+                    .attachments
+                    .shown(*id)
+                    .is_none_or(|held| !held.travels && !held.mount.needs_owner())
+        };
+        bound.filter(is_loose).collect()
     }
 
     /// The spawner that spawned a node's scene, if it is in the local scene.
@@ -305,7 +333,11 @@ impl SessionState {
     /// parent.
     pub(crate) fn spawner_for(&self, root: &Gd<Node>) -> Option<SpawnerHandle> {
         let scene = root.get_scene_file_path().to_string();
-        if scene.is_empty() || root.get_owner().is_some() || !self.connection.is_joined() {
+        if scene.is_empty()
+            || root.get_owner().is_some()
+            || self.roots.has_home(root)
+            || !self.connection.is_joined()
+        {
             return None;
         }
         let parent = root.get_parent();
@@ -415,6 +447,7 @@ impl SessionState {
     pub(crate) fn forget(&mut self, nodes: &[NodeId]) {
         for id in nodes {
             self.replicated.remove(*id);
+            self.inherited.remove(id);
             self.contacts.forget(*id);
             self.waiting.forget(*id);
             self.arrivals.release(*id);
@@ -609,6 +642,7 @@ impl SessionState {
         for change in &changes {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
+                self.inherited.remove(node);
             }
             let node = self.scene.get_mut(change.node());
             let Some(binding) = node.and_then(SceneNode::binding_mut) else {
@@ -633,6 +667,9 @@ impl SessionState {
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
         let changes = self.proposals.resolve(seq);
         for change in &changes {
+            if let Some(attachment) = self.attachments.get_mut(change.node()) {
+                attachment.resolve(seq);
+            }
             let node = self.scene.get_mut(change.node());
             if let Some(binding) = node.and_then(SceneNode::binding_mut) {
                 binding.ownership_mut().resolve(seq);
@@ -657,7 +694,10 @@ impl SessionState {
             .filter(|(_, node)| node.scene().is_some());
         let roots = spawned
             .filter_map(|(id, _)| self.directory.root(id))
+            .chain(self.travelers.end_session())
             .collect();
+        self.attachments
+            .end_session(self.connection.me(), self.connection.is_implicit());
         for node in self.scene.iter_mut() {
             node.unbind();
             node.apply_authority(PlayerId::SERVER);

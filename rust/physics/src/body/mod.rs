@@ -75,7 +75,7 @@ pub enum BodyEvent {
     Requested,
     /// A local hand has taken and frozen the body.
     Taken,
-    /// The body is in a holder that every player has.
+    /// An attachment places the body, until [`Body::unseat`] is called.
     Seated,
     /// This player has teleported the body.
     Teleported,
@@ -230,7 +230,13 @@ impl Body {
                 self.holder = Some(Holder::Hand);
                 self.add_action(Action::Grab);
             }
-            BodyEvent::Seated => (self.holder, self.sensed.action) = (Some(Holder::Seat), None),
+            BodyEvent::Seated if self.holder == Some(Holder::Seat) => {}
+            BodyEvent::Seated => {
+                self.received.clear();
+                self.forget_local_motion();
+                (self.holder, self.sensed.mode, self.sensed.state) =
+                    (Some(Holder::Seat), Mode::Frozen, None);
+            }
             BodyEvent::Teleported => {
                 self.motion = Motion::moved_by(self.mover, None);
                 self.mark = self.mark.next();
@@ -246,10 +252,43 @@ impl Body {
 
     /// Records that no local node holds the body any more. It stays frozen for another owner.
     pub fn let_go(&mut self, mover: Mover, engine: &mut dyn EngineBody) {
-        self.holder.take_if(|holder| *holder != Holder::Stream);
-        if matches!(mover, Mover::Owner(_)) && self.freeze(engine) {
+        self.holder.take_if(|holder| *holder == Holder::Hand);
+        if self.holder != Some(Holder::Seat)
+            && matches!(mover, Mover::Owner(_))
+            && self.freeze(engine)
+        {
             self.motion = Motion::SETTLING;
         }
+    }
+
+    /// Ends [`BodyEvent::Seated`]. The body stays where it is until its mover's stream begins.
+    pub fn unseat(&mut self, mover: Mover, engine: &mut dyn EngineBody) {
+        let is_followed = matches!(mover, Mover::Owner(_) | Mover::Simulator(_));
+        engine.execute(if is_followed {
+            Command::Freeze
+        } else {
+            Command::Thaw
+        });
+        engine.execute(Command::SetVelocities(Velocities::default()));
+        self.holder = is_followed.then_some(Holder::Stream);
+        self.motion = Motion::moved_by(mover, None);
+        self.rest.restart();
+        self.correction.moved();
+    }
+
+    /// Steers a flying body to the `position` in meters at which a `player` has caught it, at a
+    /// session time. Returns whether the body is still on its way.
+    pub fn approach(&mut self, player: PlayerId, at: Micros, position: Vec3) -> bool {
+        let is_flying = self.motion.flight().is_some();
+        if is_flying && !self.is_caught() {
+            self.handle(BodyEvent::Received {
+                sender: player,
+                stamp: at,
+                motion: BodyMotion::Held,
+            });
+        }
+        self.handle(BodyEvent::CaughtAt(position));
+        is_flying
     }
 
     /// Undoes what was done to the engine's body for the sake of another player's stream.

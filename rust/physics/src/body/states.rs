@@ -117,7 +117,7 @@ pub(super) struct Flying {
 pub(super) enum Holder {
     /// A local hand, whose toolkit has frozen the body.
     Hand,
-    /// A holder that exists in every player's scene, such as a snap zone.
+    /// An attachment, by which every game places the body.
     Seat,
     /// Another player or a recording, for whose stream [`Command::Freeze`](crate::Command::Freeze)
     /// is in effect.

@@ -275,7 +275,7 @@ fn each_record_matches_golden_bytes() {
             hlc: HlcTimestamp(6),
             change: Change::BetweenRooms(Box::new(record)),
         };
-        assert_replica(&entry, &["06 06 08", &golden.concat()].concat());
+        assert_replica(&entry, &["07 06 08", &golden.concat()].concat());
     }
 }
 
@@ -333,7 +333,7 @@ fn each_stored_intent_matches_golden_bytes() {
     for (item, golden) in items {
         assert_replica(
             &ReplicaPart::Intents(vec![item]),
-            &["06 04 01", &golden.concat()].concat(),
+            &["07 04 01", &golden.concat()].concat(),
         );
     }
 }
@@ -375,6 +375,6 @@ fn each_message_between_rooms_matches_golden_bytes() {
             reply_to: ServerId(5),
             body,
         };
-        assert_replica(&message, &["06", ID, "04 05", golden].concat());
+        assert_replica(&message, &["07", ID, "04 05", golden].concat());
     }
 }

@@ -157,6 +157,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             simulator: Default::default(),
             audience: None,
             location: None,
+            attachment: None,
             round: Default::default(),
         }],
         despawned: vec![NodeId(2).into()],

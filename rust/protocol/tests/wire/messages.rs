@@ -145,6 +145,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             moved_from: Some(NodeId(7)),
             audience: None,
             location: None,
+            attachment: None,
             is_gift: false,
             round: Default::default(),
         }],
@@ -179,7 +180,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          01  0b                    # versions
          09  01                    # simulator: since, player
          01  07  00  00  00        # moved from, audience, location, is gift
-         00  00                    # round
+         00  00  00                # round, attachment
          01  fd 0100000000000080 00 # despawned
          00                        # levels
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes

@@ -56,12 +56,14 @@ fn each_rejection_reason_matches_golden_bytes() {
         (Rejection::NotANumber(node), "14 fb fc00"),
         (Rejection::OutOfBounds(node), "15 fb fc00"),
         (Rejection::RoundEnded(node), "16 fb fc00"),
+        (Rejection::SocketFull(node), "17 fb fc00"),
+        (Rejection::OutOfReach(node), "18 fb fc00"),
     ];
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
     assert_no_tag::<ServerMessage>(&[REJECTED, "13 05"].concat());
-    assert_no_tag::<ServerMessage>(&[REJECTED, "17"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "19"].concat());
 }
 
 #[test]

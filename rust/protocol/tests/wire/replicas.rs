@@ -37,10 +37,10 @@ pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden
     let longer = [&golden, [0].as_slice()].concat();
     let trailing = ReplicaError::Broken(DecodeError::Trailing);
     assert_eq!(replica::decode::<M>(&longer), Err(trailing));
-    let later = [&[7], &golden[1..]].concat();
+    let later = [&[8], &golden[1..]].concat();
     assert_eq!(
         replica::decode::<M>(&later),
-        Err(ReplicaError::OtherVersion(7))
+        Err(ReplicaError::OtherVersion(8))
     );
 }
 
@@ -52,7 +52,7 @@ fn a_log_entry_matches_golden_bytes() {
             player: PlayerId(7),
         },
     };
-    assert_replica(&entry, "06 06 02 07 # version, hlc, left: player");
+    assert_replica(&entry, "07 06 02 07 # version, hlc, left: player");
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn each_agreement_message_matches_golden_bytes() {
         digest: 6,
         asks: true,
     };
-    assert_replica(&digest, "06 00 05 06 01");
+    assert_replica(&digest, "07 00 05 06 01");
     let key = SketchKey {
         seed: [7; 16],
         epsilon: Epsilon::DEFAULT,
@@ -111,7 +111,7 @@ fn each_agreement_message_matches_golden_bytes() {
     ] {
         assert_replica(
             &AgreementMessage::Exchange(9, step),
-            &format!("06 01 09 {golden}"),
+            &format!("07 01 09 {golden}"),
         );
     }
 }
@@ -132,7 +132,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::World(part),
-        "06  00  0c 03 00 00 00 01 05 00 00 00 00 01",
+        "07  00  0c 03 00 00 00 01 05 00 00 00 00 01",
     );
     let players = vec![PlayerRecord {
         player: PlayerId(1),
@@ -149,7 +149,7 @@ fn each_replica_part_matches_golden_bytes() {
     }];
     assert_replica(
         &ReplicaPart::PlayerRecords { players },
-        "06  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
+        "07  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
          01 41414141 41414141 41414141 41414141 04  03  fb2c01 02 05",
     );
     let end = ReplicaPart::End {
@@ -157,10 +157,10 @@ fn each_replica_part_matches_golden_bytes() {
         touched_until: Micros(6),
         digest: 0x0123_4567_89ab_cdef,
     };
-    assert_replica(&end, "06  02  09 06 fd efcdab8967452301");
+    assert_replica(&end, "07  02  09 06 fd efcdab8967452301");
     let creators = vec![(NodeId(5), NetworkHash(8))];
-    assert_replica(&ReplicaPart::Creators { creators }, "06  03  01  05 08");
-    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "06  05  01  05");
+    assert_replica(&ReplicaPart::Creators { creators }, "07  03  01  05 08");
+    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "07  05  01  05");
     let ban = RoomBan {
         target: ClientMarks {
             network: NetworkHash(8),
@@ -174,7 +174,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::Bans(vec![ban]),
-        "06  06  01  00 00 08  01 02  09 00  07 00",
+        "07  06  01  00 00 08  01 02  09 00  07 00",
     );
 }
 
@@ -196,7 +196,7 @@ fn a_live_snapshot_matches_golden_bytes() {
     };
     assert_replica(
         &standby,
-        "06
+        "07
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes
          09                           # required index",
@@ -231,6 +231,6 @@ fn departures_and_mutes_match_golden_bytes() {
     let key = "00".repeat(16);
     assert_replica(
         &ReplicaPart::Moderation(records),
-        &format!("06  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
+        &format!("07  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
     );
 }

@@ -1,16 +1,17 @@
 //! Golden bytes of updates, and of the messages that shape a view.
 
 use synced_protocol::{
+    attachment::{Attachment, HolderKind, Mount},
     control,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     message::{ClientMessage, NodeEntry, PlayerEntry, ServerMessage},
-    mutation::{Addition, Mutation, ParentRef, Receivers},
+    mutation::{Addition, Mutation, OnOwnerLeft, ParentRef, Receivers},
     short_text::Role,
     simulation::Simulator,
     update::{Cause, Update, ViewChange},
     value::Value,
-    view::{Audience, Grip, Location, Observers, Team, Visibility, VisibilityChange},
+    view::{Audience, Location, Observers, Team, Visibility, VisibilityChange},
     whereabouts::{
         Destination, LevelEntry, LevelText, MAX_OPEN_SCENES, OpenScene, Round, SceneKey,
         Whereabouts,
@@ -83,7 +84,8 @@ fn each_view_change_matches_golden_bytes() {
         simulator: Simulator::default(),
         moved_from: None,
         audience: Some(audience.clone()),
-        location: Some(Location::With(NODE)),
+        location: None,
+        attachment: Some(attachment()),
         is_gift: true,
         round: Default::default(),
     });
@@ -91,7 +93,8 @@ fn each_view_change_matches_golden_bytes() {
         CUP,
         "\n00  00 00  00  01 ",
         VISIBILITY,
-        "01 07  01 01 03  01  00 00",
+        "01 07  00  01  00 00  01 ",
+        ATTACHMENT,
     ]
     .concat();
     let player = PlayerEntry {
@@ -188,6 +191,11 @@ fn each_view_change_matches_golden_bytes() {
             &["13 01 01 02 07"],
         ),
         (ViewChange::Round(NODE, ROUND), &["14 03 01 02"]),
+        (ViewChange::Attachment(NODE, None), &["15 03 00"]),
+        (
+            ViewChange::Attachment(NODE, Some(attachment())),
+            &["15 03 01 ", ATTACHMENT],
+        ),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
         (
@@ -299,24 +307,24 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
         ),
         (
             Mutation::Locate {
-                nodes: vec![(NODE, Location::With(NodeId(2)))],
+                nodes: vec![(NODE, Location::Left([0.0; 3], [1, -1, 64]))],
             },
-            "0c 01 03 01 02",
+            "0c 01 03 01 00000000 00000000 00000000 02 01 80",
         ),
         (
-            Mutation::Locate {
-                nodes: vec![(
-                    NODE,
-                    Location::InHand(
-                        NodeId(2),
-                        Grip {
-                            position: [1, -1, 64],
-                            rotation: [0, 2, 0],
-                        },
-                    ),
-                )],
+            Mutation::Attach {
+                node: NODE,
+                attachment: attachment(),
+                beside: PLAYER,
             },
-            "0c 01 03 02 02 02 01 80 00 04 00",
+            &["13 03 ", ATTACHMENT, " 07"].concat(),
+        ),
+        (
+            Mutation::Detach {
+                node: NODE,
+                player: PLAYER,
+            },
+            "14 03 07",
         ),
     ] {
         assert_frame(&propose(step), &[PROPOSE, golden].concat());
@@ -411,4 +419,44 @@ fn an_addition_matches_golden_bytes() {
     });
     let golden = "10 03 02 01 00 000000000000f03f 000000000000f07f";
     assert_frame(&propose(step), &[PROPOSE, golden].concat());
+}
+
+const ATTACHMENT: &str = "
+    02 01 61  01  07                    # holder, kind, player
+    0000803f 00000000 00000000          # position
+    00000000 00000000 00000000 0000803f # rotation
+    09  01  00                          # since, is loose, is streamed
+    00  00  01                          # partner, is shared, travels
+";
+
+fn attachment() -> Box<Attachment> {
+    let holder = ParentRef {
+        anchor: NodeId(2),
+        path: "a".to_owned(),
+    };
+    let mut mount = Mount::new(holder, HolderKind::Socket, PLAYER);
+    (mount.offset.position[0], mount.since.0, mount.is_loose) = (1.0, 9, true);
+    Box::new(Attachment {
+        travels: true,
+        ..Attachment::new(mount)
+    })
+}
+
+#[test]
+fn a_node_goes_with_its_maker_or_its_owner_but_not_with_both() {
+    let policy = synced_protocol::mutation::Policy {
+        on_owner_left: OnOwnerLeft::DespawnWithMaker,
+        ..Default::default()
+    };
+    let reshape = synced_protocol::mutation::Reshape {
+        node: NODE,
+        policy,
+        properties: Vec::new(),
+    };
+    assert_frame(
+        &propose(Mutation::Reshape(reshape)),
+        &[PROPOSE, "08 03  00 01 00 10  00"].concat(),
+    );
+    let both = hex(&[PROPOSE, "08 03  00 01 00 11  00"].concat());
+    assert!(control::decode::<ClientMessage>(&both).is_err());
 }

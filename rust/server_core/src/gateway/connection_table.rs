@@ -68,7 +68,6 @@ impl ConnectionTable {
     }
 
     #[inline]
-    #[inline]
     fn find(&self, id: ConnectionId) -> Result<usize, usize> {
         match self.slots.get(self.last..) {
             Some([slot, ..]) if slot.id == id => Ok(self.last),

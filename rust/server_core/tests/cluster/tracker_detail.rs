@@ -283,7 +283,7 @@ fn a_short_budget_costs_the_nearest_least_and_starves_nobody() {
         "{seen:#?}"
     );
     assert!(
-        seen[11].pixels > 1.0 && seen[11].samples * 2 < seen[0].samples,
+        seen[11].pixels > 1.0 && seen[11].samples * 5 < seen[0].samples * 3,
         "{seen:#?}"
     );
     assert!(

@@ -2,6 +2,7 @@
 
 use synced_client::{SessionConfig, command::SessionCommand};
 use synced_protocol::{
+    attachment::HolderKind,
     id::{NodeId, PlayerId, PropertyId},
     mutation::{
         Guard, Lane, Mutation, Origin, PropertyShape, PropertySpec, Receivers, Rejection, Reshape,
@@ -13,7 +14,7 @@ use synced_protocol::{
 };
 use synced_testbed::{
     Purpose, Random,
-    builders::{authored_node, call, property, under},
+    builders::{attach, authored_node, call, property, under},
 };
 use synced_world::{Node, World};
 
@@ -389,21 +390,18 @@ fn a_forged_cursor_and_a_hidden_holder_reveal_nothing() {
     net.run(SOON);
     assert!(!net.client(eve).welcome().resumed && !has_read(&net, eve, "secret"));
 
-    let (probe, own) = spawn(&net, eve, 1, TEN_METERS);
+    let probe = place(&mut net, ann, 2, 1.0, ann_id);
     act(
         &mut net,
-        eve,
+        ann,
         [
-            Mutation::Spawn(own),
-            Mutation::Locate {
-                nodes: vec![(probe, Location::With(spy))],
-            },
+            attach(probe, spy, HolderKind::Hand, ann_id),
             give(probe, PlayerId::SERVER),
         ],
     );
-    assert_eq!(
-        net.client(eve).world().node(probe).unwrap().location(),
-        None
+    assert!(
+        sees(&net, eve, probe),
+        "the dropped node has its holder's location"
     );
 }
 
@@ -548,9 +546,7 @@ fn held_things_spawners_and_the_surroundings_of_own_bodies_come_along() {
     act(
         &mut net,
         ann,
-        [Mutation::Locate {
-            nodes: vec![(sword, Location::With(avatar))],
-        }],
+        [attach(sword, avatar, HolderKind::Hand, ann_id)],
     );
     let (rocket, mut fired) = spawn(&net, ann, 4, TEN_METERS);
     if let Origin::Scene { spawner, .. } = &mut fired.origin {

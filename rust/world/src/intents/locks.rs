@@ -28,6 +28,8 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             Mutation::SetProperties { node, .. }
             | Mutation::TransferOwnership { node, .. }
             | Mutation::Reshape(Reshape { node, .. })
+            | Mutation::Attach { node, .. }
+            | Mutation::Detach { node, .. }
             | Mutation::SetVisibility { node, .. }
             | Mutation::Despawn { node } => locks.written.push(*node),
             Mutation::Add(addition) => locks.written.push(addition.node),

@@ -1,5 +1,6 @@
 //! Executes a transaction. The caller rolls back the tree when a mutation fails.
 
+mod holding;
 mod rights;
 mod rounds;
 
@@ -18,6 +19,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    attachments,
     despawn::{Tombstones, despawn},
     effect::Effect,
     intents::Intents,
@@ -209,6 +211,12 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::SetWhereabouts(_) | Mutation::EndRound(_) => {
                 self.check_player(self.proposer.player)
             }
+            Mutation::Attach {
+                node,
+                attachment,
+                beside,
+            } => self.attach(*node, attachment, *beside),
+            Mutation::Detach { node, player } => self.detach(*node, *player),
             Mutation::Locate { nodes } => self.locate(nodes),
             // No player is authorized for these steps.
             Mutation::InRoom(_) | Mutation::Add(_) => Ok(()),
@@ -261,10 +269,21 @@ impl<'a> TransactionExecutor<'a> {
         if restricts(self.tree.get(node)?.parent().anchor) || restricts(parent.anchor) {
             self.tree.charge_reveal(node)?;
         }
+        self.prevent_cycle(node, parent.anchor)?;
+        let travels = parent
+            .left_level()
+            .or(self.tree.get(node)?.parent().left_level())
+            .is_some();
+        let was_in_transit = attachments::is_in_transit(self.tree, node);
         self.tree.reparent(node, parent.clone())?;
         let is_uninvited = self.check_invitation(parent.anchor).is_err();
         self.tree.set_uninvited(node, is_uninvited)?;
         self.effects.push(Effect::Reparented { node });
+        if travels && !self.proposer.is_deferred {
+            self.move_contents(node, parent)?;
+        } else if was_in_transit && !attachments::is_in_transit(self.tree, node) {
+            attachments::land(self.tree, node, self.effects)?;
+        }
         Ok(())
     }
 
@@ -490,16 +509,13 @@ pub(crate) fn change_owner(
             to,
             is_gift,
         });
-        // The node stays where its holder was, until its new authority reports a location. The
-        // location of a private holder is a secret.
-        if let Some(holder) = tree.get(node)?.location().and_then(Location::holder) {
-            let place = tree
-                .lineage(holder)
-                .filter_map(Node::location)
-                .find(|it| matches!(it, Location::At(_)))
-                .filter(|_| tree.lineage(holder).all(|it| it.visibility().is_public));
-            tree.set_location(node, place)?;
-            effects.push(Effect::Located { node });
+        if let Some(held) = tree
+            .get(node)?
+            .attachment()
+            .filter(|held| held.mount.needs_owner())
+        {
+            let left = held.without(from).filter(|left| left.hand_of(to).is_some());
+            attachments::set(tree, node, left, effects)?;
         }
     } else if was_gift != is_gift {
         effects.push(Effect::ConsentChanged {
@@ -511,14 +527,38 @@ pub(crate) fn change_owner(
     Ok(())
 }
 
-/// Changes the simulator of a body. Emits no effect if the simulator is unchanged.
+/// Takes a player's hand off a node. A partner who remains becomes the owner.
+pub(crate) fn let_go(
+    tree: &mut Tree,
+    node: NodeId,
+    player: PlayerId,
+    effects: &mut Vec<Effect>,
+) -> Result<(), Rejection> {
+    let known = tree.get(node)?;
+    let Some(held) = known
+        .attachment()
+        .filter(|held| held.hand_of(player).is_some())
+    else {
+        return Ok(());
+    };
+    match held.without(player) {
+        Some(left) if left.mount.player != known.owner() => {
+            change_owner(tree, node, left.mount.player, false, effects)
+        }
+        left => attachments::set(tree, node, left, effects),
+    }
+}
+
+/// Changes the simulator of a body. Emits no effect if the simulator is unchanged, or if the body
+/// is attached and therefore has none.
 pub(crate) fn change_simulator(
     tree: &mut Tree,
     node: NodeId,
     to: Simulator,
     effects: &mut Vec<Effect>,
 ) -> Result<(), Rejection> {
-    if tree.get(node)?.simulator() != to {
+    let known = tree.get(node)?;
+    if known.simulator() != to && (known.attachment().is_none() || to == Simulator::default()) {
         tree.set_simulator(node, to)?;
         effects.push(Effect::SimulatorChanged { node, to });
     }

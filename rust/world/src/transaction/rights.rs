@@ -32,7 +32,9 @@ impl TransactionExecutor<'_> {
             Mutation::Spawn(ref spawn) => self.authorize_spawn(spawn),
             Mutation::Despawn { node } => proposer.may_despawn(self.get_current(node)?),
             Mutation::Reparent { node, ref parent } => {
-                proposer.may_write(self.get_current(node)?)?;
+                let target = self.get_current(node)?;
+                proposer.may_write(target)?;
+                self.authorize_transit(target, parent)?;
                 self.check_anchor(parent.anchor)
             }
             Mutation::SetProperties {
@@ -42,6 +44,12 @@ impl TransactionExecutor<'_> {
             Mutation::TransferOwnership { node, to } => {
                 proposer.may_transfer(self.get_current(node)?, to)
             }
+            Mutation::Attach {
+                node,
+                ref attachment,
+                beside,
+            } => self.authorize_attach(node, attachment, beside),
+            Mutation::Detach { node, player } => self.authorize_detach(node, player),
             Mutation::Call { node, .. } => proposer.may_call(self.get(node)?),
             Mutation::SetVisibility { node, .. } => match self.get(node)? {
                 // A player could have spawned its own scene as the owner, but not an authored node.
@@ -182,6 +190,9 @@ impl TransactionExecutor<'_> {
             self.tree.check_unused(spawn.node)?;
         }
         check_owner(&self.proposer, spawn)?;
+        if spawn.parent.left_level().is_some() {
+            return Err(Rejection::OutOfReach(spawn.node));
+        }
         self.check_anchor(anchor)?;
         match spawn.origin {
             // The ids of another player's future parts are predictable.

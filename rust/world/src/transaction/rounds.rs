@@ -8,6 +8,7 @@ use synced_protocol::{
 
 use super::TransactionExecutor;
 use crate::{
+    attachments,
     effect::Effect,
     node::{Node, check_name},
 };
@@ -93,11 +94,13 @@ impl TransactionExecutor<'_> {
         if node.policy().saved == 0 && self.tree.children(id).next().is_none() {
             node.set_audience(None)?;
         }
-        let may_move =
-            self.proposer.may_come_to_write(node.policy()) && spawn.parent.anchor == node.home();
+        let may_move = self.proposer.may_come_to_write(node.policy())
+            && spawn.parent.anchor == node.home()
+            && !attachments::is_in_transit(self.tree, id);
         if may_move && *node.parent() != spawn.parent {
             check_name(&spawn.parent.path)?;
             self.tree.check_parent(id, spawn.parent.anchor)?;
+            self.prevent_cycle(id, spawn.parent.anchor)?;
             node.set_parent(spawn.parent.clone());
         }
         self.tree.replace(node)?;

@@ -182,7 +182,10 @@ impl World {
             } => to == player,
             _ => false,
         };
-        let is_owned = |id| self.node(id).is_some_and(|node| node.owner() == player);
+        let is_owned = |id| {
+            self.node(id)
+                .is_some_and(|node| node.owner() == player || node.goes_with(player))
+        };
         self.intents
             .with_locks()
             .find_map(|(Intent { id, part, .. }, held)| {

@@ -15,15 +15,14 @@ mod view;
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc};
 
 use synced_protocol::{
+    attachment::Offset,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_PLAYERS, MAX_ROLES},
     message::{
         Admission, Change, FinalValue, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry, Tombstone,
     },
     moderation::RoomBan,
-    mutation::{
-        Access, Lane, Limit, Mutation, OnOwnerLeft, Origin, Policy, Rejection, Transaction,
-    },
+    mutation::{Access, Lane, Limit, Mutation, Origin, Policy, Rejection, Transaction},
     simulation::Simulator,
     time::Micros,
     value::Value,
@@ -278,13 +277,14 @@ impl World {
     }
 
     /// Whether the node has this live property, and the property [accepts](Property::accepts) the
-    /// value. A body state is accepted in place of any property that sets the body's pose.
+    /// value. A body state or an [`Offset`] is accepted in place of a body's pose.
     #[must_use]
     pub fn accepts_live(&self, node: NodeId, property: PropertyId, value: &Value) -> bool {
         let property = self.node(node).and_then(|node| node.property(property));
         property.is_some_and(|property| match (property.lane(), value) {
             (Lane::Confirmed | Lane::Spawn, _) => false,
             (Lane::Body, Value::Body(motion)) => motion.is_plausible(),
+            (Lane::Body, _) if Offset::from_value(value).is_some() => true,
             (Lane::Body | Lane::Live, _) => property.accepts(value),
         })
     }
@@ -439,12 +439,15 @@ impl World {
         }
         self.stop_simulating(id, |_, _| true, effects)?;
         self.unlist(id, effects)?;
-        let goes_with_owner = |node: &Node| {
-            node.owner() == id
-                && node.policy().on_owner_left == OnOwnerLeft::Despawn
-                && (player.hosts || !is_protected(node))
-        };
-        let mut owned = self.nodes_where(|node| node.owner() == id);
+        for node in self.nodes_where(|node| {
+            node.attachment()
+                .is_some_and(|held| held.hand_of(id).is_some())
+        }) {
+            transaction::let_go(&mut self.tree, node, id, effects)?;
+        }
+        let goes_with_owner =
+            |node: &Node| node.goes_with(id) && (player.hosts || !is_protected(node));
+        let mut owned = self.nodes_where(|node| node.owner() == id || node.goes_with(id));
         // Carriers come first, so that no node is detached twice.
         owned.sort_by_cached_key(|node| self.tree.ancestors(*node).count());
         for node in owned {
@@ -533,7 +536,9 @@ impl World {
                             && self.accepts_live(node.id(), final_value.property, value)
                     }
                 };
-                is_sent && property.version() <= final_value.newer_than
+                let is_offset = Offset::from_value(&final_value.value).is_some()
+                    && !final_value.value.has_type_of(property.value());
+                is_sent && !is_offset && property.version() <= final_value.newer_than
             })
     }
 

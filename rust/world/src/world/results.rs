@@ -112,6 +112,9 @@ impl World {
             Effect::AudienceChanged { node } => {
                 ViewChange::Audience(node, Box::new(self.node(node)?.audience()?.clone()))
             }
+            Effect::AttachmentChanged { node } => {
+                ViewChange::Attachment(node, self.node(node)?.attachment().cloned().map(Box::new))
+            }
             Effect::Located { node } => ViewChange::Locate(node, self.node(node)?.location()),
             Effect::PlayerJoined { player } | Effect::PlayerReturned { player } => {
                 ViewChange::Player(Box::new(self.player(player)?.entry(player)))
@@ -172,6 +175,7 @@ impl StatedChanges {
                     moved_from: None,
                     audience: None,
                     location: None,
+                    attachment: None,
                     round: Round::default(),
                 })),
                 Mutation::Despawn { node } => ViewChange::Despawn(node),
@@ -205,6 +209,8 @@ impl StatedChanges {
                 | Mutation::SetMuted { .. }
                 | Mutation::Kick { .. }
                 | Mutation::Unban { .. }
+                | Mutation::Attach { .. }
+                | Mutation::Detach { .. }
                 | Mutation::Locate { .. } => continue,
             });
         }

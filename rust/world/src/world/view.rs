@@ -232,6 +232,10 @@ impl World {
                 self.tree.set_round(node, round)?;
                 effects.push(Effect::RoundChanged { node });
             }
+            ViewChange::Attachment(node, ref attachment) => {
+                self.tree.set_attachment(node, attachment.clone())?;
+                effects.push(Effect::AttachmentChanged { node });
+            }
             ViewChange::Locate(node, location) => {
                 self.tree
                     .set_location(node, location.filter(|it| it.is_valid()))?;
@@ -437,6 +441,10 @@ pub fn push_differences(before: &Node, now: &Node, live: LiveData, effects: &mut
         (
             before.audience() != now.audience(),
             Effect::AudienceChanged { node },
+        ),
+        (
+            before.attachment() != now.attachment(),
+            Effect::AttachmentChanged { node },
         ),
         (
             before.location() != now.location(),

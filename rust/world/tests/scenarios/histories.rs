@@ -67,6 +67,27 @@ fn assert_owners_are_present(world: &World) {
     }
 }
 
+fn assert_holders_are_sound(world: &World) {
+    for node in world.nodes() {
+        let Some(held) = node.attachment() else {
+            assert_eq!(node.parent().left_level(), None);
+            continue;
+        };
+        let mut anchors = held.mounts().map(|mount| mount.holder.anchor);
+        assert!(anchors.all(|id| id == NodeId::ROOT || world.node(id).is_some()));
+        assert!(!held.mount.needs_owner() || held.mount.player == node.owner());
+        assert_eq!(node.simulator(), Default::default());
+        let mut supports = std::iter::successors(Some(node), |at| {
+            world.node(
+                at.attachment()
+                    .map_or(at.parent(), |held| &held.mount.holder)
+                    .anchor,
+            )
+        });
+        assert!(supports.nth(world.nodes().len()).is_none(), "a cycle");
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
@@ -89,6 +110,7 @@ proptest! {
             let _ = session.commit(change);
             assert_is_a_tree(&session.world);
             assert_owners_are_present(&session.world);
+            assert_holders_are_sound(&session.world);
         }
     }
 

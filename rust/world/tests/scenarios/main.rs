@@ -8,6 +8,7 @@
 
 mod common;
 
+mod attachments;
 mod authority;
 mod body_values;
 mod consent;

@@ -44,6 +44,7 @@ fn entry(spawn: Spawn) -> NodeEntry {
         simulator: Default::default(),
         audience: None,
         location: None,
+        attachment: None,
         round: Default::default(),
     }
 }

@@ -98,7 +98,7 @@ fn assert_throw_is_caught(thrower: &mut Player, catcher: &mut Player) -> Outcome
          world.get_node(\"Ball\").global_position.y > 1.25"
     ))?;
     thrower.run("press(\"ui_accept\")")?;
-    catcher.until("world.get_node(\"Ball/SyncedGrab\").is_held()")
+    catcher.until("world.get_node(\"Ball/SyncedGrab\").is_held_locally()")
 }
 
 #[test]

@@ -129,6 +129,7 @@ fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
     for (stage, (read, what, call)) in (1..).zip(calls) {
         let statements = format!(
             "var trap: Trap = spawner.spawn({TRAP}); var hand: Trap = spawner.spawn({TRAP}); \
+             trap.synced.request_ownership(); hand.synced.request_ownership(); \
              var grab: SyncedGrab = trap.get_node(\"SyncedGrab\"); await seconds(0.2); \
              grab.grab(hand.synced); await seconds(0.2); trap.at_reads.assign([(func() -> void: \
              pass), (func() -> void: {what})].slice(-{read})); {call}; await seconds(0.2)"

@@ -32,7 +32,7 @@ fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Ou
     );
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
     assert_follows_the_hand(&mut ann)?;
-    ben.until("synced(\"Cup\").get_owner_id() == 1 and not grab(\"Cup\").can_grab()")?;
+    ben.until("synced(\"Cup\").get_owner_id() == 1 and grab(\"Cup\").get_holder_id() == 1")?;
 
     remove_the_shelf(&mut ben)?;
     let_go_and_check_the_throw(&mut ann)?;
@@ -113,6 +113,8 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
     for player in &mut both {
         spawn_hand(player)?;
     }
+    // A player who comes a moment later would otherwise join the hold.
+    all_run(&mut both, "grab('Cup').shareable = false")?;
     for contest in 1..=CONTESTS {
         all_run(&mut both, "grab(\"Cup\").grab(own_hand().synced)")?;
         let results = "journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() + \
@@ -122,7 +124,7 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
         }
         let held: Vec<bool> = both
             .iter_mut()
-            .map(|player| player.get("grab(\"Cup\").is_held()"))
+            .map(|player| player.get("grab(\"Cup\").is_held_locally()"))
             .collect::<Outcome<_>>()?;
         assert_eq!(
             held.iter().filter(|held| **held).count(),
@@ -212,8 +214,8 @@ fn a_stealable_node_is_taken_out_of_the_hand_with_a_signal() -> Outcome {
     ben.run("grab(\"Prize\").grab(own_hand().synced)")?;
     ben.until("journal.of_grab(grab(\"Prize\"), \"grab_confirmed\").size() == 1")?;
     ann.until("journal.of_grab(grab(\"Prize\"), \"grab_denied\") == [[2]]")?;
-    assert!(!ann.get::<bool>("grab(\"Prize\").is_held()")?);
-    assert!(ben.get::<bool>("grab(\"Prize\").is_held()")?);
+    assert!(!ann.get::<bool>("grab(\"Prize\").is_held_locally()")?);
+    assert!(ben.get::<bool>("grab(\"Prize\").is_held_locally()")?);
     ann.until("is_frozen(\"Prize\")")?;
     session.end([ann, ben])
 }
@@ -324,7 +326,7 @@ fn a_held_cup_can_switch_hands_and_falls_when_its_last_hand_is_removed() -> Outc
     ann.until("hands().size() == 1 and grab(\"Cup\").get_holder() == hand().synced")?;
     ann.run("hand().synced.despawn()")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
-    assert!(!ann.get::<bool>("grab(\"Cup\").is_held()")?);
+    assert!(!ann.get::<bool>("grab(\"Cup\").is_held_locally()")?);
     ann.until("synced(\"Cup\").get_owner_id() == 0 and thing(\"Cup\").position.y < 0.5")?;
     session.end([ann])
 }

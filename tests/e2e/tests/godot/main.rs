@@ -5,6 +5,7 @@
 //! last run are in `target/runs`.
 
 mod apply;
+mod attachments;
 mod avatars;
 mod backup_guide;
 mod between_rooms;

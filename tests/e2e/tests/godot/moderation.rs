@@ -5,7 +5,7 @@ use synced_harness::{Outcome, game_session::GameSession, player::Player};
 use crate::grabbing::spawn_hand;
 
 #[test]
-fn a_block_stops_the_trackers_but_not_a_held_cup_and_outlasts_both_games() -> Outcome {
+fn a_block_stops_the_trackers_and_a_held_cup_and_outlasts_both_games() -> Outcome {
     let session = GameSession::begin_dedicated("block")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -13,7 +13,7 @@ fn a_block_stops_the_trackers_but_not_a_held_cup_and_outlasts_both_games() -> Ou
     ben.until("synced(\"Cup\").get_owner_id() == 1 and hands().size() == 1")?;
     until_moving(&mut ben, "[true, true]")?;
     ben.run("SyncedSession.moderation.set_player_blocked(1)")?;
-    until_moving(&mut ben, "[false, true]")?;
+    until_moving(&mut ben, "[false, false]")?;
     let (identity, name): (String, String) =
         ann.get("[SyncedSession.get_player_identity(), SyncedSession.get_players()[1]]")?;
     ben.quit()?;
@@ -32,7 +32,7 @@ fn a_block_stops_the_trackers_but_not_a_held_cup_and_outlasts_both_games() -> Ou
         "SyncedSession.moderation.is_player_blocked({id}) \
          and synced(\"Cup\").get_owner_id() == {id}"
     ))?;
-    until_moving(&mut ben, "[false, true]")?;
+    until_moving(&mut ben, "[false, false]")?;
     ben.run(&format!(
         "SyncedSession.moderation.set_player_blocked({identity:?}, false)"
     ))?;

@@ -229,7 +229,7 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
     ben.until("journal.of_grab(grab(\"Ball\"), \"grab_confirmed\").size() == 1")?;
     let heights: Vec<f64> = ben.get("act(\"Flight\").shown.map(func(it): return it[2])")?;
     assert!(
-        ben.get::<bool>("grab(\"Ball\").is_held() and thing(\"Ball\").position.y > 0.5")?,
+        ben.get::<bool>("grab(\"Ball\").is_held_locally() and thing(\"Ball\").position.y > 0.5")?,
         "{heights:.2?}"
     );
     // The ball follows the hand that caught it, for the thrower too.
@@ -268,7 +268,7 @@ fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
     let session = GameSession::begin("physics-held")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
-    ann.run("grab(\"Ball\").grab(synced(\"Hand1\"))")?;
+    ann.run("grab('Ball').shareable = false; grab('Ball').grab(synced('Hand1'))")?;
     ben.until("synced(\"Ball\").get_owner_id() == 1 and not grab(\"Ball\").can_grab()")?;
     ben.run("grab(\"Ball\").grab(synced(\"Hand2\"))")?;
     ben.until("journal.of_grab(grab(\"Ball\"), \"grab_denied\") == [[1]]")?;
@@ -285,7 +285,7 @@ fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
             "thing(\"Ball\").position.is_equal_approx(str_to_var({place:?}))"
         ))?;
     }
-    assert!(ann.get::<bool>("grab(\"Ball\").is_held()")?);
+    assert!(ann.get::<bool>("grab(\"Ball\").is_held_locally()")?);
     session.end([ann, ben])
 }
 
@@ -458,7 +458,7 @@ fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
     let mut both = [ann, ben];
     wait_for_identical_rest(&mut both)?;
     let [mut ann, mut ben] = both;
-    ben.run("grab(\"Cup\").grab(synced(\"Hand2\"))")?;
+    ben.run("thing('Hand2').position.z = 4; grab('Cup').grab(synced('Hand2'))")?;
     ann.until("synced(\"Cup\").get_owner_id() == 2")?;
     for velocity in [
         "Vector3(0, 1e6, 0)",
@@ -468,7 +468,7 @@ fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
         throw(&mut ann, "Vector3(-6, 1, 0)", velocity)?;
         ann.run("await seconds(0.3)")?;
     }
-    assert!(ben.get::<bool>("grab(\"Cup\").is_held() and synced(\"Cup\").is_owner()")?);
+    assert!(ben.get::<bool>("grab(\"Cup\").is_held_locally() and synced(\"Cup\").is_owner()")?);
     assert!(!ben.get::<bool>(TOWER_HAS_FALLEN)?);
     // Ben can still throw the cup that he holds and take the thrown ball.
     ben.run(

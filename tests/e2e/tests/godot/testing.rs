@@ -187,7 +187,7 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
     )
 }
 
-fn empty_project(name: &str) -> Outcome<PathBuf> {
+pub(crate) fn empty_project(name: &str) -> Outcome<PathBuf> {
     let project = folder::fresh(&format!("testing-{name}"))?.join("project");
     // With the extension listed, the runner does not import the project, which saves seconds.
     folder::make(&project.join(".godot"))?;
@@ -223,7 +223,7 @@ fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) ->
     run(project, &arguments, 1, reason)
 }
 
-fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
+pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
         .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
     let mut command = Command::new(&launcher);

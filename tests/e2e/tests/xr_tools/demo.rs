@@ -163,7 +163,7 @@ fn a_scope_stays_on_a_rifle_and_a_cup_returns_after_their_player_has_left() -> O
     ann.run("await world.move_by(Vector3.DOWN * 3.3, 3)")?;
     cid.run("await world.take('PicatinnyScope'); await world.move_by(Vector3.UP * 2)")?;
     ann.until(
-        "not world.at('PicatinnyScope').is_picked_up() and \
+        "world.owner_of('PicatinnyScope') != 0 and \
          world.at('PicatinnyScope').global_position.y > 3",
     )?;
     let mut both = [ann, cid];

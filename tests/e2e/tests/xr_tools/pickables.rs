@@ -29,7 +29,7 @@ fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\")")?;
     ann.until("synced(\"Ball\").is_owner() and world.holds(\"Ball\")")?;
-    ben.until("synced(\"Ball\").get_owner_id() == 1 and not world.pickable(\"Ball\").enabled")?;
+    ben.until("synced(\"Ball\").get_owner_id() == 1 and world.pickable(\"Ball\").is_picked_up()")?;
     ann.run("await world.move_to(Vector3(0, 1.5, 0.8))")?;
     ben.run("await world.move_to(Vector3(0, 2.9, 0.8)); world.catch(\"Ball\")")?;
     ann.run("await world.throw_up(4.0)")?;
@@ -56,7 +56,7 @@ fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome 
         player
             .until("synced(\"Ball\").get_owner_id() != 0 and not synced(\"Ball\").is_pending()")?;
         player.until("world.holds(\"Ball\") == synced(\"Ball\").is_owner()")?;
-        player.until("world.pickable(\"Ball\").enabled == synced(\"Ball\").is_owner()")?;
+        player.until("world.pickable(\"Ball\").is_picked_up()")?;
     }
     let mut denied = 0;
     for player in &mut both {
@@ -74,7 +74,7 @@ fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome 
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn a_late_joiner_cannot_take_an_object_that_a_hand_holds() -> Outcome {
+fn a_late_joiner_gets_a_held_object_only_when_its_holder_lets_go() -> Outcome {
     let room = Room::open("held")?;
     let mut ann = room.join("ann")?;
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
@@ -85,13 +85,16 @@ fn a_late_joiner_cannot_take_an_object_that_a_hand_holds() -> Outcome {
     ben.run(
         "await world.move_to(Vector3(0.3, 1.8, 0.6)); await world.press_grip(); await seconds(0.5)",
     )?;
-    assert!(ben.get::<bool>("not world.holds(\"Ball\") and world.denied.is_empty()")?);
+    assert!(ben.get::<bool>("world.holds(\"Ball\") and world.denied.is_empty()")?);
     assert!(ann.get::<bool>("world.holds(\"Ball\") and synced(\"Ball\").is_owner()")?);
     let is_in_hand =
         "world.pickable(\"Ball\").global_position.distance_to(Vector3(0.3, 1.75, 0.6)) < 0.001";
     for player in [&mut ann, &mut ben] {
         player.until(is_in_hand)?;
     }
+    ann.run("await world.release_grip()")?;
+    ben.until("world.holds('Ball') and synced('Ball').is_owner()")?;
+    ann.until("world.pickable('Ball').is_picked_up() and not world.holds('Ball')")?;
     room.close(vec![ann, ben])
 }
 
@@ -191,8 +194,8 @@ fn a_pickable_in_a_spawned_scene_is_shared_and_can_be_consumed() -> Outcome {
     )?;
     ben.run("await world.take(\"Box_1_2/Ball\")")?;
     ann.until(
-        "synced(\"Box_1_2/Ball\").get_owner_id() == 2 and not \
-         world.pickable(\"Box_1_2/Ball\").enabled",
+        "synced(\"Box_1_2/Ball\").get_owner_id() == 2 and \
+         world.pickable(\"Box_1_2/Ball\").is_picked_up()",
     )?;
     // XR Tools logs an error if an object is freed within half a second of being held.
     ben.run("await world.release_grip(); await seconds(1)")?;

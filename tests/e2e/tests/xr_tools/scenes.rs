@@ -33,28 +33,28 @@ fn an_object_held_before_joining_becomes_owned_by_its_holder() -> Outcome {
     room.connect(&mut ann)?;
     ann.until("world.holds(\"Ball\") and synced(\"Ball\").get_owner_id() == me")?;
     let mut ben = room.join("ben")?;
-    ben.until("synced(\"Ball\").get_owner_id() == 1 and not world.pickable(\"Ball\").enabled")?;
+    ben.until("synced(\"Ball\").get_owner_id() == 1 and world.pickable(\"Ball\").is_picked_up()")?;
     ben.until("world.pickable(\"Ball\").global_position.y > 1.5")?;
     room.close(vec![ann, ben])
 }
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
-fn ending_a_scene_releases_held_objects_and_the_next_scene_works() -> Outcome {
+fn a_held_object_leaves_with_its_scene_and_returns_to_the_hand() -> Outcome {
     let room = Room::open("scene")?;
     let (mut ann, mut ben) = (room.join("ann")?, room.join("ben")?);
     ann.run("await world.take(\"Ball\"); await world.move_to(Vector3(0.3, 1.8, 0.8))")?;
     ben.until("synced(\"Ball\").get_owner_id() == 1 and world.hand_of(1) != null")?;
     ann.run("world.queue_free(); await seconds(1)")?;
-    is_free_on_the_floor(&mut ben)?;
+    ben.until("not world.has_node('Ball')")?;
     ben.until("world.hands_of(1).is_empty()")?;
     ann.run("open(\"playroom\")")?;
-    is_free_on_the_floor(&mut ann)?;
+    ann.until("world.has_node('Ball') and world.holds('Ball')")?;
+    ben.until("world.has_node('Ball')")?;
     for player in [&mut ann, &mut ben] {
         player.until("world.hands_of(1).size() == 1 and world.hands_of(2).size() == 1")?;
     }
-    ann.run("await world.take(\"Ball\")")?;
-    ben.until("synced(\"Ball\").get_owner_id() == 1 and not world.pickable(\"Ball\").enabled")?;
+    ben.until("synced(\"Ball\").get_owner_id() == 1 and world.pickable(\"Ball\").is_picked_up()")?;
     room.close_expecting(vec![ann, ben], &[HAND_FREED, THING_FREED])
 }
 

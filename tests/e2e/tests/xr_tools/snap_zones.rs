@@ -90,7 +90,7 @@ fn objects_follow_the_tray_or_belt_that_they_are_snapped_to() -> Outcome {
         "world.pickable(\"FarBall\").global_position.distance_to(Vector3(2, 0.5, 1)) < 0.01",
     )?;
     assert!(ann.get::<bool>(
-        "synced(\"FarBall\").get_owner_id() == 2 and not world.pickable(\"FarBall\").enabled"
+        "synced(\"FarBall\").get_owner_id() == 2 and world.pickable(\"FarBall\").is_picked_up()"
     )?);
     ben.run("world.get_node(\"XROrigin3D/Belt\").drop_object()")?;
     room.close(vec![ann, ben])

@@ -64,7 +64,7 @@ func hold() -> void:
 
 
 func is_held() -> bool:
-	return _grab != null and _grab.is_held()
+	return _grab != null and _grab.is_held_locally()
 
 
 func strike(velocity: Vector3, spin: Vector3) -> void:

@@ -8,7 +8,7 @@ use synced_protocol::{
     limits::MAX_PROPERTIES,
     message::{AccountHash, Game},
     moderation::MODERATOR_ROLE,
-    mutation::{Access, Lane, Origin, ParentRef, Policy, Spawn, Transfer},
+    mutation::{Access, Lane, OnOwnerLeft, Origin, ParentRef, Policy, Spawn, Transfer},
     room::RoomCode,
     short_text::Role,
     value::Value,
@@ -112,7 +112,7 @@ impl Kind {
                     node("Tag", dealer_only(), &[SERIAL]),
                 ],
                 vec![
-                    node("", Access::Owner, &["hat"]),
+                    personal(node("", Access::Owner, &["hat"])),
                     node("Purse", Access::Server, &["gems"]),
                 ],
                 vec![node("", Access::Anyone, &["a", "b", "c", "live"])],
@@ -316,6 +316,11 @@ fn probe() -> NodeRules {
     );
     probe.policy.visibility.radius_cm = 1_500;
     probe
+}
+
+const fn personal(mut node: NodeRules) -> NodeRules {
+    node.policy.on_owner_left = OnOwnerLeft::Despawn;
+    node
 }
 
 fn private(mut node: NodeRules) -> NodeRules {

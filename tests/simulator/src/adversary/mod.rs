@@ -2,7 +2,7 @@
 //! honest players, to servers with scene rules.
 //!
 //! Each seed is played twice, with different hidden state. The run checks that
-//! - items and coins are conserved;
+//! - items and coins are conserved, and attachments stay sound;
 //! - nothing changes without the right to change it;
 //! - the ledger has charged the adversary for its entries and its audience, and keeps it within its
 //!   shares, also during the flood with which six seeds in seven end;

@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
+    attachment::{Attachment, HolderKind},
     id::{LogIndex, PlayerId},
     identity::PlayerIdentity,
     intent::{Record, RoomRole},
     limits::MAX_PROPERTIES,
     live::Datagram,
     message::{Change, LogEntry},
-    mutation::{Access, Mutation, Origin, Policy, Transfer},
+    mutation::{Access, Mutation, OnOwnerLeft, Origin, Policy, Transfer},
     room::RoomCode,
     time::Micros,
     value::Value,
@@ -28,7 +29,7 @@ use super::{
     game::{ADVERSARY, COINS, DEALER, FIRST_COINS, Kind, SERIAL, declaration, has_role, rules_of},
     requests::Stream,
 };
-use crate::checker::{Invariant, Violation, ensure};
+use crate::checker::{Invariant, Violation, check_attachments, ensure, supports};
 
 /// No server decodes, logs and applies more than this in the time of one unit of work.
 const BYTES_PER_UNIT_MAX: usize = 128;
@@ -105,6 +106,7 @@ impl Referee {
             Authorization,
             "an entry without effects has changed the world"
         );
+        check_attachments(world)?;
         self.period.work += hostile_work(&entry.change, world) as u64;
         let Some((actor, exported)) = attribute(&before, &entry.change) else {
             return Ok(());
@@ -127,6 +129,7 @@ impl Referee {
                     if is_restart {
                         actor.check_restart(old, new)?;
                     } else {
+                        actor.check_holders(old, &before, world)?;
                         actor.check_change(old, new, world)?;
                     }
                     if new.is_none() {
@@ -301,8 +304,9 @@ impl Actor {
         };
         // The totals show whether a renewal has refilled a balance.
         let is_renewed = old.round().is_vacant() && !new.round().is_vacant();
-        let is_written =
-            !values(old).eq(values(new)) || old.parent() != new.parent() && !has_lost_anchor;
+        let has_landed = old.parent().left_level() == Some(&new.parent().path);
+        let is_written = !values(old).eq(values(new))
+            || old.parent() != new.parent() && !has_lost_anchor && !has_landed;
         ensure!(
             !is_written || is_renewed || self.may_write(old),
             Authorization,
@@ -318,6 +322,9 @@ impl Actor {
         );
         let is_forced = ![self.player, PlayerId::SERVER].contains(&new.owner())
             && !new.is_gift()
+            && old
+                .attachment()
+                .is_none_or(|held| held.hand_of(new.owner()).is_none())
             && (old.owner() != new.owner() || old.is_gift());
         ensure!(
             !is_forced,
@@ -329,6 +336,62 @@ impl Actor {
             Authorization,
             "{self:?} has changed the settings of {name}"
         );
+        Ok(())
+    }
+
+    /// Checks the holders that a node has gained and lost.
+    fn check_holders(self, old: &Node, before: &World, world: &World) -> Result<(), Violation> {
+        let Some(new) = world.node(old.id()) else {
+            return Ok(());
+        };
+        let [had, has] = [old, new]
+            .map(|node| Vec::from_iter(node.attachment().into_iter().flat_map(Attachment::mounts)));
+        let is_hidden = |id| {
+            !self.is_dealer
+                && before.lineage(id).any(|above| {
+                    rules_of(before, above).is_some_and(|rules| !rules.policy.visibility.is_public)
+                })
+        };
+        for mount in has.iter().filter(|mount| !had.contains(mount)) {
+            let joins = mount.is_hand()
+                && old.attachment().is_some_and(|held| held.is_shared)
+                && has.len() == 2;
+            let may_take = self.has(old.policy().write) && (joins || self.may_own(old));
+            let anchor = mount.holder.anchor;
+            let is_burden = before.node(anchor).is_some_and(|holder| {
+                let is_open = mount.kind == HolderKind::Socket
+                    && holder.policy().on_owner_left != OnOwnerLeft::Despawn;
+                holder.owner() != PlayerId::SERVER
+                    && !self.may_own(holder)
+                    && (mount.is_hand() || !is_open && !self.may_write(holder))
+            });
+            ensure!(
+                mount.player == self.player
+                    && may_take
+                    && !is_burden
+                    && !is_hidden(old.id())
+                    && !is_hidden(anchor),
+                Authorization,
+                "{self:?} has attached {} by {mount:?}",
+                old.name()
+            );
+        }
+        // A node drops if its holder is despawned or leaves it behind, which is judged by itself.
+        let is_let_down = || {
+            supports(before, old)
+                .into_iter()
+                .filter_map(|id| before.node(id))
+                .any(|above| world.node(above.id()).is_none() || self.may_write(above))
+        };
+        for mount in had.iter().filter(|mount| !has.contains(mount)) {
+            let is_own_hand = mount.is_hand() && mount.player == self.player;
+            ensure!(
+                is_own_hand || self.may_own(old) || is_let_down(),
+                Authorization,
+                "{self:?} has taken {} from {mount:?}",
+                old.name()
+            );
+        }
         Ok(())
     }
 

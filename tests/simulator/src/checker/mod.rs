@@ -1,5 +1,6 @@
 //! The checker: the invariants that must hold under all faults.
 
+mod attachments;
 mod audit;
 mod committed_log;
 mod group_log;
@@ -8,6 +9,8 @@ mod observations;
 mod views;
 mod violation;
 
+pub use attachments::check_attachments;
+pub(crate) use attachments::supports;
 pub use audit::{Audit, Recovered};
 pub use committed_log::CommittedLog;
 pub(crate) use group_log::has_quorum;

@@ -193,8 +193,8 @@ fn should_be_in_range(world: &World, witness: &Witness, node: &Node) -> Option<b
         .any(|it| it.owner() == player && unit_of(world, it.id()) == Some(id));
     match node.location() {
         _ if owns_part || world.host() == player => Some(true),
+        _ if node.attachment().is_some() => None,
         None => Some(true),
-        Some(Location::With(_) | Location::InHand(..)) => None,
         Some(Location::At(position) | Location::Left(position, _)) => {
             let distance = witness
                 .observers()

@@ -54,6 +54,11 @@ pub enum Invariant {
     WholeRounds,
     /// Each level with players has exactly one authority, who is in it.
     OneAuthority,
+    /// Attachments have no cycle, no overfull socket and no missing holder. A held node belongs to
+    /// its hand's player, has no simulator, and is the only way into transit.
+    SoundAttachments,
+    /// Every game soon shows the holder that the log has.
+    SameHolder,
     /// Liveness: elections and convergence take bounded time once the faults are over.
     Progress,
     /// Writes to the disk are valid, and only stored entries are applied.
@@ -85,6 +90,8 @@ impl fmt::Display for Invariant {
             Self::SameContacts => "same contacts",
             Self::WholeRounds => "whole rounds",
             Self::OneAuthority => "one authority",
+            Self::SoundAttachments => "sound attachments",
+            Self::SameHolder => "same holder",
             Self::Progress => "progress",
             Self::SaneStore => "sane store",
             Self::Sanity => "sanity",

@@ -1,5 +1,7 @@
-//! Players who enter, leave and reload levels, and the checks on their rounds and authorities.
+//! Players who enter, leave and reload levels, and the checks on rounds, authorities and things.
 
+mod hands;
+mod places;
 mod referee;
 mod visitor;
 

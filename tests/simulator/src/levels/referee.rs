@@ -1,17 +1,20 @@
-//! Checks rounds and authorities after each entry, with its own record of the spawns.
+//! Checks rounds, authorities and things after each entry, with its own record of the spawns.
 
 use std::collections::BTreeMap;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
     message::Change,
-    mutation::{Mutation, Rejection, Spawn},
+    mutation::{Mutation, OnOwnerLeft, Rejection, Spawn},
     whereabouts::{Round, SceneKey},
 };
-use synced_world::World;
+use synced_world::{Node, World};
 
-use super::visitor::{level_of, levels};
-use crate::checker::{Invariant, Violation, ensure};
+use super::{
+    places::place_of,
+    visitor::{level_of, levels},
+};
+use crate::checker::{Invariant, Violation, check_attachments, ensure};
 
 /// Follows the log of a room in which [visitors](super::Visitor) play.
 #[derive(Debug, Default)]
@@ -49,6 +52,20 @@ impl LevelReferee {
         if matches!(change, Change::AuthorityChanged { .. }) {
             self.events.push("absent authorities");
         }
+        if let Change::PlayerLeft { player } = *change {
+            let is_tied =
+                |node: &Node| node.policy().on_owner_left == OnOwnerLeft::DespawnWithMaker;
+            self.scenes.retain(|id, _| {
+                id.spawner() != Some(player) || !self.before.node(*id).is_some_and(is_tied)
+            });
+        }
+        check_attachments(world)?;
+        self.check_things(player, step, world)?;
+        self.events.extend(match rejection {
+            Some(Rejection::SocketFull(_)) => Some("refusals of a full socket"),
+            Some(Rejection::WouldCycle(_)) => Some("refusals of a cycle"),
+            _ => None,
+        });
         for level in levels() {
             check_authority(level, world)?;
             self.check_round(level, player, step, world)?;
@@ -71,6 +88,52 @@ impl LevelReferee {
     /// The notable events so far.
     pub fn events(&self) -> &[&'static str] {
         &self.events
+    }
+
+    /// Checks that no hand is robbed, and that contents follow their holder through transit.
+    fn check_things(
+        &mut self,
+        player: PlayerId,
+        step: Option<&Mutation>,
+        world: &World,
+    ) -> Result<(), Violation> {
+        let both = |id| self.before.node(id).zip(world.node(id));
+        let is_in_transit = |node: &Node| node.parent().left_level().is_some();
+        for old in self.before.nodes() {
+            let Some((held, new)) = old
+                .attachment()
+                .and_then(|held| Some((held, world.node(old.id())?)))
+            else {
+                continue;
+            };
+            let (mount, has_moved) = (&held.mount, old.parent() != new.parent());
+            if mount.is_hand() {
+                let is_kept = new.attachment().is_some_and(|now| now.mount == *mount);
+                ensure!(
+                    is_kept || mount.player == player || world.player(mount.player).is_none(),
+                    Authorization,
+                    "{step:?} of {player} has robbed {mount:?}"
+                );
+                self.events.extend(match new.attachment() {
+                    Some(now) if now.mount.player != mount.player => Some("hand-overs"),
+                    Some(_) if has_moved && is_in_transit(old) => Some("journeys"),
+                    None if has_moved => Some("drops in transit"),
+                    _ => None,
+                });
+            } else if let Some((from, to)) = both(mount.holder.anchor)
+                && is_in_transit(from) != is_in_transit(to)
+                && [player, PlayerId::SERVER].contains(&old.owner())
+            {
+                ensure!(
+                    new.parent() == to.parent() && new.attachment() == Some(held),
+                    Conservation,
+                    "{step:?} has left {} behind",
+                    old.id()
+                );
+                self.events.push("moves of contents");
+            }
+        }
+        Ok(())
     }
 
     fn check_spawn(
@@ -153,8 +216,19 @@ impl LevelReferee {
         );
         if let Some((last, event)) = ended {
             self.events.push(event);
-            self.scenes
-                .retain(|_, round| round.level != level || round.number > last);
+            self.scenes.retain(|id, round| {
+                let inside = self
+                    .before
+                    .node(*id)
+                    .filter(|scene| place_of(scene).map(SceneKey::of) == Some(level));
+                inside.is_none_or(|scene| {
+                    if round.level == level {
+                        round.number > last
+                    } else {
+                        round.number == u64::MAX || scene.owner() != PlayerId::SERVER
+                    }
+                })
+            });
             let root = world
                 .nodes()
                 .find(|node| level_of(node.id()) == Some(level));

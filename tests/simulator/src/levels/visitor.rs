@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use synced_client::rounds::{Load, Rounds, Standing};
 use synced_protocol::{
-    id::{NodeId, PlayerId},
-    mutation::{Lane, Mutation, Origin, Policy, Spawn},
+    id::{ClientSeq, NodeId, PlayerId},
+    mutation::{Lane, Mutation, OnOwnerLeft, Origin, Policy, Spawn, Transaction},
     value::Value,
     whereabouts::{Destination, LevelText, OpenScene, Round, SceneKey, Whereabouts},
 };
@@ -15,10 +15,12 @@ use synced_testbed::{
 };
 use synced_world::{Node, Player, World};
 
+use super::{
+    hands::{Hands, Outbox},
+    places::LEVELS,
+};
 use crate::bug::InjectedBug;
 
-/// Each level has a synced root. That of the first has a saved property.
-const LEVELS: [&str; 3] = ["Diner", "Yard", "Hall"];
 const NODES_MAX: usize = 48;
 
 /// One player's levels.
@@ -30,6 +32,8 @@ pub struct Visitor {
     /// The level that the host has ordered, until it is loaded.
     order: Option<&'static str>,
     reported: Whereabouts,
+    hands: Hands,
+    outbox: Outbox,
     bug: Option<InjectedBug>,
 }
 
@@ -42,22 +46,19 @@ impl Visitor {
         }
     }
 
-    /// Takes one random action in the player's copy of the world. Returns the steps to propose, one
-    /// by one. `spawned` is the id of the player's next scene.
-    pub fn act(
-        &mut self,
-        world: &World,
-        me: PlayerId,
-        spawned: NodeId,
-        random: &mut Random,
-    ) -> Vec<Mutation> {
+    /// Takes one random action in the player's copy of the world. `spawned` is the id of the
+    /// player's next scene.
+    pub fn act(&mut self, world: &World, me: PlayerId, spawned: NodeId, random: &mut Random) {
         self.observe(world, me);
+        self.follow(world, me);
         let (name, is_host) = (random.pick(&LEVELS), world.acts_as_server(me));
         let steps = match (random.below(16), self.order) {
             (0..=3, Some(ordered)) => self.load(ordered, is_host),
             (0..=1, None) => self.load(name, is_host),
             (4..=5, _) => {
-                self.open.remove(name);
+                if self.open.remove(name) {
+                    self.hands.depart(world, me, name, &mut self.outbox);
+                }
                 Vec::new()
             }
             (6, _) if is_host => {
@@ -77,7 +78,45 @@ impl Visitor {
             }
             _ => Vec::new(),
         };
-        self.report().into_iter().chain(steps).collect()
+        for step in self.report().into_iter().chain(steps) {
+            self.outbox.push(step);
+        }
+        self.hands
+            .arrive(world, me, &self.open, &mut self.outbox, random);
+        if self.open.contains(name) {
+            self.hands.act(world, me, name, random);
+        }
+        self.follow(world, me);
+    }
+
+    /// Reacts to the attachments in the player's copy of the world.
+    pub fn follow(&mut self, world: &World, me: PlayerId) {
+        self.hands.follow(world, me, &mut self.outbox);
+    }
+
+    /// Records that a proposal was decided.
+    pub fn resolve(&mut self, seq: ClientSeq, is_refused: bool) {
+        if !is_refused || self.bug != Some(InjectedBug::UnheardRefusal) {
+            self.hands.resolve(seq);
+        }
+    }
+
+    /// Forgets the proposals and the attachments of a session that was not resumed.
+    pub fn restart(&mut self) {
+        (self.hands, self.outbox) = Default::default();
+    }
+
+    /// Returns the next transaction to propose.
+    pub fn poll_proposal(&mut self) -> Option<(ClientSeq, Transaction)> {
+        self.outbox.pop()
+    }
+
+    /// Returns a node that the game shows with another holder than `world` has.
+    pub fn misplaced(&self, world: &World) -> Option<NodeId> {
+        world
+            .nodes()
+            .find(|node| self.hands.shown(node.id()) != node.attachment())
+            .map(Node::id)
     }
 
     fn observe(&mut self, world: &World, me: PlayerId) {
@@ -120,6 +159,7 @@ impl Visitor {
         let scene = Spawn {
             parent: under(root.node),
             policy: Policy {
+                on_owner_left: random.pick(&[OnOwnerLeft::Release, OnOwnerLeft::DespawnWithMaker]),
                 saved: if random.chance(0.01) {
                     Policy::SAVED_NODE
                 } else {

@@ -1,7 +1,7 @@
 //! Physics games: players throw, hit and catch balls, each in a small engine of its own.
 //!
 //! The server, the sessions and the bodies' state machines are the shipped ones. A run checks that
-//! - a body has one mover;
+//! - a body has one mover, and every screen soon shows its holder;
 //! - no screen shows a step above the bound, except for jumps after late news;
 //! - all copies come to rest at the confirmed pose;
 //! - all players get the same confirmed contacts.

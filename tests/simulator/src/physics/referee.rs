@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use glam::Vec3;
 use synced_physics::{Mode, Mover, Scene};
-use synced_protocol::{id::NodeId, time::Micros};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    time::Micros,
+};
 
 use super::{
     engine::RADIUS_M,
@@ -31,6 +34,8 @@ struct Record {
     disturbed_at: Micros,
     /// The last time at which the ball had one mover, or needed none.
     agreed_at: Micros,
+    /// For how long each running game has shown another holder than its copy of the log has.
+    misplaced: BTreeMap<PlayerId, Micros>,
 }
 
 impl Referee {
@@ -50,6 +55,10 @@ impl Referee {
     ) -> Result<(), Violation> {
         let is_informed = now.since(since) > NEWS_TIME;
         for ball in game.balls() {
+            self.check_holder(game, &ball)?;
+            if ball.is_caught {
+                report.count("ticks of a flight into a hand");
+            }
             let is_near = |other: Vec3| other.distance(ball.position) < 3.0 * RADIUS_M;
             let meets_ball = game.balls().any(|other| {
                 other.id != ball.id && other.velocity != ball.velocity && is_near(other.position)
@@ -82,6 +91,24 @@ impl Referee {
                 report.count("jumps after late news");
             }
         }
+        Ok(())
+    }
+
+    fn check_holder(&mut self, game: &Game, ball: &Shown) -> Result<(), Violation> {
+        let time = self
+            .balls
+            .entry(ball.id)
+            .or_default()
+            .misplaced
+            .entry(game.me())
+            .or_default();
+        let [shown, confirmed] = ball.holders;
+        *time = if shown == confirmed {
+            Micros::ZERO
+        } else {
+            *time + game.length()
+        };
+        ensure!(*time < NEWS_TIME, SameHolder, "{} sees {ball:?}", game.me());
         Ok(())
     }
 

@@ -86,6 +86,9 @@ pub(super) fn divergence(
             {
                 return unfinished_view(history, last, witness, replica?);
             }
+            if let Some(node) = player.misplaced() {
+                return Some(format!("player {number} shows {node} with another holder"));
+            }
             let (index, digest) = player.view()?;
             (digest != env.log.view(last)?).then(|| {
                 format!("the world of player {number} at {index} differs from the world at {last}")

@@ -116,12 +116,8 @@ impl Player {
         let spawned = NodeId::spawned(player, self.last_spawned + 1);
         if let Some(visitor) = &mut self.visitor {
             self.last_spawned += 1;
-            for step in visitor.act(world, player, spawned, random) {
-                self.last_seq = self.last_seq.next();
-                let (seq, transaction) = (self.last_seq, Box::new(step.into()));
-                self.session
-                    .command(now, SessionCommand::Propose { seq, transaction });
-            }
+            visitor.act(world, player, spawned, random);
+            self.propose_for_visitor(now);
             return false;
         }
         let mut transaction =
@@ -189,8 +185,24 @@ impl Player {
         self.customer.as_mut()
     }
 
+    /// Returns a node that the player's game shows with another holder than its world has.
+    #[must_use]
+    pub fn misplaced(&self) -> Option<NodeId> {
+        self.visitor.as_ref()?.misplaced(self.session.world()?)
+    }
+
+    fn propose_for_visitor(&mut self, now: Micros) {
+        while let Some((seq, transaction)) = self.visitor.as_mut().and_then(Visitor::poll_proposal)
+        {
+            let transaction = Box::new(transaction);
+            self.session
+                .command(now, SessionCommand::Propose { seq, transaction });
+        }
+    }
+
     fn handle_events(&mut self) {
         let age = self.now.since(*self.started_at.get_or_insert(self.now));
+        let mut has_news = false;
         while let Some(event) = self.session.poll_event() {
             if let Some(customer) = &mut self.customer {
                 customer.on_event(self.now, age, &event, &mut self.session);
@@ -199,6 +211,10 @@ impl Player {
             if let Some(witness) = &mut self.witness {
                 witness.on_event(&event);
                 witness.set_awaits_repair(self.session.awaits_repair());
+            }
+            if let Some(visitor) = &mut self.visitor {
+                inform(visitor, &event);
+                has_news = true;
             }
             match event {
                 SessionEvent::Clock(estimate) => self.clock = Some(estimate),
@@ -217,6 +233,13 @@ impl Player {
                 }
                 _ => {}
             }
+        }
+        if has_news
+            && let (Some(visitor), Some(world), Some(me)) =
+                (&mut self.visitor, self.session.world(), self.player)
+        {
+            visitor.follow(world, me);
+            self.propose_for_visitor(self.now);
         }
     }
 
@@ -302,5 +325,15 @@ impl Logic for Player {
 
     fn is_finished(&self) -> bool {
         self.session.is_finished()
+    }
+}
+
+fn inform(visitor: &mut Visitor, event: &SessionEvent) {
+    match event {
+        SessionEvent::Joined(joined) if !joined.resumed => visitor.restart(),
+        SessionEvent::CommitEnd(end) if let Some(seq) = end.own => visitor.resolve(seq, false),
+        SessionEvent::OutcomeUnknown { seq } => visitor.resolve(*seq, false),
+        SessionEvent::Rejected { seq, .. } => visitor.resolve(*seq, true),
+        _ => {}
     }
 }

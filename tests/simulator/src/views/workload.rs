@@ -2,6 +2,7 @@
 
 use synced_client::{command::SessionCommand, teleport::TeleportMark};
 use synced_protocol::{
+    attachment::HolderKind,
     id::{NodeId, PlayerId, PropertyId},
     mutation::{Lane, Mutation, Receivers, Spawn, Transaction},
     time::Micros,
@@ -9,7 +10,7 @@ use synced_protocol::{
 };
 use synced_testbed::{
     Random,
-    builders::{property, under},
+    builders::{attach, property, under},
 };
 use synced_world::{Node, World};
 
@@ -166,12 +167,11 @@ impl<'a> Turn<'a> {
     }
 
     fn locate(&mut self, node: NodeId) -> Mutation {
-        let holder = self.any_node().filter(|_| self.random.chance(0.2));
-        Mutation::Locate {
-            nodes: vec![(
-                node,
-                holder.map_or(Location::At(self.position()), Location::With),
-            )],
+        match self.any_node().filter(|_| self.random.chance(0.2)) {
+            Some(holder) => attach(node, holder, HolderKind::Socket, self.player),
+            None => Mutation::Locate {
+                nodes: vec![(node, Location::At(self.position()))],
+            },
         }
     }
 

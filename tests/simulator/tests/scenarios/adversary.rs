@@ -79,6 +79,7 @@ fn the_adversary_sends_every_message_reaches_every_check_and_gains_nothing() {
         "node_missing",
         "against_rules",
         "spawn_limit",
+        "out_of_reach",
         "too_large",
     ] {
         assert!(

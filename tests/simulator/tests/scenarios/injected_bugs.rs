@@ -1,6 +1,24 @@
 //! Tests of the checker: each injected bug violates the invariant that is meant to reveal it.
 
-use simulator::{bug::InjectedBug, checker::Invariant};
+use simulator::{
+    bug::InjectedBug,
+    checker::{Invariant, check_attachments},
+};
+use synced_protocol::{
+    attachment::{
+        Attachment,
+        HolderKind::{Hand, Socket},
+        Mount,
+    },
+    hlc::HlcTimestamp,
+    id::{ClientSeq, LogIndex, NodeId, PlayerId},
+    message::{Change, LogEntry},
+    mutation::{Mutation, ParentRef},
+    simulation::Simulator,
+    update::ViewChange,
+};
+use synced_testbed::builders::{authored_node, below, steps};
+use synced_world::World;
 
 use crate::run_with;
 
@@ -94,4 +112,70 @@ fn a_spawn_below_a_node_of_the_previous_round_is_lost() {
         InjectedBug::StaleAnchor,
         &[Invariant::WholeRounds],
     );
+}
+
+#[test]
+fn a_game_that_misses_a_refusal_shows_the_wrong_holder() {
+    assert_found(
+        "levels",
+        InjectedBug::UnheardRefusal,
+        &[Invariant::Progress],
+    );
+}
+
+/// A client's copy checks no attachment, so it can be given the states that servers refuse.
+#[test]
+fn unsound_attachments_are_found() {
+    let [cup, plate, ghost] =
+        ["Cup", "Plate", "Ghost"].map(|name| NodeId::derived(NodeId::ROOT, name));
+    let on = |node, holder, kind| {
+        let mount = Mount::new(below(holder, "Top"), kind, PlayerId(1));
+        ViewChange::Attachment(node, Some(Box::new(Attachment::new(mount))))
+    };
+    let adrift = ViewChange::Reparent {
+        node: cup,
+        parent: ParentRef::transit("Yard"),
+        is_detached: false,
+    };
+    for (changes, fault) in [
+        (
+            vec![on(cup, plate, Socket), on(plate, cup, Socket)],
+            "supports itself",
+        ),
+        (
+            vec![
+                on(cup, NodeId::ROOT, Socket),
+                on(plate, NodeId::ROOT, Socket),
+            ],
+            "overfull",
+        ),
+        (vec![on(cup, ghost, Socket)], "missing holder"),
+        (vec![on(cup, plate, Hand)], "not owned"),
+        (
+            vec![
+                ViewChange::Simulator(cup, Simulator::INTERRUPTED),
+                on(cup, plate, Socket),
+            ],
+            "has a simulator",
+        ),
+        (vec![adrift], "nobody carries"),
+    ] {
+        let (mut world, mut effects) = (World::new(), Vec::new());
+        let transaction = steps([cup, plate].map(|node| Mutation::Spawn(authored_node(node))));
+        let change = Change::Transaction {
+            player: PlayerId::SERVER,
+            seq: ClientSeq(1),
+            transaction,
+        };
+        let entry = LogEntry {
+            hlc: HlcTimestamp::ZERO,
+            change,
+        };
+        assert!(world.apply(LogIndex(1), &entry, &mut effects).is_ok());
+        for change in &changes {
+            world.apply_change(change, &mut effects).unwrap();
+        }
+        let violation = check_attachments(&world).unwrap_err();
+        assert!(violation.what.contains(fault), "{violation}");
+    }
 }

@@ -10,7 +10,6 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId},
     message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
-    mutation::Mutation,
     update::Update,
 };
 use synced_testbed::{Purpose, Random};
@@ -32,6 +31,12 @@ fn rounds_and_authorities_hold_in_a_cluster_under_faults() {
         "spawns for the next round",
         "spawns for an ended round",
         "absent authorities",
+        "hand-overs",
+        "journeys",
+        "moves of contents",
+        "drops in transit",
+        "refusals of a full socket",
+        "refusals of a cycle",
     ] {
         assert!(summary.counts.contains_key(event), "no {event}");
     }
@@ -42,8 +47,9 @@ fn rounds_and_authorities_hold_in_a_cluster_under_faults() {
 struct Game {
     visitor: Visitor,
     replica: World,
-    proposals: VecDeque<Mutation>,
-    updates: VecDeque<Update>,
+
+    /// Each with the game's own proposal that it decides, and whether that was refused.
+    updates: VecDeque<(Update, Option<(ClientSeq, bool)>)>,
 }
 
 /// The room of the plan is persistent. Only a temporary one ends a level with its last player.
@@ -74,10 +80,15 @@ fn a_temporary_room_ends_empty_levels_in_any_order_of_delivery() {
                 Ok(()),
                 "seed {seed}"
             );
+            let answer = match entry.change {
+                Change::Transaction { seq, .. } => Some((seq, outcome.is_err())),
+                _ => None,
+            };
             let update = world.results(entry, &effects);
-            games
-                .iter_mut()
-                .for_each(|game| game.updates.push_back(update.clone()));
+            for (id, game) in (1..).zip(&mut games) {
+                game.updates
+                    .push_back((update.clone(), answer.filter(|_| id == player.0)));
+            }
         }
         for game in &mut games {
             game.receive(game.updates.len());
@@ -111,16 +122,12 @@ impl Game {
         }
         match random.below(100) {
             0 => return Some(Change::HostChanged { player }),
-            1..40 => self.proposals.extend(self.visitor.act(
-                &self.replica,
-                player,
-                NodeId::spawned(player, turn),
-                random,
-            )),
+            1..40 => self
+                .visitor
+                .act(&self.replica, player, NodeId::spawned(player, turn), random),
             40..60 => self.receive(random.index(self.updates.len() + 1)),
             _ => {
-                let (seq, transaction) =
-                    (ClientSeq(turn.into()), self.proposals.pop_front()?.into());
+                let (seq, transaction) = self.visitor.poll_proposal()?;
                 return Some(Change::Transaction {
                     player,
                     seq,
@@ -132,7 +139,10 @@ impl Game {
     }
 
     fn receive(&mut self, count: usize) {
-        for update in self.updates.drain(..count) {
+        for (update, answer) in self.updates.drain(..count) {
+            if let Some((seq, is_refused)) = answer {
+                self.visitor.resolve(seq, is_refused);
+            }
             self.replica.begin_update(update.log_index);
             for change in &update.changes {
                 self.replica.apply_change(change, &mut Vec::new()).unwrap();

@@ -24,6 +24,7 @@ fn players_who_throw_hit_stall_leave_and_join_agree_on_their_bodies() {
             "returns",
             "grabs",
             "throws",
+            "ticks of a flight into a hand",
             "invalid velocities",
             "stalls",
             "players replaced",

@@ -1,12 +1,14 @@
 //! `SyncedGrab`: grabbing and releasing.
 
 use godot::{classes::notify::NodeNotification, obj::Singleton, prelude::*};
+use synced_protocol::{attachment::Mount, id::NodeId};
 
 use super::SyncedGrab;
 use crate::{
     classes::{context, driver, handles, node::SyncedNode, session::SyncedSession},
     features::grab,
     scene::report,
+    send::attach,
 };
 
 #[godot_api(secondary)]
@@ -20,7 +22,8 @@ impl SyncedGrab {
 
     /// Attaches the node to one of this player's hands, at its current offset from the hand. If
     /// another hand is holding it, both hold it, and it follows the new hand. Returns `false` if
-    /// the node was not grabbed. If another player owns it, [signal grab_denied] is emitted.
+    /// the node was not grabbed. If another player owns it and does not share it,
+    /// [signal grab_denied] is emitted. The node must be within 4 m of the hand.
     #[func(gd_self)]
     fn grab(this: Gd<Self>, hand: Gd<SyncedNode>) -> bool {
         let begun = if hand.is_instance_valid() {
@@ -48,6 +51,7 @@ impl SyncedGrab {
         grab::let_go(
             &context::session(),
             &context::features().grabs,
+            &context::features().sockets,
             &handles::grab(&this),
             hand.instance_id_unchecked(),
         );
@@ -59,35 +63,75 @@ impl SyncedGrab {
         grab::end(
             &context::session(),
             &context::features().grabs,
+            &context::features().sockets,
             &handles::grab(&this),
         );
     }
 
-    /// Returns `true` if one of this player's hands is holding the node.
+    /// Returns `true` if a hand of any player is holding the node.
     #[func]
     fn is_held(&self) -> bool {
-        self.get_holder().is_some()
+        self.hand().is_some()
     }
 
-    /// Returns this player's hand that is holding the node, or `null`. Of two hands, returns the
-    /// one that grabbed last.
+    /// Returns `true` if one of this player's hands is holding the node.
     #[func]
-    fn get_holder(&self) -> Option<Gd<SyncedNode>> {
-        let id = self.to_gd().instance_id();
-        context::features().grabs.with(|grabs| {
-            let holder = grabs.holder(id).filter(|hand| hand.is_instance_valid())?;
-            holder.node().clone().try_cast().ok()
+    fn is_held_locally(&self) -> bool {
+        self.hand().is_some_and(|hand| {
+            context::session().with(|state| hand.player == state.connection.me())
         })
     }
 
-    /// Returns `true` if, as far as this player knows, nobody is holding or moving the node, so a
-    /// grab is likely to be confirmed.
+    /// Returns the hand that is holding the node, or `null`. Of two players, this one comes first.
+    /// Of a player's two hands, returns the one that grabbed last.
+    #[func]
+    fn get_holder(&self) -> Option<Gd<SyncedNode>> {
+        let hand = self.hand()?.holder.anchor;
+        context::session()
+            .with(|state| state.synced_node(hand))?
+            .node()
+            .clone()
+            .try_cast()
+            .ok()
+    }
+
+    /// Returns the id of the player whose hand [method get_holder] returns, or `0`.
+    #[func]
+    fn get_holder_id(&self) -> i64 {
+        self.hand().map_or(0, |hand| hand.player.0.into())
+    }
+
+    /// Returns `true` if this player is not holding the node, and a grab is likely to be confirmed.
     #[func]
     fn can_grab(&self) -> bool {
-        let is_free = self
-            .parts()
-            .is_ok_and(|(_, synced)| grab::is_free(&context::session(), &handles::node(&synced)));
-        is_free && !self.is_held()
+        let is_open = |id| {
+            context::session().with(|state| {
+                let is_known = !state.connection.is_joined()
+                    || state
+                        .scene
+                        .get(id)
+                        .and_then(|node| node.ownership())
+                        .is_some_and(|ownership| !ownership.is_requested());
+                is_known
+                    && attach::keeper(state, id).is_none()
+                    && !context::features().sockets.borrow().locks(state, id)
+            })
+        };
+        self.id().is_some_and(is_open) && !self.is_held_locally()
+    }
+
+    fn id(&self) -> Option<NodeId> {
+        self.parts().ok()?.1.bind().id()
+    }
+
+    fn hand(&self) -> Option<Mount> {
+        let id = self.id()?;
+        context::session().with(|state| {
+            let held = state.attachments.shown(id)?;
+            held.hand_of(state.connection.me())
+                .or(held.hand_of(held.mount.player))
+                .cloned()
+        })
     }
 }
 

@@ -20,7 +20,7 @@ use super::node::SyncedNode;
 /// [method release]. Alternatively, enable [member auto_grab].
 ///
 /// A grabbed node follows the hand in the same frame, while ownership is requested from the
-/// session. If two players grab the same node, exactly one gets it and receives
+/// session. If two players grab a free node at once, exactly one gets it and receives
 /// [signal grab_confirmed]. The other player receives [signal grab_denied], and the node is pulled
 /// out of their hand automatically. A released body keeps the hand's actual velocity, which is
 /// fitted to the hand's most recent samples. A [member SyncedNode.tracker] provides a thousand
@@ -51,6 +51,18 @@ pub(crate) struct SyncedGrab {
     #[export]
     keep_ownership: bool,
 
+    /// If `true`, a second player can grab the node while it is held. Both then carry it, and the
+    /// second player keeps it when the first one lets go. Nobody can pull it out of another
+    /// player's hand. It has no effect with [member keep_ownership].
+    #[export]
+    #[init(val = true)]
+    shareable: bool,
+
+    /// If `true`, the node is dropped when its holder leaves the level or the room. If `false`, it
+    /// goes along, with everything that is attached to it.
+    #[export]
+    stay_in_level: bool,
+
     /// If `true`, this player's hands grab the node when their grip closes within [member reach],
     /// and release it when the grip opens. A hand is a node whose [member SyncedNode.tracker] is
     /// `left_hand` or `right_hand`.
@@ -80,12 +92,12 @@ const NOT_THROWN: &str = "Throw scale has no effect: only a RigidBody3D can be t
 
 #[godot_api]
 impl SyncedGrab {
-    /// Emitted immediately when one of this player's hands takes the node, including from the other
-    /// hand.
+    /// Emitted in every game when a hand takes the node, including from the other hand. A player
+    /// who joins later gets it too. `hand.is_owner()` tells whether the hand is this player's.
     #[signal]
     pub(crate) fn grabbed(hand: Gd<SyncedNode>);
 
-    /// Emitted when the session confirms that this player owns the grabbed node.
+    /// Emitted when the session confirms this player's grab.
     #[signal]
     pub(crate) fn grab_confirmed();
 
@@ -95,9 +107,10 @@ impl SyncedGrab {
     #[signal]
     pub(crate) fn grab_denied(owner_id: i64);
 
-    /// Emitted when the last hand releases the node. `linear_velocity` is the global velocity of
-    /// the center of mass in meters per second, and `angular_velocity` is in radians per second. If
-    /// the node is a body, both have already been applied to it.
+    /// Emitted in every game when a player's last hand releases the node. `linear_velocity` is the
+    /// global velocity of the center of mass in meters per second, and `angular_velocity` is in
+    /// radians per second. If the node is a body, both have already been applied to it. Both are
+    /// zero in other players' games, which receive the flight instead.
     #[signal]
     pub(crate) fn released(linear_velocity: Vector3, angular_velocity: Vector3);
 
@@ -125,6 +138,14 @@ impl SyncedGrab {
         self.keep_ownership
     }
 
+    pub(crate) const fn is_shared(&self) -> bool {
+        self.shareable && !self.keep_ownership
+    }
+
+    pub(crate) const fn travels(&self) -> bool {
+        !self.stay_in_level
+    }
+
     pub(crate) const fn grip_threshold(&self) -> f32 {
         self.grip_threshold as f32
     }
@@ -135,7 +156,7 @@ impl SyncedGrab {
         (self.auto_grab && before < threshold && threshold <= now).then_some(self.reach as f32)
     }
 
-    fn root(&self) -> Result<Gd<Node3D>, String> {
+    pub(super) fn root(&self) -> Result<Gd<Node3D>, String> {
         let root = self.base().get_node_or_null(&self.root_path);
         let root = root
             .ok_or_else(|| format!("Root path \"{}\" does not point to a node", self.root_path))?;

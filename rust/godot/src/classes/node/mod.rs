@@ -1,5 +1,6 @@
 //! `SyncedNode`: its properties and signals.
 
+mod attaching;
 mod local_changes;
 mod methods;
 mod recording;
@@ -143,9 +144,15 @@ pub(crate) struct SyncedNode {
 
     /// If `true`, the node is despawned when its owner leaves the session. If `false`, it becomes
     /// unowned. A scene node also needs [member players_can_despawn], unless its owner's game runs
-    /// the server.
+    /// the server. A thing that players pick up has its owners only for a moment, so there this
+    /// means [member despawn_with_maker].
     #[export]
     despawn_with_owner: bool,
+
+    /// If `true`, a spawned scene is despawned when the player who has spawned it leaves the
+    /// session or is removed from it, whoever owns or holds it then.
+    #[export]
+    despawn_with_maker: bool,
 
     /// If `true`, a player can despawn this scene node (a coin, for example) if they have write
     /// access, or could take ownership while it is unowned. If `false`, only the host and the
@@ -312,6 +319,11 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn despawned();
 
+    /// Emitted in every game when the root gets another holder or none, or when a second player
+    /// takes hold of it or lets go. See [method get_holder].
+    #[signal]
+    pub(crate) fn holder_changed();
+
     /// Emitted when the node has entered this player's view, after its properties have been set.
     /// This includes the first time that it is synchronized.
     #[signal]
@@ -413,13 +425,16 @@ impl SyncedNode {
         node
     }
 
-    /// Creates a node that syncs one confirmed property of its parent, writable by every player.
-    pub(crate) fn for_anyone(property: &str) -> Gd<Self> {
-        let mut node = Self::new_alloc();
-        node.set_name("SyncedNode");
-        node.bind_mut().confirmed_properties = [GString::from(property)].into();
-        node.bind_mut().write_access.0 = Self::ACCESS_ANYONE;
-        node
+    /// Whether players pick the root up, and own it only while they hold it.
+    fn is_grabbable(&self) -> bool {
+        let lets_go = |child: Gd<Node>| {
+            child.is_class("SyncedGrab") && !child.get("keep_ownership").booleanize()
+        };
+        self.ownership_transfer.0 != Self::TRANSFER_BY_OWNER
+            && self.get_root().is_some_and(|root| {
+                root.has_method("get_picked_up_by")
+                    || root.get_children().iter_shared().any(lets_go)
+            })
     }
 
     /// The id, while the node is in the tree.
@@ -471,6 +486,7 @@ impl SyncedNode {
             rest_time: Micros((self.rest_time_msec.clamp(0.0, 60_000.0) * 1e3) as u64),
             hides_latency: self.hide_latency,
             confirms_contacts: self.confirm_contacts,
+            is_grabbable: self.is_grabbable(),
         }
     }
 
@@ -485,7 +501,11 @@ impl SyncedNode {
                 Self::TRANSFER_ROLE => Transfer::Role(Role::new(&self.required_role.to_string())),
                 _ => Transfer::WhenFree,
             },
-            on_owner_left: if self.despawn_with_owner {
+            on_owner_left: if self.despawn_with_maker
+                || self.despawn_with_owner && self.is_grabbable()
+            {
+                OnOwnerLeft::DespawnWithMaker
+            } else if self.despawn_with_owner {
                 OnOwnerLeft::Despawn
             } else {
                 OnOwnerLeft::Release

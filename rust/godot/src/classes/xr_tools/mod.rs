@@ -18,11 +18,12 @@ use super::spawner::SyncedSpawner;
 /// resting on a table stays on the table, even if the controller is below it. No further setup is
 /// needed.
 ///
-/// An object held by one player cannot be picked up by another. If two players pick it up at the
-/// same time, exactly one gets it. The other player's hand drops it, and [signal grab_denied] is
-/// emitted for that player. A released object keeps flying and can be caught. An object placed in a
-/// snap zone is snapped for every player. If the zone moves with a player, as on a belt, that
-/// player owns the object.
+/// A held object is picked up in every game, with its layer and its signals. Another player can
+/// take hold of it too, and keeps it when the first one lets go. If two players pick up a free
+/// object at the same time, exactly one gets it. The other player's hand drops it, and
+/// [signal grab_denied] is emitted for that player. A released object keeps flying and can be
+/// caught. An object placed in a snap zone is snapped for every player. If the zone moves with a
+/// player, as on a belt, that player owns the object.
 ///
 /// Hinges, sliders, joysticks and buttons emit their signals for every player. With an
 /// [code]XRToolsStaging[/code], add this node to the staging scene. [method

@@ -8,13 +8,14 @@ use super::{
     handle::GrabHandle,
     hold::{Hold, HoldState},
     holding_hand::Trigger,
-    ownership_status::{OwnershipStatus, is_transferable},
+    ownership_status::OwnershipStatus,
     throw::{self, Throw},
 };
 use crate::{
+    features::sockets::{self, Occasion, Sockets},
     scene::{shift, view},
-    send::propose,
-    state::{NodeHandle, SessionHandle, SessionState, Shared},
+    send::attach,
+    state::{Holder, HolderChange, NodeHandle, SessionHandle, SessionState, Shared},
 };
 
 /// Puts a node into a hand. Returns false if another player owns the node and the session would
@@ -47,7 +48,8 @@ pub(crate) fn begin(
         return begin_new(session, grabs, hold);
     }
     if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(|held| held.join(hold))) {
-        grab.emit("grabbed", &[hand.to_variant()]);
+        attach(session, grabs, grab);
+        emit_grabbed(grab, hand);
     }
     Ok(true)
 }
@@ -64,7 +66,11 @@ fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Resu
             }
             .to_owned());
         }
-        OwnershipStatus::Theirs(owner) if !is_transferable(hold.synced()) => {
+        OwnershipStatus::Theirs(owner)
+            if session
+                .with(|state| attach::keeper(state, hold.id()))
+                .is_some() =>
+        {
             hold.grab()
                 .emit("grab_denied", &[i64::from(owner.0).to_variant()]);
             return Ok(false);
@@ -77,13 +83,10 @@ fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Resu
 
 fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: HoldState) {
     hold.set_state(state);
-    if state == HoldState::Requested {
-        propose::request_grab(session, hold.synced());
-    }
-    hold.set_frozen(true);
     let (grab, hand) = (hold.grab().clone(), hold.hand().clone());
     grabs.with(|grabs| grabs.add(hold));
-    grab.emit("grabbed", &[hand.to_variant()]);
+    attach(session, grabs, &grab);
+    emit_grabbed(&grab, &hand);
     if state == HoldState::Confirmed && grab.is_instance_valid() {
         grab.emit("grab_confirmed", &[]);
     }
@@ -93,6 +96,7 @@ fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: H
 pub(crate) fn let_go(
     session: &SessionHandle,
     grabs: &Shared<Grabs>,
+    sockets: &Shared<Sockets>,
     grab: &GrabHandle,
     hand: InstanceId,
 ) {
@@ -100,22 +104,30 @@ pub(crate) fn let_go(
     let is_last =
         |hold: &mut Hold| !hold.remove_hands(|it| it.node().instance_id_unchecked() == hand);
     if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(is_last)) {
-        end(session, grabs, grab);
+        end(session, grabs, sockets, grab);
+    } else {
+        attach(session, grabs, grab);
     }
 }
 
 /// Releases and throws a node. Does nothing unless it is held.
-pub(crate) fn end(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHandle) {
+pub(crate) fn end(
+    session: &SessionHandle,
+    grabs: &Shared<Grabs>,
+    sockets: &Shared<Sockets>,
+    grab: &GrabHandle,
+) {
     shift::follow(session);
     let Some(hold) = grabs.with(|grabs| grabs.remove(grab)) else {
         return;
     };
-    let throw = if hold.is_alive() {
-        let (window, scale) = grab.class().throw();
-        throw::of(&hold, &samples(session, &hold), window, scale)
-    } else {
-        Throw::default()
-    };
+    let throw =
+        if !sockets::offer(session, sockets, hold.id(), Occasion::Release) && hold.is_alive() {
+            let (window, scale) = grab.class().throw();
+            throw::of(&hold, &samples(session, &hold), window, scale)
+        } else {
+            Throw::default()
+        };
     release(session, &hold, throw);
 }
 
@@ -130,52 +142,81 @@ fn samples(session: &SessionHandle, hold: &Hold) -> Vec<InputFrame> {
         .unwrap_or_default()
 }
 
-/// Returns the body to the physics simulation, with the velocity of the throw.
+/// Returns the body to the physics simulation, with the velocity of the throw, unless it has
+/// another holder.
 pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
-    if !hold.has_root() {
-        return;
-    }
-    if let Some(mut body) = hold.body() {
+    let body = || hold.has_root().then(|| hold.body()).flatten();
+    if let Some(mut body) = body() {
         body.set_freeze_enabled(false);
-        hold.set_frozen(false);
+    }
+    attach::let_go(
+        session,
+        hold.id(),
+        !hold.has_root() || !hold.grab().class().keeps_ownership(),
+    );
+    // That reads the synced properties, and a getter may free any node.
+    if let Some(mut body) =
+        body().filter(|_| session.with(|state| state.attachments.shown(hold.id()).is_none()))
+    {
         body.set_linear_velocity(throw.linear);
         body.set_angular_velocity(throw.angular);
     }
-    release_ownership(session, hold);
-    // Releasing ownership reads the synced properties, and a getter may free any node.
-    if hold.grab().is_instance_valid() {
-        hold.grab().emit(
-            "released",
-            &[throw.linear.to_variant(), throw.angular.to_variant()],
+    if hold.has_root() {
+        hold.grab()
+            .emit("released", vslice![throw.linear, throw.angular]);
+    }
+}
+
+/// Attaches a held node to its leading hand, unless it is attached to that already.
+pub(super) fn attach(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHandle) {
+    let due = session.with(|state| {
+        grabs.with(|grabs| {
+            let hold = grabs.hold_mut(grab)?;
+            Some((hold.id(), hold.take_attachment(state)?))
+        })
+    });
+    if let Some((id, attachment)) = due {
+        attach::to_hand(session, id, attachment, !grab.class().keeps_ownership());
+    }
+}
+
+fn emit_grabbed(grab: &GrabHandle, hand: &NodeHandle) {
+    if grab.is_instance_valid() && hand.is_instance_valid() {
+        grab.emit("grabbed", &[hand.to_variant()]);
+    }
+}
+
+/// Emits `grabbed` and `released` for the hands of other players.
+pub(crate) fn announce(
+    session: &SessionHandle,
+    grabs: &Shared<Grabs>,
+    change: &HolderChange,
+) -> Option<()> {
+    let is_remote =
+        |holder: &&Holder| holder.mount.is_hand() && !holder.is_own && holder.node.is_some();
+    change
+        .before
+        .iter()
+        .chain(&change.now)
+        .find(is_remote)
+        .filter(|_| change.root.is_instance_valid())?;
+    let grab = grabs.borrow().of_root(&change.root)?;
+    for gone in change.removed().filter(is_remote) {
+        if grab.is_instance_valid()
+            && change
+                .now
+                .iter()
+                .filter(is_remote)
+                .all(|holder| holder.mount.player != gone.mount.player)
+        {
+            grab.emit("released", vslice![Vector3::ZERO, Vector3::ZERO]);
+        }
+    }
+    for holder in change.added().filter(is_remote) {
+        emit_grabbed(
+            &grab,
+            &session.with(|state| state.synced_node(holder.mount.holder.anchor))?,
         );
     }
-}
-
-fn release_ownership(session: &SessionHandle, hold: &Hold) {
-    let status = session.with(|state| {
-        let is_joined = state.connection.is_joined();
-        is_joined.then(|| OwnershipStatus::of(state, hold.synced()))
-    });
-    let is_own = matches!(
-        status,
-        Some(OwnershipStatus::Mine | OwnershipStatus::Requested)
-    );
-    if is_own && !hold.grab().class().keeps_ownership() {
-        propose::release_ownership(session, hold.synced());
-    }
-}
-
-/// Restores the body's state from before the hold, because another player owns the node.
-pub(super) fn revert(session: &SessionHandle, hold: &Hold) {
-    hold.set_frozen(false);
-    let Some(id) = hold.synced().class().id() else {
-        return;
-    };
-    propose::apply_authority(session, id);
-    session.with(|state| {
-        let me = state.connection.me();
-        if let Some(node) = state.scene.get_mut(id) {
-            node.body_let_go(me);
-        }
-    });
+    Some(())
 }

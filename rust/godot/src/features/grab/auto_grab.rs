@@ -5,6 +5,7 @@ use synced_protocol::id::NodeId;
 
 use super::{actions, grabs::Grabs, handle::GrabHandle, holding_hand::Trigger};
 use crate::{
+    features::sockets::Sockets,
     scene::{report, view},
     state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
@@ -34,10 +35,15 @@ struct GrippingHand {
 }
 
 impl AutoGrab {
-    pub(super) fn run(&mut self, session: &SessionHandle, grabs: &Shared<Grabs>) {
+    pub(super) fn run(
+        &mut self,
+        session: &SessionHandle,
+        grabs: &Shared<Grabs>,
+        sockets: &Shared<Sockets>,
+    ) {
         if grabs.borrow().are_used() {
             session.with(|state| self.read_grips(state));
-            session.with(|state| grabs.with(|grabs| self.decide(state, grabs)));
+            session.with(|state| grabs.with(|grabs| self.decide(state, grabs, &sockets.borrow())));
         }
         // Each call may run a script, which may free the remaining nodes. Grabs come first, so that
         // a node that changes hands within a frame is not thrown.
@@ -51,7 +57,7 @@ impl AutoGrab {
         }
         for (grab, hand) in self.released.drain(..) {
             if grab.is_instance_valid() {
-                actions::let_go(session, grabs, &grab, hand);
+                actions::let_go(session, grabs, sockets, &grab, hand);
             }
         }
     }
@@ -86,7 +92,7 @@ impl AutoGrab {
         self.hands.sort_unstable_by_key(|hand| hand.id);
     }
 
-    fn decide(&mut self, state: &SessionState, grabs: &mut Grabs) {
+    fn decide(&mut self, state: &SessionState, grabs: &mut Grabs, sockets: &Sockets) {
         for hand in &self.hands {
             match grabs.held_by(&hand.node) {
                 Some((grab, holding)) => {
@@ -97,7 +103,7 @@ impl AutoGrab {
                     }
                 }
                 None => {
-                    let nearest = hand.nearest(state, grabs);
+                    let nearest = hand.nearest(state, grabs, sockets);
                     self.grabbed
                         .extend(nearest.map(|grab| (grab, hand.node.clone())));
                 }
@@ -108,14 +114,21 @@ impl AutoGrab {
 
 impl GrippingHand {
     /// The nearest node in reach, if the hand has just closed its grip.
-    fn nearest(&self, state: &SessionState, grabs: &Grabs) -> Option<GrabHandle> {
+    fn nearest(
+        &self,
+        state: &SessionState,
+        grabs: &Grabs,
+        sockets: &Sockets,
+    ) -> Option<GrabHandle> {
         let in_reach = grabs.in_scene().iter().filter_map(|grab| {
             let bound = grab.is_instance_valid().then(|| grab.class())?;
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
-            let (root, _) = bound.parts().ok()?;
+            let (root, synced) = bound.parts().ok()?;
             let distance = root.get_global_position().distance_to(self.position);
-            (distance <= reach && !view::is_hidden(state, &root.upcast()))
-                .then_some((grab, distance))
+            (distance <= reach
+                && !sockets.locks(state, synced.class().id()?)
+                && !view::is_hidden(state, &root.upcast()))
+            .then_some((grab, distance))
         });
         let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
         nearest.map(|(grab, _)| grab.clone())

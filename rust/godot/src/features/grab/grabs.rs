@@ -1,6 +1,7 @@
 //! Tracks the `SyncedGrab`s in the scene and the active holds.
 
 use godot::prelude::*;
+use synced_physics::{AttachmentState, GripStatus};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     time::Micros,
@@ -10,6 +11,7 @@ use super::{
     handle::GrabHandle,
     hold::{Hold, HoldState},
     holding_hand::HoldingHand,
+    holding_hand::Trigger,
     ownership_status::OwnershipStatus,
 };
 use crate::{
@@ -26,19 +28,19 @@ pub(crate) struct Grabs {
     checked: Vec<Hold>,
     /// Nodes that were released while their ownership request was still pending.
     unanswered: Vec<(GrabHandle, NodeHandle)>,
+    /// The held nodes that are on their way to another level or room.
+    traveling: Vec<(NodeId, Trigger)>,
 }
 
 /// The action that a hold's current ownership status requires.
 #[derive(Debug)]
 pub(super) enum HoldUpdate {
-    /// The node became unowned, so request it again.
-    Request(NodeHandle),
+    /// Another hand leads.
+    Attach(GrabHandle),
     Confirm(GrabHandle),
-    /// Another player owns the node.
-    Lose(Box<Hold>, PlayerId),
-    /// Like [`Lose`](Self::Lose), but the node has already been released.
+    /// Another player has the node.
     Deny(GrabHandle, PlayerId),
-    /// The last hand or the held node is gone.
+    /// The last hand or the held node is gone, or a script or a socket has ended the attachment.
     Drop(Box<Hold>),
 }
 
@@ -71,13 +73,19 @@ impl Grabs {
         holds.any(|hold| hold.hand().instance_id_unchecked() == hand)
     }
 
-    /// The id of the hand that holds the root of `synced`.
-    pub(crate) fn hand_holding(&self, synced: &NodeHandle) -> Option<NodeId> {
-        let hold = self
-            .holds
+    /// Returns the `SyncedGrab` of a root.
+    pub(super) fn of_root(&self, root: &Gd<Node3D>) -> Option<GrabHandle> {
+        self.in_scene
             .iter()
-            .find(|hold| hold.synced().is_same(synced) && hold.is_alive());
-        hold?.hand().class().id()
+            .find(|grab| grab.is_instance_valid() && grab.class().is_for(root))
+            .cloned()
+    }
+
+    /// Returns the nodes whose journey goes on.
+    pub(super) fn traveling(&mut self, state: &SessionState) -> Vec<(NodeId, Trigger)> {
+        self.traveling
+            .retain(|(id, _)| state.travelers.journey(*id).is_some());
+        self.traveling.clone()
     }
 
     pub(super) fn hold_mut(&mut self, grab: &GrabHandle) -> Option<&mut Hold> {
@@ -109,36 +117,8 @@ impl Grabs {
         Some(hold)
     }
 
-    /// Removes the hold of a node whose round has ended, if there is one.
-    pub(super) fn take_ended(&mut self, state: &SessionState) -> Option<Hold> {
-        let is_ended = |hold: &Hold| {
-            hold.has_root()
-                && hold
-                    .synced()
-                    .class()
-                    .id()
-                    .is_some_and(|id| state.waiting.is_ended(id))
-        };
-        let index = self.holds.iter().position(is_ended)?;
-        Some(self.holds.swap_remove(index))
-    }
-
-    /// The nodes that are not held, and that a player owns only while holding them.
-    pub(crate) fn loose(&self) -> impl Iterator<Item = NodeHandle> {
-        let loose = self.in_scene.iter().filter(|grab| {
-            grab.is_instance_valid()
-                && !grab.class().keeps_ownership()
-                && self.holder(grab.instance_id_unchecked()).is_none()
-        });
-        loose.filter_map(|grab| Some(grab.class().parts().ok()?.1))
-    }
-
     pub(super) fn in_scene(&self) -> &[GrabHandle] {
         &self.in_scene
-    }
-
-    pub(super) fn holds(&self) -> &[Hold] {
-        &self.holds
     }
 
     /// The node that a hand holds, and the hand's part in that hold.
@@ -162,40 +142,30 @@ impl Grabs {
         }
     }
 
-    /// Appends each held node and the global transform at which it follows its hand.
-    pub(super) fn follow_hands(&mut self, now: Micros, moved: &mut Vec<(Gd<Node3D>, Transform3D)>) {
-        let holds = self.holds.iter_mut().filter(|hold| hold.is_alive());
-        moved.extend(holds.map(|hold| hold.follow_hand(now)));
+    pub(super) fn record(&mut self, now: Micros) {
+        self.holds.iter_mut().for_each(|hold| hold.record(now));
     }
 
-    /// Compares each hold with the ownership of its node, and appends the required updates.
+    /// Compares each hold with its attachment, and appends the required updates.
     pub(super) fn check_holds(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
         std::mem::swap(&mut self.checked, &mut self.holds);
         for mut hold in self.checked.drain(..) {
-            if !hold.has_root() || !hold.remove_hands(|_| false) {
-                updates.push(HoldUpdate::Drop(Box::new(hold)));
-                continue;
-            }
-            match (hold.state(), OwnershipStatus::of(state, hold.synced())) {
-                (HoldState::Requested, OwnershipStatus::Mine) => {
+            let status = state.attachments.status(hold.id(), state.connection.me());
+            let is_whole = hold.has_root() && hold.remove_hands(|_| false);
+            if is_whole && (status != GripStatus::Lost || hold.is_outdated()) {
+                if hold.is_outdated() {
+                    updates.push(HoldUpdate::Attach(hold.grab().clone()));
+                }
+                if (hold.state(), status) == (HoldState::Requested, GripStatus::Confirmed) {
                     hold.set_state(HoldState::Confirmed);
                     updates.push(HoldUpdate::Confirm(hold.grab().clone()));
                 }
-                (HoldState::Confirmed, OwnershipStatus::Free) => {
-                    hold.set_state(HoldState::Requested);
-                    updates.push(HoldUpdate::Request(hold.synced().clone()));
-                }
-                (HoldState::Requested, OwnershipStatus::Free) => {
-                    updates.push(HoldUpdate::Lose(Box::new(hold), PlayerId::SERVER));
-                    continue;
-                }
-                (_, OwnershipStatus::Theirs(owner)) => {
-                    updates.push(HoldUpdate::Lose(Box::new(hold), owner));
-                    continue;
-                }
-                _ => {}
+                self.holds.push(hold);
+            } else if state.travelers.journey(hold.id()).is_some() {
+                self.traveling.push((hold.id(), hold.leading().trigger()));
+            } else {
+                updates.push(ending(state, hold));
             }
-            self.holds.push(hold);
         }
         self.check_unanswered(state, updates);
     }
@@ -218,5 +188,19 @@ impl Grabs {
             };
             updates.push(update);
         }
+    }
+}
+
+fn ending(state: &SessionState, hold: Hold) -> HoldUpdate {
+    let is_passed_on = state
+        .attachments
+        .get(hold.id())
+        .is_some_and(AttachmentState::is_pending);
+    match (hold.is_alive() && !is_passed_on).then(|| OwnershipStatus::of(state, hold.synced())) {
+        Some(OwnershipStatus::Theirs(owner)) => HoldUpdate::Deny(hold.grab().clone(), owner),
+        Some(OwnershipStatus::Free) if hold.state() == HoldState::Requested => {
+            HoldUpdate::Deny(hold.grab().clone(), PlayerId::SERVER)
+        }
+        _ => HoldUpdate::Drop(Box::new(hold)),
     }
 }

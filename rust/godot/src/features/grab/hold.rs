@@ -4,15 +4,16 @@ use godot::{
     classes::{Node3D, RigidBody3D},
     prelude::*,
 };
-use synced_protocol::time::Micros;
+use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros};
 
 use super::{
     handle::GrabHandle,
     holding_hand::{HoldingHand, Trigger},
 };
 use crate::{
-    engine::rigid_body::RigidBody,
+    engine::math,
     features::jumps::Jumps,
+    scene::attachments::holders,
     state::{NodeHandle, SessionState},
 };
 
@@ -28,6 +29,9 @@ pub(super) enum HoldState {
 #[derive(Debug)]
 pub(crate) struct Hold {
     grab: GrabHandle,
+    id: NodeId,
+    /// Whether the attachment names another hand than the leading one.
+    is_outdated: bool,
     /// The held node's `SyncedNode`.
     synced: NodeHandle,
     root: Gd<Node3D>,
@@ -51,6 +55,8 @@ impl Hold {
             leading: HoldingHand::new(hand, &root, trigger)?,
             supporting: Vec::new(),
             grab: grab.clone(),
+            id: synced.class().id().ok_or("the node is not synced")?,
+            is_outdated: true,
             synced,
             root,
             state: HoldState::Requested,
@@ -104,6 +110,7 @@ impl Hold {
         self.remove_hands(|hand| hand.node().is_same(other.hand()));
         let before = std::mem::replace(&mut self.leading, other.leading);
         self.supporting.push(before);
+        self.is_outdated = true;
         true
     }
 
@@ -124,7 +131,7 @@ impl Hold {
         } else if self.has_root() {
             next.take_back(self.root.get_global_transform());
         }
-        self.leading = next;
+        (self.leading, self.is_outdated) = (next, true);
         true
     }
 
@@ -136,13 +143,29 @@ impl Hold {
         self.leading.follow_jumps(state, jumps)
     }
 
-    /// Records the motion of every hand, because any of them may throw. Returns the root and its
-    /// new global transform.
-    pub(super) fn follow_hand(&mut self, now: Micros) -> (Gd<Node3D>, Transform3D) {
+    /// Records the motion of every hand, because any of them may throw.
+    pub(super) fn record(&mut self, now: Micros) {
         self.hands_mut().for_each(|hand| hand.record(now));
-        let scale = self.root.get_global_transform().basis.get_scale();
-        self.leading.adopt_scale(scale);
-        (self.root.clone(), self.target())
+    }
+
+    pub(super) const fn is_outdated(&self) -> bool {
+        self.is_outdated
+    }
+
+    pub(super) const fn id(&self) -> NodeId {
+        self.id
+    }
+
+    /// Returns the attachment to the leading hand, once for each such hand.
+    pub(super) fn take_attachment(&mut self, state: &SessionState) -> Option<Attachment> {
+        let hand = (std::mem::take(&mut self.is_outdated) && self.is_alive())
+            .then(|| self.hand().class().id())??;
+        let mount = holders::in_hand(state, self.id, hand, math::pose(self.leading.offset()));
+        Some(Attachment {
+            is_shared: self.grab.class().is_shared(),
+            travels: self.grab.class().travels(),
+            ..Attachment::new(mount)
+        })
     }
 
     fn target(&self) -> Transform3D {
@@ -159,15 +182,6 @@ impl Hold {
             && self.synced.is_instance_valid()
             && self.root.is_instance_valid();
         is_valid && self.root.is_inside_tree()
-    }
-
-    /// Freezes or unfreezes the body without changing its `freeze` property. The property may be
-    /// synced, and would then leave the body frozen in midair for everyone if this player
-    /// disconnected.
-    pub(crate) fn set_frozen(&self, is_frozen: bool) {
-        if let Some(mut body) = RigidBody::of(&self.root.clone().upcast()) {
-            body.set_frozen(is_frozen);
-        }
     }
 
     pub(crate) fn body(&self) -> Option<Gd<RigidBody3D>> {

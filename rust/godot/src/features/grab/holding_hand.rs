@@ -1,7 +1,7 @@
 //! One of the hands that hold a node.
 
 use godot::{classes::Node3D, prelude::*};
-use synced_protocol::time::Micros;
+use synced_protocol::{attachment::MAX_REACH_M, time::Micros};
 
 use super::motion_history::MotionHistory;
 use crate::{
@@ -50,6 +50,11 @@ impl HoldingHand {
             return Err("the hand or the node is outside the tree".to_owned());
         }
         let transform = math::unscaled(root.get_global_transform());
+        if transform.origin.distance_to(held.get_global_position()) > MAX_REACH_M {
+            return Err(format!(
+                "the node is more than {MAX_REACH_M} m from the hand. Move it there first"
+            ));
+        }
         Ok(Self {
             node: node.clone(),
             root,
@@ -116,7 +121,10 @@ impl HoldingHand {
     }
 
     pub(super) fn is_alive(&self) -> bool {
-        self.node.is_instance_valid() && self.root.is_instance_valid() && self.root.is_inside_tree()
+        self.node.is_instance_valid()
+            && !self.node.class().is_despawned()
+            && self.root.is_instance_valid()
+            && self.root.is_inside_tree()
     }
 
     /// The hand's global transform, without its scale.
@@ -127,17 +135,6 @@ impl HoldingHand {
     /// The global transform of the space that the hand moves in.
     pub(super) fn parent_transform(&self) -> Transform3D {
         pose::parent_transform(&self.root)
-    }
-
-    /// Adopts any scale that a script or an animation has applied to the held node, because a hand
-    /// only moves and rotates it.
-    pub(super) fn adopt_scale(&mut self, present: Vector3) {
-        let factor = present / self.offset.basis.get_scale();
-        // A scale of zero would lose the rotation.
-        let is_usable = factor.is_finite() && factor.x * factor.y * factor.z != 0.0;
-        if is_usable && factor.distance_to(Vector3::ONE) > 1e-4 {
-            self.offset.basis = self.offset.basis * Basis::from_scale(factor.abs());
-        }
     }
 
     /// Records the hand's pose, for computing a throw.

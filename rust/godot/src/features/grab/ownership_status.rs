@@ -2,7 +2,7 @@
 
 use synced_protocol::{id::PlayerId, mutation::Transfer};
 
-use crate::state::{NodeHandle, OptimisticChange, SessionHandle, SessionState};
+use crate::state::{NodeHandle, OptimisticChange, SessionState};
 
 /// A node's ownership, as seen by this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +32,11 @@ impl OwnershipStatus {
         let Some(ownership) = node.and_then(|node| node.ownership()) else {
             return Self::Unknown;
         };
-        let is_given_away = || state.proposals.has(&OptimisticChange::GiveAway(id));
+        let is_given_away = || {
+            [OptimisticChange::GiveAway(id), OptimisticChange::Return(id)]
+                .iter()
+                .any(|change| state.proposals.has(change))
+        };
         if ownership.is_requested() {
             Self::Requested
         } else if ownership.is_owned_by(state.connection.me()) {
@@ -49,22 +53,7 @@ impl OwnershipStatus {
     }
 }
 
-/// Whether a grab is likely to be confirmed: the node is available, and this player has no pending
-/// request for it.
-pub(crate) fn is_free(session: &SessionHandle, synced: &NodeHandle) -> bool {
-    match session.with(|state| OwnershipStatus::of(state, synced)) {
-        OwnershipStatus::Mine | OwnershipStatus::GivenAway | OwnershipStatus::Free => true,
-        OwnershipStatus::Theirs(_) => is_transferable(synced),
-        OwnershipStatus::Requested | OwnershipStatus::Unknown => false,
-    }
-}
-
 /// Whether any player can take the node, even from its current owner.
-pub(super) fn is_transferable(synced: &NodeHandle) -> bool {
-    synced.class().config().policy.transfer == Transfer::Always
-}
-
-/// Like [`is_transferable`], for a node that is in the scene.
 pub(crate) fn can_be_taken(state: &SessionState, synced: &NodeHandle) -> bool {
     let node = synced.class().id().and_then(|id| state.scene.get(id));
     node.is_some_and(|node| node.config().policy.transfer == Transfer::Always)

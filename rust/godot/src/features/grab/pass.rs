@@ -1,18 +1,20 @@
-//! Updates all held nodes once per frame.
+//! Updates all holds once per frame.
 
-use godot::{classes::Node3D, prelude::*};
+use godot::prelude::*;
+use synced_protocol::id::NodeId;
 use synced_transport::clock;
 
 use super::{
     actions,
     auto_grab::AutoGrab,
     grabs::{Grabs, HoldUpdate},
+    holding_hand::Trigger,
     throw::Throw,
 };
 use crate::{
-    engine::physics_interpolation,
-    features::jumps::Jumps,
-    send::propose,
+    engine::math,
+    features::{jumps::Jumps, sockets::Sockets},
+    scene::attachments::holders,
     state::{SessionHandle, Shared},
 };
 
@@ -21,54 +23,71 @@ use crate::{
 pub(crate) struct GrabPass {
     auto_grab: AutoGrab,
     updates: Vec<HoldUpdate>,
-    moved: Vec<(Gd<Node3D>, Transform3D)>,
 }
 
 impl GrabPass {
-    /// Releases the nodes whose round has ended, so that they can return to their authored places.
-    pub(crate) fn drop_ended(session: &SessionHandle, grabs: &Shared<Grabs>) {
-        while let Some(hold) = session.with(|state| grabs.with(|grabs| grabs.take_ended(state))) {
-            actions::release(session, &hold, Throw::default());
-        }
-    }
-
-    /// Runs auto-grab, processes the session's responses, and moves held nodes to their hands.
+    /// Runs auto-grab, processes the session's responses, and records the motion of the hands.
     pub(crate) fn run(
         &mut self,
         session: &SessionHandle,
         grabs: &Shared<Grabs>,
+        sockets: &Shared<Sockets>,
         jumps: &Shared<Jumps>,
     ) {
-        self.auto_grab.run(session, grabs);
+        self.auto_grab.run(session, grabs, sockets);
         session.with(|state| grabs.with(|grabs| grabs.check_holds(state, &mut self.updates)));
         for update in self.updates.drain(..) {
-            apply(session, update);
+            apply(session, grabs, update);
         }
+        Self::take_back(session, grabs);
         session.with(|state| grabs.with(|grabs| grabs.follow_jumps(state, &jumps.borrow())));
-        grabs.with(|grabs| grabs.follow_hands(clock::now(), &mut self.moved));
-        for (mut root, transform) in self.moved.drain(..) {
-            if root.is_instance_valid() {
-                root.set_global_transform(transform);
-                physics_interpolation::skip(&root);
-            }
+        grabs.with(|grabs| grabs.record(clock::now()));
+    }
+
+    /// Grabs the nodes that have arrived in a level or a room, once their hands exist there.
+    pub(crate) fn take_back(session: &SessionHandle, grabs: &Shared<Grabs>) {
+        for (id, trigger) in session.with(|state| grabs.with(|grabs| grabs.traveling(state))) {
+            grab_again(session, grabs, id, trigger);
         }
     }
 }
 
+fn grab_again(
+    session: &SessionHandle,
+    grabs: &Shared<Grabs>,
+    id: NodeId,
+    trigger: Trigger,
+) -> Option<()> {
+    let (mut root, hand, pose) = session.with(|state| {
+        let (root, journey) = (
+            holders::root(state, state.travelers.arrived(id)?)?,
+            state.travelers.journey(id)?,
+        );
+        let hand = holders::find(state, journey.key.as_ref()?)?;
+        let pose =
+            holders::pose(&holders::root(state, hand)?) * journey.attachment.mount.offset.into();
+        state.travelers.finish(id);
+        Some((root, state.synced_node(hand)?, pose))
+    })?;
+    // A script may have grabbed the node already.
+    let grab = grabs
+        .borrow()
+        .of_root(&root)
+        .filter(|grab| grabs.borrow().holder(grab.instance_id()).is_none())?;
+    let scale = root.get_global_basis().get_scale();
+    root.set_global_transform(math::transform(pose.position, pose.orientation).scaled_local(scale));
+    actions::begin(session, grabs, &grab, &hand, trigger).ok()?;
+    grabs.with(|grabs| grabs.await_grip(&grab));
+    Some(())
+}
+
 /// Applies an update, which may run scripts. Checks each node first, because an earlier update may
 /// have freed it.
-fn apply(session: &SessionHandle, update: HoldUpdate) {
+fn apply(session: &SessionHandle, grabs: &Shared<Grabs>, update: HoldUpdate) {
     match update {
-        HoldUpdate::Request(synced) if synced.is_instance_valid() => {
-            propose::renew_grab(session, &synced);
-        }
+        HoldUpdate::Attach(grab) => actions::attach(session, grabs, &grab),
         HoldUpdate::Confirm(grab) if grab.is_instance_valid() => {
             grab.emit("grab_confirmed", &[]);
-        }
-        HoldUpdate::Lose(hold, owner) if hold.has_root() => {
-            actions::revert(session, &hold);
-            hold.grab()
-                .emit("grab_denied", &[i64::from(owner.0).to_variant()]);
         }
         HoldUpdate::Deny(grab, owner) if grab.is_instance_valid() => {
             grab.emit("grab_denied", &[i64::from(owner.0).to_variant()]);

@@ -13,6 +13,7 @@ use crate::{engine::hierarchy::self_and_ancestors, features::jumps::Jumps, track
 pub(super) struct Carrier {
     node: Gd<Node>,
     is_tracked: bool,
+    is_gripping: bool,
     jump: FollowerJump,
     shift: FollowerJump,
 }
@@ -22,9 +23,19 @@ impl Carrier {
         Self {
             node,
             is_tracked: true,
+            is_gripping: false,
             jump: FollowerJump::default(),
             shift: FollowerJump::default(),
         }
+    }
+
+    pub(super) const fn node(&self) -> &Gd<Node> {
+        &self.node
+    }
+
+    /// Takes the state of a hand's grip. Returns whether it has just closed.
+    pub(super) const fn follow_grip(&mut self, is_gripping: bool) -> bool {
+        !std::mem::replace(&mut self.is_gripping, is_gripping) && is_gripping
     }
 
     pub(super) fn is_alive(&self) -> bool {

@@ -16,11 +16,17 @@ impl Companion {
     pub(super) const BUTTON: Self = Self("button", "SyncedTouches");
     pub(super) const DRIVEN: Self = Self("driven", "SyncedTouches");
     pub(super) const RETURN_TIMER: Self = Self("return_timer", "SyncedReturnTimer");
-    pub(super) const SNAP_PATH: Self = Self("snap_path", "SyncedSnapZone");
+    pub(super) const REMOTE_HAND: Self = Self("remote_hand", "SyncedRemoteHand");
     pub(super) const STAGING: Self = Self("staging", "SyncedStaging");
 
     pub(super) fn is_below(self, parent: &Gd<Node>) -> bool {
         parent.has_node(self.1)
+    }
+
+    pub(super) fn get(self, parent: &Gd<Node3D>) -> Option<Gd<Node3D>> {
+        parent
+            .is_instance_valid()
+            .then(|| parent.try_get_node_as(self.1))?
     }
 
     /// For a parent that may be entering the tree, when it accepts no children.

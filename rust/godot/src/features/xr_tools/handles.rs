@@ -1,6 +1,5 @@
-//! The interfaces through which this feature uses `SyncedXRTools` and `SyncedSnapZone`.
+//! The interface through which this feature uses `SyncedXRTools`.
 
-use godot::prelude::*;
 use synced_protocol::id::{NodeId, PlayerId};
 
 use crate::{
@@ -10,9 +9,6 @@ use crate::{
 
 /// A `SyncedXRTools`.
 pub(crate) type XrToolsHandle = Handle<dyn XrToolsClass>;
-/// A `SyncedSnapZone`.
-pub(crate) type SnapZoneHandle = Handle<dyn SnapZoneClass>;
-
 /// The methods of `SyncedXRTools`. They run no scripts.
 pub(crate) trait XrToolsClass {
     /// Returns the spawner for the hands, once per player id and only if `show_hands` is set.
@@ -24,14 +20,4 @@ pub(crate) trait XrToolsClass {
     fn forget_hands(&self);
     /// Creates a `SyncedNode` with these live properties.
     fn new_live_node(&self, properties: &[&str], players_can_despawn: bool) -> NodeHandle;
-    /// Creates a `SyncedSnapZone` that holds `initial`. Unless `is_synced`, it has no `SyncedNode`.
-    fn new_snap_zone(&self, initial: Option<Gd<Node3D>>, is_synced: bool) -> SnapZoneHandle;
-}
-
-/// The methods of `SyncedSnapZone`. They run no scripts.
-pub(crate) trait SnapZoneClass {
-    /// Sets the replicated content of the zone, without changing the scene.
-    fn announce(&self, snapped: Option<Gd<Node3D>>);
-    /// Whether the pickable is the replicated content of the zone.
-    fn holds(&self, pickable: &Gd<Node3D>) -> bool;
 }

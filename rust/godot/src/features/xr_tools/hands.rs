@@ -53,7 +53,7 @@ impl VisibleHands {
 }
 
 /// The controller that a node represents. `None` for other players' hands.
-fn controller_of(node: &Gd<Node3D>) -> Option<TrackerTarget> {
+pub(super) fn controller_of(node: &Gd<Node3D>) -> Option<TrackerTarget> {
     let node = node.clone().upcast::<Node>();
     if node.is_class("XRCamera3D") {
         return Some(TrackerTarget::Head);

@@ -1,15 +1,16 @@
 //! Implements `SyncedXRTools`: synchronizes the player's interactions with Godot XR Tools.
 //!
-//! XR Tools is written in GDScript, so its methods are called by name. Its signals only mark
-//! pickables as changed. Once per frame, after the game's scripts, [`XrToolsPass`] compares each
-//! marked pickable's holder with its ownership in the session.
+//! XR Tools is written in GDScript, so its methods are called by name. A local pickup becomes an
+//! attachment, and any other attachment of a pickable becomes a pickup in this game.
 
 mod carrier;
-mod claim;
+
 mod classes;
 mod companions;
 mod handles;
 mod hands;
+mod levers;
+mod mirror;
 mod pass;
 mod pickable;
 mod pickables;
@@ -20,9 +21,9 @@ mod share;
 mod snap_zones;
 
 pub(crate) use classes::warning;
-pub(crate) use handles::{SnapZoneClass, SnapZoneHandle, XrToolsClass, XrToolsHandle};
+pub(crate) use handles::{XrToolsClass, XrToolsHandle};
+pub(crate) use mirror::announce;
 pub(crate) use pass::{HANDS, XrToolsPass};
 pub(crate) use registry::XrTools;
 pub(crate) use rig_shift::RigShift;
 pub(crate) use share::{is_shareable, share, share_all};
-pub(crate) use snap_zones::seat;

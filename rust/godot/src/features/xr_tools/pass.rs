@@ -3,13 +3,9 @@
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
-use super::{carrier, pickable::Pickable, pickables, registry::XrTools, snap_zones};
+use super::{carrier, levers, mirror, pickables, registry::XrTools, script};
 use crate::{
-    features::{
-        grab::{OwnershipStatus, can_be_taken},
-        held::HeldDisplay,
-        jumps::Jumps,
-    },
+    features::{jumps::Jumps, sockets::Sockets},
     scene::report,
     send::spawn,
     state::{SessionHandle, Shared},
@@ -22,11 +18,9 @@ pub(crate) const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";
 #[derive(Debug, Default)]
 pub(crate) struct XrToolsPass {
     marked: Vec<InstanceId>,
-    jumped: Vec<Gd<Node>>,
-    /// Pickables that another player has taken or released.
-    locked: Vec<(InstanceId, bool)>,
-    /// The scene generation and the number of pickables when the locks were last updated.
-    seen: Option<(u64, usize)>,
+    carriers: Vec<Gd<Node>>,
+    /// The hands, and whether each has just closed.
+    grips: Vec<(Gd<Node>, bool)>,
     /// This player's hands, once the session has confirmed them.
     hands: Option<NodeId>,
 }
@@ -37,42 +31,35 @@ impl XrToolsPass {
         session: &SessionHandle,
         tools: &Shared<XrTools>,
         jumps: &Shared<Jumps>,
-        held: &Shared<HeldDisplay>,
+        sockets: &Shared<Sockets>,
     ) {
-        tools.with(|tools| tools.swap_marked(&mut self.marked));
-        for id in self.marked.drain(..) {
-            let follow = |pickable: &mut Pickable| {
-                let is_pending = pickables::follow(session, tools, pickable);
-                if !is_pending && let Some(attached) = snap_zones::attached(pickable.node()) {
-                    held.with(|held| held.attach(attached));
-                }
-                is_pending
-            };
-            if update(tools, id, follow) == Some(true) {
-                tools.with(|tools| tools.mark(id));
-            }
-        }
+        self.follow_grips(session, tools);
+        self.follow_pickables(session, tools, sockets);
         tools.with(|tools| {
-            self.jumped
+            self.carriers
                 .extend(tools.carriers().filter_map(|it| it.follow(&jumps.borrow())));
         });
-        for holder in self.jumped.drain(..) {
+        for holder in self.carriers.drain(..) {
             carrier::forget_motion(&holder);
-            pickables::jumped(session, tools, &holder);
+            pickables::jumped(session, &holder);
         }
         tools.with(|tools| {
-            self.jumped.extend(
+            self.carriers.extend(
                 tools
                     .carriers()
                     .filter_map(|it| it.follow_root(&jumps.borrow())),
             );
         });
-        self.jumped
+        self.carriers
             .drain(..)
             .for_each(|it| carrier::forget_motion(&it));
-        self.lock_taken(session, tools);
+
         self.watch_hands(session, tools);
         spawn_hands(session, tools);
+        pickables::take_back(session, tools);
+        while let Some((id, is_pressed)) = session.with(|state| state.attachments.next_action()) {
+            mirror::act(session, tools, id, is_pressed);
+        }
         let is_joined = session.with(|state| state.connection.is_joined());
         tools.with(|tools| tools.set_joined(is_joined));
     }
@@ -101,41 +88,62 @@ impl XrToolsPass {
         }
     }
 
-    /// Locks pickables that another player owns, so that they cannot be picked up locally.
-    fn lock_taken(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
-        session.with(|state| {
-            let seen = (state.scene.generation(), tools.borrow().pickables().len());
-            if self.seen.replace(seen) != Some(seen) {
-                tools.with(XrTools::forget_freed);
-                let tools = tools.borrow();
-                let pickables = tools.pickables().iter();
-                self.locked.extend(pickables.filter_map(|(id, pickable)| {
-                    let status = OwnershipStatus::of(state, pickable.synced());
-                    let is_theirs = matches!(status, OwnershipStatus::Theirs(_));
-                    let is_locked = is_theirs && !can_be_taken(state, pickable.synced());
-                    (is_locked != pickable.is_locked()).then_some((*id, is_locked))
-                }));
+    fn follow_grips(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
+        tools.with(|tools| {
+            for carrier in tools.carriers() {
+                if let Ok(is_gripping) = script::get(carrier.node(), "grip_pressed").try_to() {
+                    self.grips
+                        .push((carrier.node().clone(), carrier.follow_grip(is_gripping)));
+                }
             }
         });
-        for (id, is_locked) in self.locked.drain(..) {
-            update(tools, id, |pickable| pickable.lock(is_locked));
+        for (hand, has_closed) in self
+            .grips
+            .drain(..)
+            .filter(|(hand, _)| hand.is_instance_valid())
+        {
+            pickables::reach_over(session, tools, &hand.cast(), has_closed);
         }
     }
-}
 
-/// Modifies a pickable while the state is not borrowed, because that may run scripts.
-fn update<R>(
-    tools: &Shared<XrTools>,
-    id: InstanceId,
-    change: impl FnOnce(&mut Pickable) -> R,
-) -> Option<R> {
-    let mut pickable = tools.with(|tools| {
-        let pickable = tools.pickable(id);
-        pickable.filter(|pickable| pickable.is_alive()).cloned()
-    })?;
-    let result = change(&mut pickable);
-    tools.with(|tools| tools.replace_pickable(id, pickable));
-    Some(result)
+    fn follow_pickables(
+        &mut self,
+        session: &SessionHandle,
+        tools: &Shared<XrTools>,
+        sockets: &Shared<Sockets>,
+    ) {
+        session.with(|state| {
+            tools.with(|tools| {
+                let mut bound = state
+                    .attachments
+                    .just_bound()
+                    .filter_map(|id| state.directory.root(id))
+                    .peekable();
+                if bound.peek().is_some() {
+                    tools.forget_freed();
+                }
+                for root in bound {
+                    if tools.pickable(root.instance_id()).is_some() {
+                        tools.mark(root.instance_id());
+                    }
+                }
+                tools.swap_marked(&mut self.marked);
+            })
+        });
+        for id in self.marked.drain(..) {
+            let Some(pickable) = tools.with(|tools| tools.pickable(id).cloned()) else {
+                continue;
+            };
+            let is_pending = if pickable.is_handle {
+                levers::follow(session, tools, &pickable)
+            } else {
+                pickables::follow(session, tools, sockets, &pickable)
+            };
+            if is_pending {
+                tools.with(|tools| tools.mark(id));
+            }
+        }
+    }
 }
 
 /// Spawns the hands that other players see, unless they exist.

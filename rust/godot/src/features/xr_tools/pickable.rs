@@ -1,115 +1,64 @@
-//! An `XRToolsPickable` in the scene, and this player's claim on it.
+//! An `XRToolsPickable` in the scene.
 
-use godot::{
-    builtin::math::ApproxEq,
-    classes::{Engine, Node3D},
-    prelude::*,
-};
+use std::rc::Rc;
 
-use super::{
-    claim::{Claim, Holder, Step},
-    script,
-};
-use crate::{features::grab::OwnershipStatus, state::NodeHandle};
+use godot::prelude::*;
+use synced_protocol::id::NodeId;
 
-/// A pickable in the scene.
+use super::script;
+use crate::state::NodeHandle;
+
+/// A pickable in the scene. Its nodes may have been freed, and only an `Rc` can be cloned then.
 #[derive(Debug, Clone)]
 pub(super) struct Pickable {
-    node: Gd<Node3D>,
-    /// The `SyncedNode` whose ownership determines who may hold the pickable.
-    synced: NodeHandle,
-    claim: Claim,
-    /// Whether the pickable had no holder in the last frame.
-    was_loose: bool,
-    /// A physics frame number, and the pickable's transform relative to its snap zone in that
-    /// frame.
-    zone_offset: Option<(u64, Transform3D)>,
-    /// The game's value of `enabled`, saved while another player owns the pickable.
-    enabled_before: Option<bool>,
+    pub node: Rc<Gd<Node3D>>,
+    /// The pickable's `SyncedNode`, or that of the lever whose handle it is.
+    pub synced: Rc<NodeHandle>,
+    pub is_handle: bool,
+    pub stage: Stage,
+    /// The snap zone in which it begins each round.
+    pub initial_zone: Option<Rc<Gd<Node3D>>>,
+}
+
+/// What this player is doing with a pickable.
+#[derive(Debug, Clone)]
+pub(super) enum Stage {
+    /// It has entered the tree in this frame. Every game fills its snap zones then, so that is no
+    /// act of this player, and counts only if this game has created the node.
+    New { frame: u64, is_created: bool },
+    /// Its holder follows the session.
+    Mirrored,
+    /// It is in this hand or worn snap zone.
+    Held(OwnHolder),
+    /// It was dropped in this frame. A snap zone can still take it at the end of the frame.
+    Dropped(u64),
+}
+
+/// One of this player's holders, in a form that outlasts a level.
+#[derive(Debug, Clone)]
+pub(super) struct OwnHolder {
+    pub held: NodeId,
+    pub node: Rc<Gd<Node3D>>,
+    /// The path from the `XROrigin3D`.
+    pub path: Option<NodePath>,
+    /// The scene file and the script of the held pickable.
+    pub kind: (GString, Option<InstanceId>),
 }
 
 impl Pickable {
-    pub(super) const fn new(node: Gd<Node3D>, synced: NodeHandle) -> Self {
-        Self {
-            node,
-            synced,
-            claim: Claim::None,
-            was_loose: false,
-            zone_offset: None,
-            enabled_before: None,
-        }
-    }
-
     pub(super) fn is_alive(&self) -> bool {
         self.node.is_instance_valid() && self.synced.is_instance_valid()
     }
 
-    pub(super) const fn node(&self) -> &Gd<Node3D> {
-        &self.node
+    /// The id, while the pickable is in the tree.
+    pub(super) fn id(&self) -> Option<NodeId> {
+        self.is_alive().then(|| self.synced.class().id())?
     }
 
-    pub(super) const fn synced(&self) -> &NodeHandle {
-        &self.synced
-    }
-
-    /// Records whether nothing holds the pickable, and returns the previous value.
-    pub(super) const fn replace_loose(&mut self, is_loose: bool) -> bool {
-        std::mem::replace(&mut self.was_loose, is_loose)
-    }
-
-    /// Advances the ownership claim. Returns the new claim and the next action.
-    pub(super) fn advance(
-        &mut self,
-        holder: Holder,
-        status: OwnershipStatus,
-        can_be_taken: bool,
-    ) -> (Claim, Step) {
-        let (claim, step) = self.claim.next(holder, status, can_be_taken);
-        self.claim = claim;
-        (claim, step)
-    }
-
-    /// Clears the transform relative to the snap zone, when no snap zone holds the pickable.
-    pub(super) const fn unseat(&mut self) {
-        self.zone_offset = None;
-    }
-
-    /// Whether the pickable has stopped moving relative to its snap zone.
-    pub(super) fn is_seated(&mut self, zone: &Gd<Node3D>) -> bool {
-        let frame = Engine::singleton().get_physics_frames();
-        let zone_offset =
-            zone.get_global_transform().affine_inverse() * self.node.get_global_transform();
-        if self
-            .zone_offset
-            .is_some_and(|(seen_in, _)| seen_in == frame)
-        {
-            return false;
-        }
-        let before = self.zone_offset.replace((frame, zone_offset));
-        before.is_some_and(|(_, before)| before.approx_eq(&zone_offset))
-    }
-
-    pub(super) fn is_claimed(&self) -> bool {
-        self.claim != Claim::None
-    }
-
-    pub(super) const fn is_locked(&self) -> bool {
-        self.enabled_before.is_some()
-    }
-
-    /// Disables the pickable while another player owns it, so that hands and snap zones neither
-    /// take nor highlight it.
-    pub(super) fn lock(&mut self, is_locked: bool) {
-        match (is_locked, self.enabled_before) {
-            (true, None) => {
-                self.enabled_before = Some(script::get(&self.node, "enabled").booleanize());
-                script::set(&self.node, "enabled", &false.to_variant());
-            }
-            (false, Some(before)) => {
-                self.enabled_before = None;
-                script::set(&self.node, "enabled", &before.to_variant());
-            }
-            _ => {}
-        }
+    /// The holder according to XR Tools.
+    pub(super) fn holder(&self) -> Option<Gd<Node3D>> {
+        script::call(&self.node, "get_picked_up_by", &[])
+            .try_to()
+            .ok()
     }
 }

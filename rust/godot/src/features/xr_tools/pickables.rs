@@ -1,177 +1,461 @@
-//! Reacts to hands and snap zones picking up and dropping pickables.
+//! Turns what this player does with pickables into attachments.
 
-use godot::{
-    classes::{Node, Node3D, RigidBody3D},
-    prelude::*,
+use godot::{classes::Engine, prelude::*};
+use synced_physics::{BodyEvent, GripStatus};
+use synced_protocol::{
+    attachment::{Attachment, MAX_REACH_M, Mount},
+    id::{NodeId, PlayerId},
+    input::Pose,
+    mutation::{Mutation, Receivers},
+    value::Value,
 };
-use synced_physics::BodyEvent;
-use synced_protocol::id::PlayerId;
 
 use super::{
-    claim::{Claim, Holder, Step},
-    pickable::Pickable,
+    classes::ancestor,
+    companions::Companion,
+    hands::controller_of,
+    levers, mirror,
+    pickable::{OwnHolder, Pickable, Stage},
     registry::XrTools,
-    script,
+    script, snap_zones,
 };
 use crate::{
-    features::grab::{OwnershipStatus, can_be_taken},
-    send::propose,
-    state::{SceneNode, SessionHandle, Shared},
+    engine::math,
+    features::sockets::{self, Occasion, Sockets},
+    scene::attachments::holders,
+    send::attach::{self, Caller},
+    state::{Attachments, OptimisticChange, Proposal, SessionHandle, SessionState, Shared},
 };
 
-/// Performs the next action for a pickable. Returns whether the pickable must be checked again in
-/// the next frame.
+/// Handles XR Tools picking up a pickable, which it now holds and freezes.
+pub(super) fn picked_up(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    node: &Gd<Node3D>,
+) -> Option<()> {
+    let pickable = tools.borrow().acted_on(node)?;
+    let (id, by) = (pickable.id()?, pickable.holder()?);
+    session.with(|state| state.attachments.set_dropped(id, false));
+    let target = snap_zones::is_zone(&by).then(|| snap_zones::target(node, &by));
+    if let Some(target) = target.filter(|target| {
+        !pickable.is_handle
+            && session
+                .with(|state| holders::reference(state, &target.holder))
+                .is_some()
+    }) {
+        if matches!(pickable.stage, Stage::New { .. }) {
+            tools.with(|tools| tools.set_initial_zone(node.instance_id(), by));
+            return None;
+        }
+        tools.with(|tools| tools.set_stage(node, Stage::Mirrored));
+        return attach::to_node(session, id, &target, Caller::Addon)
+            .ok()
+            .map(drop);
+    }
+    let holder = OwnHolder {
+        held: id,
+        path: path_in_rig(&by),
+        node: by.into(),
+        kind: (
+            node.get_scene_file_path(),
+            node.get_script().map(|script| script.instance_id()),
+        ),
+    };
+    tools.with(|tools| tools.set_stage(node, Stage::Held(holder.clone())));
+    if pickable.is_handle {
+        levers::grabbed(session, &pickable);
+    } else if !is_copy(tools, &pickable, &holder)
+        && session.with(|state| attach::keeper(state, id)).is_none()
+    {
+        hold(session, tools, &pickable, &holder);
+    }
+    Some(())
+}
+
+fn path_in_rig(holder: &Gd<Node3D>) -> Option<NodePath> {
+    Some(
+        ancestor(&holder.clone().upcast(), |above| {
+            above.is_class("XROrigin3D")
+        })?
+        .get_path_to(holder),
+    )
+}
+
+/// Whether a game has built a pickable again for a holder whose own is still on its way.
+fn is_copy(tools: &Shared<XrTools>, pickable: &Pickable, holder: &OwnHolder) -> bool {
+    let is_same = |other: &OwnHolder| {
+        let is_same_holder = other.node.instance_id_unchecked()
+            == holder.node.instance_id_unchecked()
+            || other.path.is_some() && other.path == holder.path;
+        is_same_holder && other.kind == holder.kind && other.held != holder.held
+    };
+    pickable.node.get_owner().is_none()
+        && holder.held.is_derived()
+        && tools.with(|tools| tools.traveling().iter().any(is_same))
+}
+
+fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, holder: &OwnHolder) {
+    let (id, is_worn) = (holder.held, snap_zones::is_zone(&holder.node));
+    let pose = math::pose(snap_zones::destination(&pickable.node, &holder.node));
+    let shown = tools
+        .borrow()
+        .nodes()
+        .first()
+        .filter(|node| node.is_instance_valid())
+        .and_then(|node| node.class().shown_hands());
+    let mount = session.with(|state| {
+        let hand = synced_hand(state, &holder.node, shown).filter(|_| !is_worn);
+        let hand = hand.and_then(|hand| {
+            Some((
+                hand,
+                holders::pose(&holders::root(state, hand)?).inverse() * pose,
+            ))
+        });
+        let (hand, offset) = hand
+            .filter(|(_, offset)| offset.position.length() < MAX_REACH_M)
+            .unwrap_or((NodeId::ROOT, Pose::default()));
+        Mount {
+            is_loose: true,
+            ..holders::in_hand(state, id, hand, offset)
+        }
+    });
+    attach::to_hand(
+        session,
+        id,
+        Attachment {
+            is_shared: !is_worn,
+            travels: true,
+            ..Attachment::new(mount)
+        },
+        true,
+    );
+    session.with(|state| {
+        state
+            .scene
+            .get_mut(id)
+            .map(|node| node.tell_body(BodyEvent::Taken))
+    });
+}
+
+/// Returns the node by which others see a hand. It is in the scene `shown`, if that exists.
+fn synced_hand(state: &SessionState, pickup: &Gd<Node3D>, shown: Option<NodeId>) -> Option<NodeId> {
+    let target = controller_of(pickup)?;
+    let own = state.scene.trackers().filter(|(_, node, tracker)| {
+        tracker.target() == target && node.is_held_by(state.connection.me())
+    });
+    own.max_by_key(|(_, node, _)| node.spawned_with() == shown)
+        .map(|(id, ..)| id)
+}
+
+/// Handles XR Tools dropping and unfreezing a pickable.
+pub(super) fn dropped(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    node: &Gd<Node3D>,
+) -> Option<()> {
+    let pickable = tools
+        .borrow()
+        .acted_on(node)
+        .filter(|pickable| !matches!(pickable.stage, Stage::New { .. }))?;
+    tools.with(|tools| {
+        tools.set_stage(
+            node,
+            Stage::Dropped(Engine::singleton().get_process_frames()),
+        )
+    });
+    let id = pickable.id()?;
+    session.with(|state| state.attachments.set_dropped(id, true));
+    // XR Tools moves a pickable only in ticks, and games time their zones' animations by that.
+    if let Some(transform) = session.with(|state| state.attachments.mounted(id)?.in_last_tick) {
+        node.clone().set_transform(transform);
+    }
+    session.with(|state| {
+        state
+            .scene
+            .get_mut(id)
+            .map(|node| node.body_let_go(state.connection.me()))
+    })
+}
+
+/// Tells the other games of the action of a pickable in this player's hand.
+pub(super) fn acted(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    node: &Gd<Node3D>,
+    is_pressed: bool,
+) -> Option<()> {
+    let node = tools
+        .borrow()
+        .acted_on(node)
+        .filter(|pickable| !pickable.is_handle)?
+        .id()?;
+    let call = Mutation::Call {
+        node,
+        method: Attachments::ACTION.to_owned(),
+        arguments: vec![Value::Bool(is_pressed)],
+        receivers: Receivers::Others,
+    };
+    session.with(|state| {
+        state
+            .attachments
+            .shown(node)?
+            .hand_of(state.connection.me())?;
+        state
+            .propose(Proposal::new(call, OptimisticChange::Contacts))
+            .map(drop)
+    })
+}
+
+/// Takes the next step for a pickable. Returns whether it must be checked in the next frame too.
 pub(super) fn follow(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
-    pickable: &mut Pickable,
+    sockets: &Shared<Sockets>,
+    pickable: &Pickable,
 ) -> bool {
-    let by = script::call(pickable.node(), "get_picked_up_by", &[]);
-    let by = by.try_to::<Gd<Node3D>>().ok();
-    let was_loose = pickable.replace_loose(by.is_none());
-    if by.is_none() && !was_loose {
-        // A snap zone takes a pickable at the end of the frame in which it was dropped.
-        return true;
-    }
-    if !pickable.is_alive() {
-        return false;
-    }
-    let holder = holder(tools, pickable, by.as_ref());
-    if matches!(holder, Holder::Nothing | Holder::Player) {
-        tools.with(|tools| tools.left_snap_zone(pickable.node()));
-    }
-    let (status, can_be_taken) = session.with(|state| {
-        let synced = pickable.synced();
+    let now = Engine::singleton().get_process_frames();
+    let set_stage = |stage| tools.with(|tools| tools.set_stage(&pickable.node, stage));
+    let is_created = |id| session.with(|state| state.attachments.is_created(id));
+    match (&pickable.stage, pickable.id()) {
+        (Stage::Held(holder), _) => return keep_holding(session, tools, pickable, holder),
+        (Stage::Mirrored, None) => {}
+        (_, None) => set_stage(Stage::Mirrored),
+        (&Stage::Dropped(frame), _) if frame == now => return true,
+        (Stage::Dropped(_), Some(id)) => {
+            session.with(|state| state.attachments.set_dropped(id, false));
+            set_stage(Stage::Mirrored);
+            if !sockets::offer(session, sockets, id, Occasion::Release) {
+                attach::detach(session, id, Caller::Addon);
+            }
+        }
         (
-            OwnershipStatus::of(state, synced),
-            can_be_taken(state, synced),
+            &Stage::New {
+                frame,
+                is_created: was,
+            },
+            Some(id),
+        ) if now <= frame + 1 => set_stage(Stage::New {
+            frame,
+            is_created: was || is_created(id),
+        }),
+        (stage, Some(id)) => {
+            if !matches!(stage, Stage::Mirrored) {
+                set_stage(Stage::Mirrored);
+            }
+            let (is_free, is_bound) = session.with(|state| {
+                (
+                    state.attachments.shown(id).is_none(),
+                    state
+                        .scene
+                        .get(id)
+                        .is_some_and(|node| node.binding().is_some()),
+                )
+            });
+            if is_free
+                && (is_created(id)
+                    || matches!(
+                        stage,
+                        Stage::New {
+                            is_created: true,
+                            ..
+                        }
+                    ))
+            {
+                fill_initial_zone(session, tools, pickable);
+            }
+            if is_bound {
+                mirror::run(session, tools, pickable);
+            }
+        }
+    }
+    false
+}
+
+fn fill_initial_zone(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    pickable: &Pickable,
+) -> Option<()> {
+    let is_empty = |zone: &&Gd<Node3D>| {
+        zone.is_instance_valid()
+            && session
+                .with(|state| sockets::content(state, zone))
+                .is_none()
+    };
+    let zone = pickable.initial_zone.as_deref().filter(is_empty)?;
+    if pickable.holder().is_none() {
+        mirror::pick_up(session, tools, &pickable.node, zone);
+    }
+    picked_up(session, tools, &pickable.node)
+}
+
+fn keep_holding(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    pickable: &Pickable,
+    holder: &OwnHolder,
+) -> bool {
+    let (id, by) = (holder.held, pickable.id().and_then(|_| pickable.holder()));
+    let (status, owner, is_own) = session.with(|state| {
+        let (me, owner) = (
+            state.connection.me(),
+            state.replicated.get(id).map(|node| node.owner()),
+        );
+        (
+            state.attachments.status(id, me),
+            owner,
+            owner == Some(me) || !state.connection.is_joined(),
         )
     });
-    let (claim, step) = pickable.advance(holder, status, can_be_taken);
-    match step {
-        Step::Wait => {}
-        Step::Request => propose::request_grab(session, pickable.synced()),
-        Step::Release => _ = propose::release_ownership(session, pickable.synced()),
-        Step::Announce => announce(tools, pickable, by),
-        Step::Deny(owner) => deny(tools, pickable, owner, by),
-        Step::Done => {}
+    let is_traveling = session.with(|state| state.travelers.journey(id).is_some());
+    let has_successor = session.with(|state| {
+        state.attachments.shown(id).is_some_and(|held| {
+            !held.mount.is_hand()
+                && state
+                    .attachments
+                    .get(id)
+                    .is_some_and(|machine| machine.is_pending())
+        })
+    });
+    match by {
+        Some(by) if status != GripStatus::Lost => {
+            // XR Tools signals no pickup when the second hand takes over.
+            if by.instance_id() != holder.node.instance_id_unchecked() {
+                picked_up(session, tools, &pickable.node);
+            }
+            return true;
+        }
+        _ if is_traveling => tools.with(|tools| tools.traveling().push(holder.clone())),
+        None => attach::let_go(session, id, true),
+        Some(_) if is_copy(tools, pickable, holder) => Gd::clone(&pickable.node).queue_free(),
+        Some(_) if has_successor || pickable.node.is_queued_for_deletion() => {}
+        // The hands that others see have ended, with a session or a level.
+        Some(_) if is_own && holder.node.is_instance_valid() => {
+            hold(session, tools, pickable, holder);
+            return true;
+        }
+        Some(_) => mirror::deny(session, tools, pickable, owner.unwrap_or(PlayerId::SERVER)),
     }
-    if matches!(holder, Holder::SnapZone { is_known: true, .. }) && claim == Claim::None {
-        with_node(session, tools, pickable.node(), SceneNode::body_seated);
-    }
-    matches!(step, Step::Wait | Step::Request | Step::Announce)
+    tools.with(|tools| tools.set_stage(&pickable.node, Stage::Mirrored));
+    mirror::drop(session, tools, &pickable.node);
+    false
 }
 
-fn holder(tools: &Shared<XrTools>, pickable: &mut Pickable, by: Option<&Gd<Node3D>>) -> Holder {
-    let Some(by) = by else { return Holder::Nothing };
-    let zone = tools.with(|tools| tools.snap_zone(by.instance_id()));
-    let Some(zone) = zone else {
-        pickable.unseat();
-        return Holder::Player;
-    };
-    Holder::SnapZone {
-        is_known: zone.class().holds(pickable.node()),
-        is_seated: pickable.is_seated(by),
-    }
-}
-
-fn announce(tools: &Shared<XrTools>, pickable: &Pickable, zone: Option<Gd<Node3D>>) {
-    let zone = zone.and_then(|zone| tools.borrow().snap_zone(zone.instance_id()));
-    if let Some(zone) = zone {
-        zone.class().announce(Some(pickable.node().clone()));
-    }
-}
-
-/// Makes the local holder drop a pickable that this player could not get.
-fn deny(tools: &Shared<XrTools>, pickable: &mut Pickable, owner: PlayerId, by: Option<Gd<Node3D>>) {
-    pickable.lock(owner != PlayerId::SERVER);
-    let is_zone = |by: &Gd<Node3D>| by.has_method("has_snapped_object");
-    let is_hand = by.is_some_and(|by| by.is_instance_valid() && !is_zone(&by));
-    script::call(pickable.node(), "drop", &[]);
-    if !pickable.node().is_instance_valid() {
-        return;
-    }
-    if let Ok(mut body) = pickable.node().clone().try_cast::<RigidBody3D>() {
-        body.set_linear_velocity(Vector3::ZERO);
-        body.set_angular_velocity(Vector3::ZERO);
-    }
-    for node in tools.with(|tools| tools.nodes().to_vec()) {
-        if is_hand && node.is_instance_valid() && pickable.node().is_instance_valid() {
-            node.emit(
-                "grab_denied",
-                &[
-                    pickable.node().to_variant(),
-                    i64::from(owner.0).to_variant(),
-                ],
-            );
+/// Gives the pickables that have arrived in a level or a room back to their holders.
+pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>) {
+    let waiting = session.with(|state| {
+        tools.with(|tools| {
+            tools
+                .traveling()
+                .retain(|holder| state.travelers.journey(holder.held).is_some());
+            tools.traveling().clone()
+        })
+    });
+    for old in waiting {
+        let is_here = |node: &Gd<Node3D>| node.is_instance_valid() && node.is_inside_tree();
+        let is_successor = |node: &Gd<Node3D>| {
+            is_here(node) && old.path.is_some() && path_in_rig(node) == old.path
+        };
+        let successor = || {
+            tools.with(|tools| {
+                tools
+                    .carriers()
+                    .filter_map(|carrier| carrier.node().clone().try_cast().ok())
+                    .find(is_successor)
+            })
+        };
+        let root = session.with(|state| holders::root(state, state.travelers.arrived(old.held)?));
+        if let Some((mut root, holder)) = root.and_then(|root| {
+            Some((
+                root,
+                is_here(&old.node)
+                    .then(|| Gd::clone(&old.node))
+                    .or_else(successor)?,
+            ))
+        }) {
+            root.set_global_position(holder.get_global_position());
+            mirror::drop(session, tools, &root);
+            mirror::pick_up(session, tools, &root, &holder);
+            tools.with(|tools| tools.traveling().retain(|other| other.held != old.held));
+            if picked_up(session, tools, &root).is_some() {
+                session.with(|state| state.travelers.finish(old.held));
+            }
         }
     }
 }
 
-/// Handles XR Tools picking up a pickable. XR Tools now holds and freezes the body.
-pub(super) fn picked_up(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
-    tools.with(|tools| tools.mark(pickable.instance_id_unchecked()));
-    with_node(session, tools, pickable, |node| {
-        node.tell_body(BodyEvent::Taken);
+/// Lets an empty hand take hold of a pickable in another player's hand, once it `has_closed`.
+pub(super) fn reach_over(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    hand: &Gd<Node3D>,
+    has_closed: bool,
+) -> Option<()> {
+    session
+        .with(|state| {
+            state
+                .attachments
+                .all_shown()
+                .any(|(_, held)| held.mount.is_hand())
+        })
+        .then_some(())?;
+    let is_empty = script::get(hand, "picked_up_object")
+        .try_to::<Gd<Node>>()
+        .is_err();
+    let reach: f32 = script::get(hand, "grab_distance")
+        .try_to()
+        .ok()
+        .filter(|_| is_empty && hand.is_inside_tree())?;
+    let touched: VarArray = script::get(hand, "_object_in_grab_area")
+        .try_to()
+        .unwrap_or_default();
+    let distance = |node: &Gd<Node3D>| {
+        node.get_global_position()
+            .distance_to(hand.get_global_position())
+    };
+    let nearest = session.with(|state| {
+        let open = state.attachments.all_shown().filter(|(id, held)| {
+            held.mount.is_hand()
+                && held.hand_of(state.connection.me()).is_none()
+                && attach::keeper(state, *id).is_none()
+        });
+        let roots = open
+            .filter_map(|(id, _)| holders::root(state, id))
+            .filter(|root| Companion::REMOTE_HAND.get(root).is_some());
+        roots
+            .filter(|root| distance(root) <= reach || touched.contains(&root.to_variant()))
+            .min_by(|one, other| distance(one).total_cmp(&distance(other)))
     });
-}
-
-/// Handles XR Tools dropping and unfreezing a pickable.
-pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
-    tools.with(|tools| tools.mark(pickable.instance_id()));
-    let_go(session, tools, pickable);
+    let nearest = nearest.filter(|node| script::get(node, "enabled").booleanize())?;
+    // XR Tools does not offer a held pickable, and would choose any other one nearby.
+    if let Ok(other) = script::get(hand, "closest_object").try_to::<Gd<Node3D>>()
+        && other.is_inside_tree()
+        && distance(&other) > distance(&nearest)
+    {
+        script::call(&other, "request_highlight", vslice![*hand, false]);
+        script::set(hand, "closest_object", &Variant::nil());
+    }
+    has_closed.then_some(())?;
+    mirror::drop(session, tools, &nearest);
+    mirror::give(&nearest, hand);
+    Some(())
 }
 
 /// Makes the pickable of a hand or a snap zone jump with it.
-pub(super) fn jumped(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<Node>) {
-    if let Ok(pickable) = script::get(holder, "picked_up_object").try_to() {
-        let me = session.with(|state| state.connection.me());
-        with_node(session, tools, &pickable, |node| node.jumped_with(me));
-    }
+pub(super) fn jumped(session: &SessionHandle, holder: &Gd<Node>) -> Option<()> {
+    let pickable = script::get(holder, "picked_up_object").object_id()?;
+    session.with(|state| {
+        state
+            .scene
+            .get_mut(state.directory.id_of(pickable)?)
+            .map(|node| node.jumped_with(state.connection.me()))
+    })
 }
 
-/// Freezes the body again if another player holds it.
-fn let_go(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
-    let me = session.with(|state| state.connection.me());
-    with_node(session, tools, pickable, |node| node.body_let_go(me));
-}
-
-/// Calls `f` with a pickable's synced node, unless either has been freed.
-fn with_node<R>(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    pickable: &Gd<Node3D>,
-    f: impl FnOnce(&mut SceneNode) -> R,
-) -> Option<R> {
-    let id = tools.with(|tools| {
-        let pickable = tools.pickable(pickable.instance_id_unchecked());
-        let pickable = pickable.filter(|pickable| pickable.is_alive())?;
-        pickable.synced().class().id()
-    })?;
-    session.with(|state| state.scene.get_mut(id).map(f))
-}
-
-/// Verifies a holder's `has_picked_up` signal. If the pickable was disabled in the meantime, the
-/// holder must drop it, or it could never pick up anything else.
-pub(super) fn check_hold(tools: &Shared<XrTools>, by: &Gd<Node>, pickable: &Gd<Node3D>) {
-    let is_shared = tools.borrow().pickable(pickable.instance_id()).is_some();
-    if is_shared && !script::call(pickable, "is_picked_up", &[]).booleanize() {
-        script::call(by, "drop_object", &[]);
-    }
-}
-
-/// Drops a pickable by calling `release` with the pickable's signals blocked.
-pub(super) fn quietly(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    pickable: &Gd<Node3D>,
-    release: impl FnOnce(),
-) {
-    let mut node = pickable.clone();
-    node.set_block_signals(true);
-    release();
-    if node.is_instance_valid() {
-        node.set_block_signals(false);
-        let_go(session, tools, pickable);
-    }
+/// Verifies a holder's `has_picked_up` signal. If another player has taken the pickable in the
+/// meantime, the holder must drop it, or it could never pick up anything else.
+pub(super) fn check_hold(by: &Gd<Node>, pickable: &Gd<Node3D>) -> Option<()> {
+    let remote = Companion::REMOTE_HAND.get(pickable)?;
+    (script::call(pickable, "get_picked_up_by", &[]) == remote.to_variant())
+        .then(|| _ = script::call(by, "drop_object", &[]))
 }

@@ -6,11 +6,10 @@ use godot::{classes::Node3D, prelude::*};
 
 use super::{
     carrier::Carrier,
-    handles::{SnapZoneHandle, XrToolsHandle},
+    handles::XrToolsHandle,
     hands::VisibleHands,
-    pickable::Pickable,
+    pickable::{OwnHolder, Pickable, Stage},
 };
-use crate::state::NodeHandle;
 
 /// The XR Tools nodes that are synchronized.
 #[derive(Debug, Default)]
@@ -19,7 +18,10 @@ pub(crate) struct XrTools {
     nodes: Vec<XrToolsHandle>,
     hands: VisibleHands,
     pickables: HashMap<InstanceId, Pickable>,
-    snap_zones: Vec<SnapZone>,
+    /// The pickable whose signals come from the session at the moment, and not from this player.
+    mirrored: Option<InstanceId>,
+    /// The holders whose pickables are on their way to another level or room.
+    traveling: Vec<OwnHolder>,
     /// The hands, snap zones and player bodies whose signals are connected.
     connected: HashSet<InstanceId>,
     carriers: Vec<Carrier>,
@@ -31,14 +33,6 @@ pub(crate) struct XrTools {
     was_joined: bool,
 }
 
-/// A snap zone that exists in every player's scene.
-#[derive(Debug)]
-struct SnapZone {
-    zone: InstanceId,
-    /// Synchronizes the zone's content.
-    synced: SnapZoneHandle,
-}
-
 impl XrTools {
     /// Marks a pickable for the next pass.
     pub(super) fn mark(&mut self, pickable: InstanceId) {
@@ -47,28 +41,49 @@ impl XrTools {
         }
     }
 
-    /// The `SyncedSnapZone` of `holder`, if `holder` is a shared snap zone.
-    pub(super) fn snap_zone(&self, holder: InstanceId) -> Option<SnapZoneHandle> {
-        let mut zones = self.snap_zones.iter();
-        let zone = zones.find(|zone| zone.zone == holder)?;
-        zone.synced.is_instance_valid().then(|| zone.synced.clone())
+    /// Changes what this player is doing with a pickable, and has the next pass check it.
+    pub(super) fn set_stage(&mut self, pickable: &Gd<Node3D>, stage: Stage) {
+        let id = pickable.instance_id_unchecked();
+        if let Some(known) = self.pickables.get_mut(&id) {
+            known.stage = stage;
+            self.mark(id);
+        }
     }
 
-    /// Clears the synced content of the snap zone that a pickable was taken from.
-    pub(super) fn left_snap_zone(&self, pickable: &Gd<Node3D>) {
-        let zones = self.snap_zones.iter().map(|zone| &zone.synced);
-        for zone in zones.filter(|zone| zone.is_instance_valid()) {
-            if zone.class().holds(pickable) {
-                zone.class().announce(None);
-            }
+    pub(super) fn set_initial_zone(&mut self, pickable: InstanceId, zone: Gd<Node3D>) {
+        if let Some(known) = self.pickables.get_mut(&pickable) {
+            known.initial_zone = Some(zone.into());
         }
+    }
+
+    /// Returns the pickable of a signal, unless the session has caused that.
+    pub(super) fn acted_on(&self, node: &Gd<Node3D>) -> Option<Pickable> {
+        let id = Some(node.instance_id_unchecked()).filter(|id| self.mirrored != Some(*id))?;
+        self.pickable(id)
+            .filter(|pickable| pickable.is_alive())
+            .cloned()
+    }
+
+    pub(super) const fn replace_mirrored(
+        &mut self,
+        pickable: Option<InstanceId>,
+    ) -> Option<InstanceId> {
+        std::mem::replace(&mut self.mirrored, pickable)
+    }
+
+    pub(super) const fn traveling(&mut self) -> &mut Vec<OwnHolder> {
+        &mut self.traveling
+    }
+
+    pub(super) fn forget(&mut self, pickable: InstanceId) {
+        self.pickables.remove(&pickable);
     }
 
     /// Removes the entries of freed nodes.
     pub(super) fn forget_freed(&mut self) {
-        self.pickables.retain(|_, pickable| pickable.is_alive());
-        self.snap_zones
-            .retain(|zone| zone.synced.is_instance_valid());
+        self.pickables
+            .retain(|_, pickable| pickable.is_alive() || matches!(pickable.stage, Stage::Held(_)));
+
         self.connected.retain(|node| node.lookup_validity());
     }
 
@@ -97,36 +112,9 @@ impl XrTools {
         self.pickables.get(&id)
     }
 
-    pub(super) const fn pickables(&self) -> &HashMap<InstanceId, Pickable> {
-        &self.pickables
-    }
-
-    pub(crate) fn count_pickables(&self) -> usize {
-        self.pickables.len()
-    }
-
-    /// The pickables that this player has not picked up.
-    pub(crate) fn loose(&self) -> impl Iterator<Item = NodeHandle> {
-        let loose = self
-            .pickables
-            .values()
-            .filter(|pickable| pickable.is_alive() && !pickable.is_claimed());
-        loose.map(|pickable| pickable.synced().clone())
-    }
-
     pub(super) fn add_pickable(&mut self, id: InstanceId, pickable: Pickable) {
         self.pickables.insert(id, pickable);
-    }
-
-    /// Stores a changed pickable, unless it was removed in the meantime.
-    pub(super) fn replace_pickable(&mut self, id: InstanceId, pickable: Pickable) {
-        if let Some(kept) = self.pickables.get_mut(&id) {
-            *kept = pickable;
-        }
-    }
-
-    pub(super) fn add_snap_zone(&mut self, zone: InstanceId, synced: SnapZoneHandle) {
-        self.snap_zones.push(SnapZone { zone, synced });
+        self.mark(id);
     }
 
     /// Returns `false` if the node's signals were already connected.

@@ -1,6 +1,7 @@
 //! Sets up synchronization for XR Tools nodes as they enter the scene.
 
 use godot::{
+    classes::Engine,
     classes::{Node, Node3D},
     prelude::*,
 };
@@ -10,10 +11,11 @@ use super::{
     classes::{DRIVEN, XrClass, ancestor, is_worn, is_xr_class},
     companions::{Companion, is_everywhere},
     handles::XrToolsClass,
-    pickable::Pickable,
+    mirror,
+    pickable::{Pickable, Stage},
     pickables,
     registry::XrTools,
-    script, snap_zones,
+    script,
 };
 use crate::{
     engine::hierarchy::self_and_ancestors,
@@ -89,7 +91,7 @@ pub(crate) fn share(
         XrClass::PlayerBody => share_player_body(tools, node),
         XrClass::Pickup => share_holder(session, tools, node),
         XrClass::Pickable if !is_worn(node) => share_pickable(session, tools, owner, spatial),
-        XrClass::SnapZone if !is_worn(node) => share_snap_zone(session, tools, owner, spatial),
+
         XrClass::SnapZone => share_holder(session, tools, node),
         // Add the `SyncedNode` now. Once the handle is entering the tree, no child can be added to
         // this node.
@@ -129,7 +131,9 @@ fn share_pickable(
         return;
     }
     let node = pickable.clone().upcast::<Node>();
-    let synced = match ancestor(&node, |above| is_xr_class(above, DRIVEN)) {
+    let driven = ancestor(&node, |above| is_xr_class(above, DRIVEN));
+    let is_handle = driven.is_some();
+    let synced = match driven {
         Some(driven) => synced_driven(session, owner, &driven),
         None => synced_node(
             session,
@@ -141,7 +145,34 @@ fn share_pickable(
     };
     let synced = synced.filter(|synced| synced.is_instance_valid() && node.is_instance_valid());
     let Some(synced) = synced else { return };
-    tools.with(|tools| tools.add_pickable(id, Pickable::new(pickable.clone(), synced)));
+    let stage = Stage::New {
+        frame: Engine::singleton().get_process_frames(),
+        is_created: false,
+    };
+    tools.with(|tools| {
+        tools.add_pickable(
+            id,
+            Pickable {
+                node: pickable.clone().into(),
+                synced: synced.into(),
+                is_handle,
+                stage,
+                initial_zone: None,
+            },
+        )
+    });
+    for (signal, is_pressed) in [("action_pressed", true), ("action_released", false)] {
+        if node.has_signal(signal) {
+            connect(
+                session,
+                tools,
+                &node,
+                signal,
+                move |session, tools, node| pickables::acted(session, tools, node, is_pressed),
+            );
+        }
+    }
+    drop_when_unloaded(session, tools, &pickable);
     connect(session, tools, &node, "picked_up", pickables::picked_up);
     connect(session, tools, &node, "dropped", pickables::dropped);
     if script::call(&node, "is_picked_up", &[]).booleanize() {
@@ -184,7 +215,10 @@ fn synced_node(
         .filter_map(|child| session.as_node(&child))
         .find(|synced| synced.class().get_root().as_ref() == Some(root));
     let Some(authored) = authored else {
-        let synced = owner.new_live_node(wanted, is_in_spawned_scene(session, root));
+        let synced = owner.new_live_node(
+            wanted,
+            root.has_method("get_picked_up_by") || is_in_spawned_scene(session, root),
+        );
         add_to(root, &synced);
         return Some(synced);
     };
@@ -197,41 +231,6 @@ fn synced_node(
     );
     report::error(&authored, &message);
     None
-}
-
-fn share_snap_zone(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    owner: &dyn XrToolsClass,
-    zone: Gd<Node3D>,
-) {
-    let id = zone.instance_id();
-    let node = zone.clone().upcast::<Node>();
-    // The path's companion replicates the zones that the path creates.
-    let is_on_path = snap_zones::snap_path_of(&node).is_some();
-    let is_known = tools.with(|tools| tools.snap_zone(id).is_some());
-    if is_known || !(is_on_path || is_everywhere(session, &node)) {
-        return;
-    }
-    let initial = script::get(&zone, "initial_object").try_to::<NodePath>();
-    let initial = initial.ok().filter(|path| !path.is_empty());
-    let initial = initial.and_then(|path| zone.try_get_node_as::<Node3D>(&path));
-    let synced = owner.new_snap_zone(initial, !is_on_path);
-    add_to(&node, &synced);
-    if !synced.is_instance_valid() {
-        return;
-    }
-    tools.with(|tools| tools.add_snap_zone(id, synced));
-    share_holder(session, tools, &node);
-    // An XRToolsSnapPath calls itself a snap zone.
-    if node.has_method("_make_temp_zone")
-        && let Some(path) = node
-            .get_children()
-            .iter_shared()
-            .find(|it| it.is_class("Path3D"))
-    {
-        Companion::SNAP_PATH.add_to(&path);
-    }
 }
 
 /// Adds a child whose path is the same on every machine.
@@ -258,26 +257,50 @@ fn share_holder(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<No
         tools,
         holder,
         "has_picked_up",
-        move |_, tools, pickable| {
-            if by.is_instance_valid() {
-                pickables::check_hold(tools, &by, pickable);
-            }
-        },
+        move |_, _, pickable| pickables::check_hold(&by, pickable),
     );
-    drop_when_freed(holder);
+    drop_when_freed(session, tools, holder);
 }
 
 /// Makes a hand or snap zone drop its object when it is freed. XR Tools would leave the object in
 /// the air.
-fn drop_when_freed(holder: &Gd<Node>) {
-    let leaving = holder.clone();
+fn drop_when_freed(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<Node>) {
+    let (session, tools, leaving) = (session.clone(), tools.clone(), holder.clone());
     let callable = Callable::from_fn("tree_exiting", move |_: &[&Variant]| {
         let is_freed = |node: &Gd<Node>| node.is_queued_for_deletion();
-        if is_freed(&leaving) || ancestor(&leaving, is_freed).is_some() {
-            script::call(&leaving, "drop_object", &[]);
+        if !self_and_ancestors(&leaving).any(|above| is_freed(&above)) {
+            return;
+        }
+        let content = script::get(&leaving, "picked_up_object").try_to::<Gd<Node3D>>();
+        // The pickable may only be traveling, so the next pass decides on its attachment.
+        if let Ok(content) = content {
+            if tools.borrow().pickable(content.instance_id()).is_some() {
+                mirror::drop(&session, &tools, &content);
+            } else {
+                script::call(&leaving, "drop_object", &[]);
+            }
         }
     });
     holder.clone().connect("tree_exiting", &callable);
+}
+
+/// Resets a pickable that travels, because its driver is freed with its level. The game's handlers
+/// do not expect a signal outside the tree.
+fn drop_when_unloaded(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Gd<Node3D>) {
+    let (session, tools, mut node) = (session.clone(), tools.clone(), pickable.clone());
+    let callable = Callable::from_fn("tree_exited", move |_: &[&Variant]| {
+        if node
+            .get_parent()
+            .is_none_or(|parent| !parent.is_inside_tree())
+            && session.with(|state| state.travelers.may_travel(&node.clone().upcast()))
+        {
+            node.set_block_signals(true);
+            mirror::drop(&session, &tools, &node);
+            node.is_instance_valid()
+                .then(|| node.set_block_signals(false));
+        }
+    });
+    pickable.clone().connect("tree_exited", &callable);
 }
 
 /// Connects a signal to `handler`, which receives the node that the signal refers to.
@@ -286,7 +309,7 @@ fn connect(
     tools: &Shared<XrTools>,
     node: &Gd<Node>,
     signal: &'static str,
-    handler: impl Fn(&SessionHandle, &Shared<XrTools>, &Gd<Node3D>) + 'static,
+    handler: impl Fn(&SessionHandle, &Shared<XrTools>, &Gd<Node3D>) -> Option<()> + 'static,
 ) {
     let (session, tools) = (session.clone(), tools.clone());
     let callable = Callable::from_fn(signal, move |arguments: &[&Variant]| {

@@ -1,91 +1,112 @@
-//! Applies the session's snap zone contents to the scene.
+//! Converts between snap zones and the holders of attachments.
 
 use godot::{
-    classes::{Node, Node3D},
+    classes::{CollisionObject3D, PhysicsServer3D, object::ConnectFlags},
     prelude::*,
 };
+use synced_protocol::attachment::HolderKind;
 
-use super::{companions::Companion, pickables, registry::XrTools, script};
-use crate::{
-    features::held::Attached,
-    state::{SessionHandle, Shared},
-};
+use super::script;
+use crate::{engine::math, scene::attachments::holders, send::attach::Target, state::Holder};
 
-/// Makes a zone hold `wanted`, as if a hand had put it there or taken the previous object out.
-pub(crate) fn seat(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    zone: &Gd<Node>,
-    wanted: Option<Gd<Node3D>>,
-) {
-    // The session's content overrides the scene's initial object.
-    script::set(zone, "initial_object", &NodePath::default().to_variant());
-    let held = script::get(zone, "picked_up_object").try_to::<Gd<Node3D>>();
-    let held = held.ok();
-    let id = |node: &Gd<Node3D>| node.instance_id_unchecked();
-    if held.as_ref().map(id) == wanted.as_ref().map(id) {
-        return;
-    }
-    if let Some(held) = held {
-        // Block the pickable's signals: this is not a local drop, so no snap zone may react by
-        // taking the object.
-        pickables::quietly(session, tools, &held, || {
-            _ = script::call(zone, "drop_object", &[])
-        });
-    }
-    // Any player can name any node.
-    let fits = |it: &Gd<Node3D>| {
-        it.is_instance_valid()
-            && zone.is_instance_valid()
-            && it.has_method("get_picked_up_by")
-            && !it.is_ancestor_of(zone)
+pub(super) fn is_zone(holder: &Gd<Node3D>) -> bool {
+    holder.is_instance_valid() && holder.has_method("has_snapped_object")
+}
+
+/// Returns the global transform that a pickable has once it has reached its holder.
+pub(super) fn destination(pickable: &Gd<Node3D>, holder: &Gd<Node3D>) -> Transform3D {
+    let grip = || {
+        let driver: Gd<Node> = script::get(pickable, "_grab_driver").try_to().ok()?;
+        let grab: Gd<RefCounted> = script::get(&driver, "primary").try_to().ok()?;
+        script::get(&grab, "transform").try_to::<Transform3D>().ok()
     };
-    let Some(pickable) = wanted.filter(fits) else {
-        return;
-    };
-    if script::call(&pickable, "is_picked_up", &[]).booleanize() {
-        pickables::quietly(session, tools, &pickable, || {
-            _ = script::call(&pickable, "drop", &[])
-        });
-    }
-    // The pickable is locked locally while another player owns it.
-    let is_enabled = script::get(&pickable, "enabled");
-    script::set(&pickable, "enabled", &true.to_variant());
-    if pickable.is_instance_valid() {
-        script::call(zone, "pick_up_object", vslice![pickable]);
-    }
-    script::set(&pickable, "enabled", &is_enabled);
-    if session.with(|state| state.connection.is_joined()) && !tools.borrow().was_joined() {
-        silence(zone);
+    holder.get_global_transform() * grip().unwrap_or_default().affine_inverse()
+}
+
+/// Returns the attachment of a pickable in a zone. A snap path creates a zone for each pickable,
+/// in one game only, so the path is the holder then.
+pub(super) fn target(pickable: &Gd<Node3D>, zone: &Gd<Node3D>) -> Target {
+    let (holder, kind) = path_of(zone).map_or_else(
+        || (zone.clone(), HolderKind::Socket),
+        |path| (path, HolderKind::Node),
+    );
+    let offset = holders::pose(&holder).inverse() * math::pose(destination(pickable, zone));
+    Target {
+        holder,
+        kind,
+        offset,
+        is_loose: false,
     }
 }
 
-/// Stops the snap sound for objects that were in the zone before this player joined.
-fn silence(zone: &Gd<Node>) {
-    let zone = Some(zone).filter(|zone| zone.is_instance_valid());
-    let zone = zone.map(|zone| snap_path_of(zone).unwrap_or_else(|| zone.clone()));
-    if let Some(sound) = zone.and_then(|zone| zone.get_node_or_null("AudioStreamPlayer3D")) {
-        script::call(&sound, "stop", &[]);
+/// Returns the `Path3D` of the snap path that has created a zone.
+pub(super) fn path_of(zone: &Gd<Node3D>) -> Option<Gd<Node3D>> {
+    zone.get_parent()?.try_cast().ok().filter(is_snap_path)
+}
+
+pub(super) fn is_snap_path(node: &Gd<Node3D>) -> bool {
+    node.is_class("Path3D")
+        && node
+            .get_parent()
+            .is_some_and(|parent| parent.has_method("_make_temp_zone"))
+}
+
+/// Does what a snap path does for a dropped pickable, except for choosing the position.
+pub(super) fn add_to_path(holder: &Holder, pickable: &Gd<Node3D>) -> Option<Gd<Node3D>> {
+    let mut path = holder.frame()?.clone();
+    let mut zone: Gd<CollisionObject3D> = script::call(&path.get_parent()?, "_make_temp_zone", &[])
+        .try_to()
+        .ok()?;
+    zone.set_position(
+        Vector3::from_array(holder.mount.offset.position) / path.get_global_basis().get_scale(),
+    );
+    let free = zone.callable("queue_free");
+    zone.connect_flags("has_dropped", &free, ConnectFlags::ONE_SHOT);
+    for child in pickable
+        .get_children()
+        .iter_shared()
+        .filter(|child| child.is_class("CollisionShape3D"))
+    {
+        if let Ok(shape) = child.get("shape").try_to::<Gd<Resource>>() {
+            PhysicsServer3D::singleton().call(
+                "area_add_shape",
+                vslice![zone.get_rid(), shape.get_rid(), child.get("transform")],
+            );
+        }
     }
+    path.add_child(&zone);
+    Some(zone.upcast())
 }
 
-/// The shared `XRToolsSnapPath` that has created a zone for one object.
-pub(super) fn snap_path_of(zone: &Gd<Node>) -> Option<Gd<Node>> {
-    let path = zone.get_parent().filter(|it| it.is_class("Path3D"))?;
-    path.get_parent()
-        .filter(|_| Companion::SNAP_PATH.is_below(&path))
+/// Stops the snap sound for a pickable that was in the zone before this player came.
+pub(super) fn silence(zone: &Gd<Node3D>) -> Option<Variant> {
+    let sound = zone
+        .is_instance_valid()
+        .then(|| zone.get_node_or_null("AudioStreamPlayer3D"))??;
+    Some(script::call(&sound, "stop", &[]))
 }
 
-/// How a pickable is attached to the snap zone that holds it.
-pub(super) fn attached(pickable: &Gd<Node3D>) -> Option<Attached> {
-    let link: Gd<Node3D> = script::get(pickable, "_grab_driver").try_to().ok()?;
-    let grab: Gd<RefCounted> = script::get(&link, "primary").try_to().ok()?;
-    let socket: Gd<Node3D> = script::get(&grab, "by").try_to().ok()?;
-    let grip: Transform3D = script::get(&grab, "transform").try_to().ok()?;
-    socket.has_method("has_snapped_object").then(|| Attached {
-        object: pickable.clone(),
-        socket,
-        offset: grip.affine_inverse(),
-        link,
-    })
+/// Calls `drop` while no zone listens to the pickable, so that none takes it.
+pub(super) fn unheard(pickable: &Gd<Node3D>, drop: impl FnOnce()) {
+    let connections = pickable.get_signal_connection_list("dropped");
+    let callables = connections
+        .iter_shared()
+        .filter_map(|connection| connection.get("callable")?.try_to::<Callable>().ok());
+    let zones: Vec<_> = callables
+        .filter(|callable| {
+            callable
+                .method_name()
+                .is_some_and(|name| name == "_on_target_dropped")
+        })
+        .collect();
+    let mut pickable = pickable.clone();
+    zones
+        .iter()
+        .for_each(|zone| pickable.disconnect("dropped", zone));
+    drop();
+    for zone in zones.iter().filter(|zone| zone.is_valid()) {
+        if pickable.is_instance_valid() && !pickable.is_connected("dropped", zone) {
+            pickable.connect_flags("dropped", zone, ConnectFlags::DEFERRED);
+        }
+    }
 }

@@ -76,6 +76,16 @@ impl LevelState {
         }
     }
 
+    /// Whether the host has ordered a restart of this level, which is still in its old round.
+    pub(crate) fn is_restarting(&self, level: SceneKey) -> bool {
+        let ends = self.destination.ends;
+        ends.level == level
+            && self
+                .rounds
+                .level(level)
+                .is_some_and(|entry| entry.round <= ends.number)
+    }
+
     pub(crate) fn take_ends(&mut self) -> Vec<Proposal> {
         std::mem::take(&mut self.ends)
     }

@@ -3,6 +3,7 @@
 use synced_protocol::{
     id::{ClientSeq, NodeId},
     message::SignedToken,
+    room::Password,
     time::Micros,
 };
 
@@ -25,6 +26,15 @@ pub(crate) enum ChangeStage {
     Failed,
 }
 
+/// The arguments of a room change.
+#[derive(Debug, Clone)]
+pub(crate) struct Itinerary {
+    pub room: String,
+    pub password: Password,
+    pub parent: String,
+    pub nodes: Vec<NodeId>,
+}
+
 /// A room change in progress.
 #[derive(Debug)]
 pub(crate) struct RoomChange {
@@ -35,15 +45,23 @@ pub(crate) struct RoomChange {
     were_owned: Vec<bool>,
     /// The new id of each carried scene, once the transaction is committed.
     arrived: Vec<NodeId>,
+    /// What to try if the transaction fails.
+    fallback: Option<Itinerary>,
 }
 
 impl RoomChange {
-    pub(crate) const fn new(seq: ClientSeq, route: Route, were_owned: Vec<bool>) -> Self {
+    pub(crate) const fn new(
+        seq: ClientSeq,
+        route: Route,
+        were_owned: Vec<bool>,
+        fallback: Option<Itinerary>,
+    ) -> Self {
         Self {
             stage: ChangeStage::Proposed(seq),
             route,
             were_owned,
             arrived: Vec::new(),
+            fallback,
         }
     }
 
@@ -71,6 +89,10 @@ impl RoomChange {
     pub(crate) fn reserved(&self) -> impl Iterator<Item = NodeId> {
         let scenes = self.arrived.iter().zip(&self.were_owned);
         scenes.filter_map(|(id, was_owned)| was_owned.then_some(*id))
+    }
+
+    pub(crate) fn into_fallback(self) -> Option<Itinerary> {
+        self.fallback.filter(|_| self.arrived.is_empty())
     }
 
     pub(crate) fn committed(&mut self, arrived: Vec<NodeId>) {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use synced_client::event::SpawnedNode;
 use synced_protocol::{
+    attachment::Attachment,
     id::{LogIndex, NodeId, PlayerId, SpawnerId},
     limits::MAX_TREE_DEPTH,
     mutation::{Origin, ParentRef, Spawn},
@@ -11,6 +12,7 @@ use synced_protocol::{
     value::Value,
     view::{Audience, Location, Visibility},
     whereabouts::Round,
+    whereabouts::SceneKey,
 };
 
 use super::node_map::NodeMap;
@@ -76,6 +78,10 @@ impl ReplicatedNode {
         }
     }
 
+    pub(crate) fn attachment(&self) -> Option<&Attachment> {
+        self.spawned.attachment.as_deref()
+    }
+
     pub(crate) const fn location(&self) -> Option<Location> {
         self.spawned.location
     }
@@ -124,8 +130,10 @@ pub(crate) struct ReplicatedNodes {
     children: BTreeSet<(NodeId, NodeId)>,
     /// `(spawner, root)` pairs of spawned scenes.
     spawned: BTreeSet<(SpawnerId, NodeId)>,
-    /// The nodes whose location is in a hand.
-    in_hands: BTreeSet<NodeId>,
+    /// The nodes whose attachment has changed since it was last read.
+    reattached: BTreeSet<NodeId>,
+    /// The nodes that are in another level than that of their round, or in none.
+    displaced: BTreeSet<NodeId>,
     log_index: LogIndex,
     memory_bytes: usize,
 }
@@ -186,6 +194,7 @@ impl ReplicatedNodes {
                 simulator: Simulator::default(),
                 audience: None,
                 location: None,
+                attachment: None,
                 is_gift: false,
                 round: Round {
                     level,
@@ -215,9 +224,9 @@ impl ReplicatedNodes {
             self.vacant.insert(id, node);
             return;
         }
-        let location = node.location();
+        self.reattached.extend(node.attachment().map(|_| id));
         self.nodes.insert(id, node);
-        self.set_location(id, location);
+        self.note_level(id);
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) {
@@ -225,7 +234,8 @@ impl ReplicatedNodes {
             return;
         };
         self.memory_bytes -= node.memory_bytes();
-        self.in_hands.remove(&id);
+        self.reattached.extend(node.attachment().map(|_| id));
+        self.displaced.remove(&id);
         self.children.remove(&(node.spawn().parent.anchor, id));
         if let Some((spawner, _)) = node.scene() {
             self.spawned.remove(&(spawner, id));
@@ -237,6 +247,7 @@ impl ReplicatedNodes {
             self.children.remove(&(node.spawn().parent.anchor, id));
             self.children.insert((parent.anchor, id));
             node.spawned.spawn.parent = parent;
+            self.note_level(id);
         }
     }
 
@@ -267,17 +278,47 @@ impl ReplicatedNodes {
     pub(crate) fn set_location(&mut self, id: NodeId, location: Option<Location>) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.spawned.location = location;
-            if matches!(location, Some(Location::InHand(..))) {
-                self.in_hands.insert(id);
-            } else {
-                self.in_hands.remove(&id);
-            }
         }
     }
 
-    /// The nodes whose location is in a hand.
-    pub(crate) fn in_hands(&self) -> impl Iterator<Item = NodeId> {
-        self.in_hands.iter().copied()
+    pub(crate) fn set_attachment(&mut self, id: NodeId, attachment: Option<Box<Attachment>>) {
+        if let Some(node) = self
+            .nodes
+            .get_mut(&id)
+            .filter(|node| node.spawned.attachment != attachment)
+        {
+            node.spawned.attachment = attachment;
+            self.reattached.insert(id);
+        }
+    }
+
+    pub(super) fn next_reattached(&mut self) -> Option<NodeId> {
+        self.reattached.pop_first()
+    }
+
+    pub(crate) const fn displaced(&self) -> &BTreeSet<NodeId> {
+        &self.displaced
+    }
+
+    /// Returns the level that contains a node's parent.
+    pub(crate) fn level_around(&self, id: NodeId) -> SceneKey {
+        self.get(id).map_or(SceneKey::NONE, |node| {
+            node.spawn()
+                .level(|anchor| Some(self.get_any(anchor)?.round().level))
+        })
+    }
+
+    fn note_level(&mut self, id: NodeId) {
+        let levels = [
+            self.get(id)
+                .map_or(SceneKey::NONE, |node| node.round().level),
+            self.level_around(id),
+        ];
+        if levels[0] != levels[1] && !levels.contains(&SceneKey::NONE) && !id.is_part() {
+            self.displaced.insert(id);
+        } else {
+            self.displaced.remove(&id);
+        }
     }
 
     pub(crate) fn children(&self, id: NodeId) -> impl Iterator<Item = NodeId> {

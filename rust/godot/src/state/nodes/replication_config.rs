@@ -38,12 +38,26 @@ pub(crate) struct ReplicationConfig {
     pub rest_time: Micros,
     pub hides_latency: bool,
     pub confirms_contacts: bool,
+    /// Whether players pick the root up, and own it only while they hold it.
+    pub is_grabbable: bool,
 }
 
 impl ReplicationConfig {
     pub(crate) fn has_live_position(&self) -> bool {
         let mut properties = self.properties.iter();
         properties.any(|(path, lane)| lane.is_live() && POSITIONS.contains(&path.as_str()))
+    }
+
+    /// Whether a live property includes the root's rotation.
+    pub(crate) fn has_live_rotation(&self) -> bool {
+        self.streams_any(&POSITIONS[..2]) || self.streams_any(&ROTATIONS)
+    }
+
+    /// Whether a property is part of the root's position or rotation.
+    pub(crate) fn is_pose(&self, property: usize) -> bool {
+        self.properties.get(property).is_some_and(|(path, _)| {
+            POSITIONS.contains(&path.as_str()) || ROTATIONS.contains(&path.as_str())
+        })
     }
 
     /// Whether a property holds the root's position, and if so, whether that is global.

@@ -53,6 +53,8 @@ pub(crate) struct NodeBinding {
     mark: TeleportMark,
     /// Whether this player may have lost ownership in this frame, after a script wrote to the node.
     has_just_lost: bool,
+    /// Whether the pose comes from an attachment.
+    is_suspended: bool,
     /// The frame number of the last teleport.
     teleported_in: Option<u64>,
 }
@@ -185,6 +187,7 @@ impl SceneNode {
             properties,
             mark: TeleportMark::default(),
             has_just_lost: false,
+            is_suspended: false,
             teleported_in: None,
         });
     }
@@ -352,19 +355,27 @@ impl SceneNode {
         body.is_some_and(SharedBody::is_frozen_by_game)
     }
 
-    /// Records that the body is attached to a holder that exists in every player's scene, such as a
-    /// snap zone.
-    pub(crate) fn body_seated(&mut self) {
-        self.tell_body(BodyEvent::Seated);
-        let properties = self
+    /// Whether other games can place the node in a holder's frame. Its owner could move it anyway.
+    pub(crate) fn is_attachable(&self) -> bool {
+        self.tracker.is_none() && self.config.has_live_position()
+    }
+
+    /// Stops or resumes syncing the pose as a property. Returns whether that is a change.
+    pub(crate) fn suspend_pose(&mut self, is_suspended: bool) -> bool {
+        let Some(binding) = self
             .binding
-            .iter_mut()
-            .flat_map(|binding| &mut binding.properties);
-        for property in properties.filter(|property| property.is_body()) {
-            if let Some(live) = property.live_mut() {
-                live.left_to_others();
+            .as_mut()
+            .filter(|binding| binding.is_suspended != is_suspended)
+        else {
+            return false;
+        };
+        binding.is_suspended = is_suspended;
+        for (index, property) in binding.properties.iter_mut().enumerate() {
+            if self.config.is_pose(index) {
+                property.set_suspended(is_suspended);
             }
         }
+        true
     }
 
     /// Records that no local node holds the body any more.

@@ -84,6 +84,10 @@ impl SharedBody {
         self.logic.let_go(mover, &mut self.engine);
     }
 
+    pub(crate) fn unseat(&mut self, mover: Mover) {
+        self.logic.unseat(mover, &mut self.engine);
+    }
+
     pub(super) fn thaw(&mut self) {
         self.logic.thaw(&mut self.engine);
     }

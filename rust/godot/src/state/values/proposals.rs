@@ -9,7 +9,6 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Mutation, Transaction},
     simulation::SimulationClaim,
-    view::Grip,
     whereabouts::SceneKey,
 };
 
@@ -67,10 +66,12 @@ pub(crate) enum OptimisticChange {
     InRoom(Box<PartLabel>),
     /// Changes who sees the node. With [`NodeId::ROOT`], changes a player.
     Visibility(NodeId),
-    /// Reports the locations of nodes with a radius, or in a hand.
+    /// Reports the locations of nodes with a radius.
     Locate,
-    /// Reports that a node has left this hand and grip.
-    LeaveHand(NodeId, NodeId, Grip),
+    /// Changes what holds the node.
+    Attachment(NodeId),
+    /// Releases the ownership that an attachment has needed.
+    Return(NodeId),
 }
 
 /// What a script has asked of another room, for messages.
@@ -111,7 +112,8 @@ impl OptimisticChange {
                 | Self::Anchor(_)
                 | Self::EffectEnd(_)
                 | Self::Locate
-                | Self::LeaveHand(..)
+                | Self::Attachment(_)
+                | Self::Return(_)
         );
         is_automatic && !is_reset
     }
@@ -131,6 +133,8 @@ impl OptimisticChange {
             | Self::Despawn(node)
             | Self::FreedBelow(node)
             | Self::EndScene(node)
+            | Self::Attachment(node)
+            | Self::Return(node)
             | Self::Anchor(node)
             | Self::Call(node)
             | Self::AuthorityCall(node, _)
@@ -143,8 +147,7 @@ impl OptimisticChange {
             | Self::Whereabouts
             | Self::Kick
             | Self::Locate
-            | Self::EndRound(..)
-            | Self::LeaveHand(..) => NodeId(u64::MAX),
+            | Self::EndRound(..) => NodeId(u64::MAX),
         }
     }
 }
@@ -222,9 +225,12 @@ impl PendingProposals {
 
     /// Whether a pending proposal may change the node's owner.
     pub(crate) fn may_transfer(&self, id: NodeId) -> bool {
-        use OptimisticChange::{GiveAway, Grab, Ownership, Step};
+        use OptimisticChange::{GiveAway, Grab, Ownership, Return, Step};
         self.any(id, |change| {
-            matches!(change, Ownership(_) | Grab(_) | GiveAway(_) | Step(_))
+            matches!(
+                change,
+                Ownership(_) | Grab(_) | GiveAway(_) | Return(_) | Step(_)
+            )
         })
     }
 

@@ -46,6 +46,8 @@ pub(crate) struct SyncedProperty {
     target: PropertyTarget,
     /// Whether the property is the transform of a physics body.
     is_body: bool,
+    /// Whether an attachment determines the value, so that it is neither sent nor applied.
+    is_suspended: bool,
     state: PropertyState,
     /// The property's value after it was last set. A setter may clamp a value, and an angle may
     /// come back rounded.
@@ -80,6 +82,7 @@ impl SyncedProperty {
             target,
             is_body: lane == Lane::Body,
             state,
+            is_suspended: false,
             read_back: None,
             diverged_at: None,
         }
@@ -89,7 +92,7 @@ impl SyncedProperty {
     pub(crate) const fn is_watched(&self, may_write: bool, is_held: bool) -> bool {
         match &self.state {
             PropertyState::Confirmed(_) => may_write,
-            PropertyState::Live(live) => is_held || live.is_guarded(),
+            PropertyState::Live(live) => !self.is_suspended && (is_held || live.is_guarded()),
         }
     }
 
@@ -122,6 +125,18 @@ impl SyncedProperty {
 
     pub(crate) const fn target(&self) -> &PropertyTarget {
         &self.target
+    }
+
+    pub(crate) const fn is_suspended(&self) -> bool {
+        self.is_suspended
+    }
+
+    pub(crate) fn set_suspended(&mut self, is_suspended: bool) {
+        if let PropertyState::Live(live) = &mut self.state {
+            self.is_suspended = is_suspended;
+            live.left_to_others();
+            live.resend();
+        }
     }
 
     pub(crate) const fn is_body(&self) -> bool {

@@ -219,6 +219,8 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         Mutation::Kick { player, .. } => write!(text, "kicks {player}"),
         Mutation::Unban { .. } => write!(text, "lifts bans"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
+        Mutation::Attach { node, .. } => write!(text, "attaches {}", name(*node)),
+        Mutation::Detach { node, .. } => write!(text, "detaches {}", name(*node)),
         Mutation::Locate { .. } => write!(text, "reports locations"),
         Mutation::EndRound(_) => write!(text, "restarts a level"),
         Mutation::SetWhereabouts(_) => write!(text, "reports its level"),

@@ -19,12 +19,12 @@ use synced_protocol::{
     intent::TransactionId,
     limits::{LOCK_WAIT_MAX, MAX_PLAYERS},
     message::{Change, NetworkHash},
-    mutation::{OnOwnerLeft, Rejection, Transaction},
+    mutation::{Rejection, Transaction},
     network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     time::Micros,
 };
-use synced_world::{Node, World, resolve_additions};
+use synced_world::{World, resolve_additions};
 
 use self::{
     applicant::Applicant,
@@ -563,10 +563,7 @@ impl LeaderState {
         }
         tracing::info!(player = player.0, "player left");
         self.sequences.remove(&player);
-        let outlives = |node: &Node| {
-            node.owner() != player || node.policy().on_owner_left != OnOwnerLeft::Despawn
-        };
-        commit_final_values(player, outlives, context);
+        commit_final_values(player, |node| !node.goes_with(player), context);
         let was_host = self.host_role.host() == player;
         let better_host = self.host_role.on_left(player, &self.registry);
         if was_host {

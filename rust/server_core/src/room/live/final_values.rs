@@ -4,15 +4,18 @@
 //! therefore commits its own copy of the values before the stream gets another sender.
 
 use synced_protocol::{
+    id::PropertyId,
     id::{LogIndex, PlayerId},
     message::FinalValue,
+    mutation::Lane,
     replica::LiveSnapshot,
     time::Micros,
+    value::BodyState,
     value::Value,
 };
 use synced_world::{Node, Player, World};
 
-use super::values::LiveValues;
+use super::{positions::NodePositions, values::LiveValues};
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
 
 /// The maximum size of an entry's index, timestamp, tags, player and count.
@@ -42,7 +45,7 @@ pub(super) fn owned_by(
     player: PlayerId,
     is_wanted: impl Fn(&Node) -> bool,
     world: &World,
-    values: &LiveValues,
+    (values, positions): (&LiveValues, &NodePositions),
     last_entry_before: impl Fn(Micros) -> LogIndex,
 ) -> Vec<Vec<FinalValue>> {
     let ends = |node: &Node| {
@@ -60,15 +63,44 @@ pub(super) fn owned_by(
                 .any(|(id, other)| id != player && has_it(other))
     };
     let nodes = world.nodes().filter(|node| is_wanted(node) && ends(node));
-    let entries = nodes
-        .flat_map(|node| values.of_node(node.id()))
-        .map(|entry| FinalValue {
+    let entries = nodes.flat_map(|node| {
+        let streamed = values.of_node(node.id()).map(|entry| FinalValue {
             node: entry.node,
             property: entry.property,
             newer_than: last_entry_before(entry.stamp),
             value: entry.value,
         });
+        streamed.chain(at_holder(node, positions, world))
+    });
     split_by_size(entries, |entry| &entry.value)
+}
+
+/// Puts a held body where its hand was last reported, because it has no stream of its own.
+fn at_holder(node: &Node, positions: &NodePositions, world: &World) -> Option<FinalValue> {
+    let mount =
+        Some(&node.attachment()?.mount).filter(|mount| mount.is_hand() && !mount.is_streamed)?;
+    // The hand may have been hidden since the grab.
+    world
+        .lineage(mount.holder.anchor)
+        .all(|above| above.visibility().is_public)
+        .then_some(())?;
+    let newer_than = world.log_index();
+    let property = node
+        .properties()
+        .iter()
+        .position(|property| property.lane() == Lane::Body)?;
+    let state = BodyState {
+        position: positions.get(mount.holder.anchor)?,
+        rotation: mount.offset.rotation,
+        linear_velocity: [0.0; 3],
+        angular_velocity: [0.0; 3],
+    };
+    Some(FinalValue {
+        node: node.id(),
+        property: PropertyId(property as u8),
+        newer_than,
+        value: Value::Body(state),
+    })
 }
 
 /// Splits values into lists that each fit into a frame.

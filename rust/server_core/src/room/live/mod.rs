@@ -626,7 +626,13 @@ impl LiveLane {
         world: &World,
         last_entry_before: impl Fn(Micros) -> LogIndex,
     ) -> Vec<Vec<FinalValue>> {
-        final_values::owned_by(player, is_wanted, world, &self.values, last_entry_before)
+        final_values::owned_by(
+            player,
+            is_wanted,
+            world,
+            (&self.values, &self.positions),
+            last_entry_before,
+        )
     }
 
     pub(super) fn add_peer(&mut self, server: ServerId) {

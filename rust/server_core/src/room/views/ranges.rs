@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use glam::{IVec3, Vec3};
 use synced_protocol::{
+    attachment::MAX_ATTACHMENT_DEPTH,
     id::{NodeId, PlayerId},
     mutation::Origin,
     view::{Location, Observers, Sight},
@@ -194,17 +195,16 @@ impl Units {
         world: &World,
     ) {
         for &unit in &self.unplaced {
-            let holder = match world.node(unit).and_then(Node::location) {
-                // The range of a hidden holder would tell where it is.
-                Some(Location::With(holder) | Location::InHand(holder, _))
-                    if exposures.get(holder).sight(player) != Sight::Hidden =>
-                {
-                    exposures.get(holder).unit
-                }
-                _ => None,
+            // The range of a hidden holder would tell where it is.
+            let holder_of = |unit: &NodeId| {
+                let holder = exposures.get(world.node(*unit)?.attachment()?.mount.holder.anchor);
+                holder
+                    .unit
+                    .filter(|_| holder.sight(player) != Sight::Hidden)
             };
-            let distance = holder
-                .filter(|holder| self.cells.contains_key(holder))
+            let distance = std::iter::successors(holder_of(&unit), holder_of)
+                .take(MAX_ATTACHMENT_DEPTH)
+                .find(|holder| self.cells.contains_key(holder))
                 .map_or(Some(0.0), |holder| found.get(&holder).copied());
             if let Some(distance) = distance {
                 found.entry(unit).or_insert(distance);
@@ -249,9 +249,12 @@ impl Units {
 
 impl Place {
     fn of(node: &Node) -> Option<Self> {
-        let Some(Location::At(position) | Location::Left(position, _)) = node.location() else {
-            return None;
-        };
+        // A socket that is part of no synced node stays where the node's location is.
+        let is_carried = node
+            .attachment()
+            .is_some_and(|held| held.mount.holder.anchor != NodeId::ROOT);
+        let (Location::At(position) | Location::Left(position, _)) =
+            node.location().filter(|_| !is_carried)?;
         Some(Self {
             position: position.into(),
             radius: node.visibility().radius()?,

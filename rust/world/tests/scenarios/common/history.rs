@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 use synced_protocol::{
+    attachment::{Attachment, HolderKind, Mount},
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     message::{Change, FinalValue, JoinKeyHash, NetworkHash, PlayerEntry},
     mutation::{
@@ -117,7 +118,15 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
             pick(node, known);
             pick(&mut parent.anchor, known);
         }
-        Mutation::Despawn { node }
+        Mutation::Attach {
+            node, attachment, ..
+        } => {
+            pick(node, known);
+            pick(&mut attachment.mount.holder.anchor, known);
+            attachment.mount.player = player;
+        }
+        Mutation::Detach { node, .. }
+        | Mutation::Despawn { node }
         | Mutation::SetProperties { node, .. }
         | Mutation::Reshape(Reshape { node, .. })
         | Mutation::TransferOwnership { node, .. }
@@ -218,6 +227,7 @@ fn transaction() -> impl Strategy<Value = Transaction> {
     let steps = prop_oneof![
         3 => prop::collection::vec(mutation(), 1..2),
         1 => prop::collection::vec(mutation(), 2..5),
+        1 => holding(),
     ];
     (guards, steps).prop_map(|(guards, steps)| Transaction { guards, steps })
 }
@@ -258,6 +268,42 @@ fn mutation() -> impl Strategy<Value = Mutation> {
             receivers: Receivers::Everyone,
         }),
     ]
+}
+
+/// Attaches or detaches a node, or takes it into transit.
+fn holding() -> impl Strategy<Value = Vec<Mutation>> {
+    (0..8, node(), node(), owner(), any::<bool>()).prop_map(
+        |(choice, node, holder, player, is_loose)| {
+            let attach = |holder, kind| {
+                let mount = Mount {
+                    is_loose,
+                    ..Mount::new(ParentRef::at(holder), kind, player)
+                };
+                let attachment = Box::new(Attachment {
+                    is_shared: true,
+                    ..Attachment::new(mount)
+                });
+                Mutation::Attach {
+                    node,
+                    attachment,
+                    beside: player,
+                }
+            };
+            match choice {
+                0 => vec![Mutation::Detach { node, player }],
+                1 | 2 => vec![attach(holder, HolderKind::Hand)],
+                3 | 4 => vec![attach(holder, HolderKind::Socket)],
+                5 => vec![attach(holder, HolderKind::Node)],
+                _ => vec![
+                    attach(NodeId::ROOT, HolderKind::Hand),
+                    Mutation::Reparent {
+                        node,
+                        parent: ParentRef::transit("a"),
+                    },
+                ],
+            }
+        },
+    )
 }
 
 fn reshape((like, keeps_values): (Spawn, bool)) -> Mutation {
@@ -319,7 +365,11 @@ fn policy() -> impl Strategy<Value = Policy> {
         Just(Transfer::Always),
         Just(Transfer::ByOwner)
     ];
-    let left = prop_oneof![Just(OnOwnerLeft::Release), Just(OnOwnerLeft::Despawn)];
+    let left = prop_oneof![
+        Just(OnOwnerLeft::Release),
+        Just(OnOwnerLeft::Despawn),
+        Just(OnOwnerLeft::DespawnWithMaker)
+    ];
     (access(), access(), transfer, left, any::<bool>()).prop_map(
         |(write, call, transfer, on_owner_left, players_can_despawn)| Policy {
             write,

@@ -51,6 +51,7 @@ impl Siege {
             moved_from: None,
             audience: None,
             location: None,
+            attachment: None,
             is_gift: false,
             round: Default::default(),
         };

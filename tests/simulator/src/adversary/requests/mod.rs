@@ -3,6 +3,7 @@
 //! Uniformly random requests would nearly all be rejected by the first check. An arbitrary request
 //! is therefore mostly an honest one with a few fields replaced, or with further steps.
 
+mod holding;
 mod outside_log;
 
 use synced_client::{command::SessionCommand, teleport::TeleportMark};
@@ -88,7 +89,11 @@ impl<'a> Requests<'a> {
     /// Returns a request that an unmodified game could make.
     pub(super) fn honest(&mut self) -> Transaction {
         let (me, item) = (self.me(), self.scene(Kind::Item));
-        match self.random.below(7) {
+        match self.random.below(9) {
+            7 | 8 => {
+                let node = self.thing();
+                self.attach(node).into()
+            }
             0 => Mutation::Spawn(declaration(&LEVEL[self.random.index(LEVEL.len())])).into(),
             1 => {
                 let kind = self.random.pick(&[Kind::Avatar, Kind::Crate]);
@@ -144,6 +149,9 @@ impl<'a> Requests<'a> {
                 (1, _) => request.steps.swap(0, index),
                 (2, _) => request.guards.push(self.guard()),
                 (_, Mutation::Spawn(spawn)) => self.tamper_with_spawn(spawn),
+                (_, Mutation::Attach { attachment, .. }) => {
+                    self.tamper_with_mount(&mut attachment.mount)
+                }
                 (_, Mutation::InRoom(part)) => self.tamper_with_part(part),
                 _ => {}
             }
@@ -219,7 +227,8 @@ impl<'a> Requests<'a> {
 
     fn step(&mut self) -> Vec<Mutation> {
         let node = self.node();
-        vec![match self.random.below(30) {
+        vec![match self.random.below(36) {
+            30.. => return self.holding_steps(node),
             24..=26 => return self.body_steps(),
             27 => self.level_report(),
             28 => Mutation::SetMuted {
@@ -299,7 +308,7 @@ impl<'a> Requests<'a> {
             },
             4 => self.kick(),
             _ => Mutation::Locate {
-                nodes: vec![(node, Location::With(self.node()))],
+                nodes: vec![(node, Location::At([self.place(); 3]))],
             },
         }
     }
@@ -509,6 +518,8 @@ impl<'a> Requests<'a> {
     fn parent(&mut self) -> ParentRef {
         if self.random.chance(0.7) {
             under(self.node())
+        } else if self.random.chance(0.3) {
+            self.transit()
         } else {
             below(NodeId::ROOT, &self.path())
         }

@@ -1,16 +1,14 @@
 //! What a game's script can do.
 
 use glam::Vec3;
-use synced_physics::{BodyEvent, Command, EngineBody, Scene};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::{Lane, Mutation, OnOwnerLeft, Transfer},
-    simulation::SimulationClaim,
     value::Value,
 };
 use synced_testbed::builders;
 
-use super::{GRIP, Game, POSITION, Pending};
+use super::{Game, POSITION};
 
 impl Game {
     pub(in crate::physics) fn spawn_paddle(&mut self, position: Vec3) {
@@ -46,58 +44,13 @@ impl Game {
         paddle.position = position;
         self.channel
             .set_live(id, POSITION, self.now, Value::Vector3(position.into()));
-        if let Some(id) = self.held
-            && let Some(ball) = self.balls.get_mut(&id)
-        {
-            let carried = ball.sphere.position().move_towards(position + GRIP, 0.08);
-            ball.sphere.move_to(carried);
-            self.channel
-                .set_live(id, POSITION, self.now, Value::Vector3(carried.into()));
-        }
+        self.update_holders();
     }
 
     pub(in crate::physics) fn strike(&mut self, id: NodeId, velocity: Vec3) {
         self.balls
             .entry(id)
             .and_modify(|ball| ball.sphere.set_velocity(velocity));
-    }
-
-    pub(in crate::physics) const fn held(&self) -> Option<NodeId> {
-        self.held
-    }
-
-    pub(in crate::physics) fn grab(&mut self, id: NodeId) {
-        let at = self.session_time(self.now);
-        let Some(ball) = self.balls.get_mut(&id) else {
-            return;
-        };
-        let claim = SimulationClaim::Grab {
-            time: ball.ownership.touch_time(at, self.log_index),
-        };
-        let steps = [
-            builders::give(id, self.me),
-            Mutation::Simulate {
-                nodes: vec![id],
-                claim,
-            },
-        ];
-        let seq = self.channel.propose(builders::steps(steps));
-        self.pending.insert(seq, Pending::Grab(id));
-        ball.ownership.request(seq);
-        ball.body.handle(BodyEvent::Requested);
-        ball.body.thaw(&mut ball.sphere);
-        ball.sphere.execute(Command::Freeze);
-        (self.held, ball.stream) = (Some(id), None);
-    }
-
-    pub(in crate::physics) fn throw(&mut self, velocity: Vec3) {
-        if let Some(id) = self.held.take()
-            && let Some(ball) = self.balls.get_mut(&id)
-        {
-            ball.sphere.execute(Command::Thaw);
-            ball.sphere.set_velocity(velocity);
-            self.channel.propose(builders::give(id, PlayerId::SERVER));
-        }
     }
 
     pub(in crate::physics) fn leave(&mut self) {

@@ -5,8 +5,8 @@ use synced_client::{
     playout::{DelaySlew, Meaning, ValueStream},
 };
 use synced_physics::{
-    Body, BodyConfig, BodyEvent, BodyMotion, Command, EngineBody, Mode, Mover, NodeOwnership,
-    ObjectId, Scene, receive_notice,
+    Body, BodyConfig, BodyEvent, BodyMotion, Mode, Mover, NodeOwnership, ObjectId, Scene,
+    receive_notice,
 };
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
@@ -42,7 +42,9 @@ impl Game {
             SessionEvent::Joined(joined) => {
                 (self.me, self.joined_at) = (joined.player, Some(joined.log_index))
             }
-            SessionEvent::Clock(estimate) => self.clock_offset_us = estimate.offset_us,
+            SessionEvent::Clock(estimate) => {
+                (self.clock_offset_us, self.round_trip) = (estimate.offset_us, estimate.round_trip)
+            }
             SessionEvent::PlayerJoined(player) => {
                 self.players.insert(player.player);
             }
@@ -65,10 +67,13 @@ impl Game {
             SessionEvent::OwnerChanged { node, to, .. } => {
                 let ball = self.balls.get_mut(&node)?;
                 ball.ownership.set_owner(to);
-                ball.stream = None;
+
                 if ball.ownership.mover(self.me) != Mover::Me {
                     self.channel.forget_live(node);
                 }
+            }
+            SessionEvent::AttachmentChanged(node, held) => {
+                self.confirm_holder(node, held.as_deref())?
             }
             SessionEvent::SimulatorChanged { node, to } => {
                 let to = self.as_read(to);
@@ -132,24 +137,26 @@ impl Game {
                 sphere,
                 ownership,
                 confirmed: position,
-                stream: None,
+                holding: Default::default(),
                 jump: Default::default(),
             },
         );
-        Some(())
+        self.confirm_holder(id, node.attachment.as_deref())
     }
 
     fn set_confirmed(&mut self, id: NodeId, value: &Value) -> Option<()> {
         let now = self.session_time(self.now);
         let ball = self.balls.get_mut(&id)?;
         ball.confirmed = position_in(value)?;
+        if ball.holding.role.is_suspended {
+            return None;
+        }
         let is_own = self
             .pending
             .values()
             .any(|pending| *pending == Pending::Pose(id));
         if !ball.body.is_simulated() {
             if !ball.ownership.is_held_by(self.me) {
-                ball.stream = None;
                 ball.sphere.move_to(ball.confirmed);
             }
         } else if is_own {
@@ -169,21 +176,13 @@ impl Game {
             .balls
             .get_mut(&id)
             .filter(|ball| !ball.ownership.is_held_by(self.me))?;
-        let motion = match (value, &mut ball.stream) {
-            (Value::Body(_), _) if ball.ownership.announcer().is_some() => return None,
-            (Value::Body(state), _) => BodyMotion::Simulated(state),
-            (value, Some(stream)) => {
-                stream.push(stamp, value);
-                return Some(());
-            }
-            (value, stream) => {
-                ball.body.handle(BodyEvent::CaughtAt(position_in(&value)?));
-                stream
-                    .insert(ValueStream::new(Meaning::default()))
-                    .push(stamp, value);
-                BodyMotion::Held
-            }
+        let Value::Body(state) = value else {
+            return None;
         };
+        if !ball.holding.state.streamed(stamp) || ball.ownership.announcer().is_some() {
+            return None;
+        }
+        let motion = BodyMotion::Simulated(state);
         let sender = ball.ownership.sender();
         ball.body.handle(BodyEvent::Received {
             sender,
@@ -222,9 +221,10 @@ impl Game {
     }
 
     fn resolve(&mut self, seq: ClientSeq) -> Option<Pending> {
-        self.balls
-            .values_mut()
-            .for_each(|ball| ball.ownership.resolve(seq));
+        for ball in self.balls.values_mut() {
+            ball.ownership.resolve(seq);
+            ball.holding.state.resolve(seq);
+        }
         self.pending.remove(&seq)
     }
 
@@ -233,9 +233,6 @@ impl Game {
             Pending::Pose(id) => self.balls.get_mut(&id)?.body.handle(BodyEvent::RestRefused),
             Pending::Grab(id) => {
                 let ball = self.balls.get_mut(&id)?;
-                if self.held.take_if(|held| *held == id).is_some() {
-                    ball.sphere.execute(Command::Thaw);
-                }
                 self.channel.forget_live(id);
                 ball.body
                     .let_go(ball.ownership.mover(self.me), &mut ball.sphere);

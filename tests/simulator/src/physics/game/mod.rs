@@ -2,6 +2,7 @@
 
 mod actions;
 mod events;
+mod holding;
 mod scene;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,8 +13,8 @@ use synced_client::{
     playout::{DelaySlew, ValueStream},
 };
 use synced_physics::{
-    Body, ContactRecords, Deferred, EngineBody, Mode, Mover, NodeOwnership, ObjectId, PhysicsPass,
-    Placement, ReportedContact, Scene, SimulatorActivity,
+    AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, Mode, Mover, NodeOwnership,
+    ObjectId, PhysicsPass, Placement, ReportedContact, Role, Scene, SimulatorActivity,
 };
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -42,12 +43,11 @@ pub(super) struct Game {
     joined_at: Option<LogIndex>,
     log_index: LogIndex,
     clock_offset_us: i64,
+    round_trip: Micros,
     delays: BTreeMap<PlayerId, DelaySlew>,
     pending: BTreeMap<ClientSeq, Pending>,
     balls: BTreeMap<NodeId, Ball>,
     paddles: BTreeMap<NodeId, Paddle>,
-    /// The ball that this player holds.
-    held: Option<NodeId>,
     activity: SimulatorActivity,
     records: ContactRecords,
     confirmed: Vec<ConfirmedContact>,
@@ -65,8 +65,7 @@ struct Ball {
     sphere: Sphere,
     ownership: NodeOwnership,
     confirmed: Vec3,
-    /// The positions from another player's hand.
-    stream: Option<ValueStream>,
+    holding: Holding,
     /// How far the logic has moved the ball in this tick, without drawing the way.
     jump: Vec3,
 }
@@ -88,6 +87,10 @@ pub(super) struct Shown {
     pub(super) mode: Mode,
     pub(super) mover: Mover,
     pub(super) confirmed: Vec3,
+    /// The player in whose hand the ball is on this screen, and in the game's copy of the log.
+    pub(super) holders: [Option<PlayerId>; 2],
+    /// Whether the ball is flying into the hand of a player who has caught it.
+    pub(super) is_caught: bool,
     /// The movements of this tick that are not the engine's.
     pub(super) shift: Vec3,
     pub(super) jump: Vec3,
@@ -116,11 +119,12 @@ impl Game {
             joined_at: None,
             log_index: LogIndex::ZERO,
             clock_offset_us: 0,
+            round_trip: Micros::ZERO,
             delays: BTreeMap::new(),
             pending: BTreeMap::new(),
             balls: BTreeMap::new(),
             paddles: BTreeMap::new(),
-            held: None,
+
             activity: SimulatorActivity::default(),
             records: ContactRecords::default(),
             confirmed: Vec::new(),
@@ -150,6 +154,7 @@ impl Game {
         }
         self.receive();
         self.play_streams();
+        self.update_holders();
         self.channel.flush();
     }
 
@@ -182,6 +187,11 @@ impl Game {
             mode: ball.sphere.mode(),
             mover: ball.ownership.mover(self.me),
             confirmed: ball.confirmed,
+            holders: [
+                ball.holding.state.shown().map(|held| held.mount.player),
+                ball.holding.confirmed,
+            ],
+            is_caught: ball.body.is_caught(),
             shift: ball.sphere.shift(),
             jump: ball.jump,
         })
@@ -259,17 +269,6 @@ impl Game {
             paddle.position =
                 play(&mut paddle.stream, &paddle.ownership).unwrap_or(paddle.position);
         }
-        for ball in self.balls.values_mut() {
-            if ball.body.is_simulated() {
-                ball.stream.take_if(|_| !ball.body.is_caught());
-            } else if let Some(position) = ball
-                .stream
-                .as_mut()
-                .and_then(|stream| play(stream, &ball.ownership))
-            {
-                ball.sphere.move_to(position);
-            }
-        }
     }
 }
 
@@ -288,4 +287,13 @@ fn position_in(value: &Value) -> Option<Vec3> {
         Value::Vector3(position) => Some(position.into()),
         _ => None,
     }
+}
+
+#[derive(Debug, Default)]
+struct Holding {
+    state: AttachmentState,
+    role: Role,
+    /// The player whose hand the log has as the holder.
+    confirmed: Option<PlayerId>,
+    blend: Blend,
 }

@@ -3,7 +3,7 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::{Access, Lane, Mutation, Origin, Policy, PropertySpec, Rejection, Spawn},
+    mutation::{Lane, Mutation, Origin, Policy, PropertySpec, Rejection, Spawn},
     value::Value,
 };
 use synced_world::{Player, World};
@@ -165,21 +165,14 @@ impl Corrector<'_> {
     }
 }
 
-/// Returns the policy for a node that is in no scene. The exception is the node that the addon adds
-/// to each XR Tools snap zone at run time, which any player may write.
+/// Returns the policy for a node that is in no scene. The addon adds such a node to each XR Tools
+/// pickable, which its holder may use up.
 pub(super) fn default_policy(spawn: &Spawn) -> Policy {
-    // The default visibility could reveal what the scene hides.
-    let default = Policy {
+    let is_pickable = matches!(&spawn.properties[..], [only] if only.lane == Lane::Body);
+    Policy {
+        // The default visibility could reveal what the scene hides.
         visibility: spawn.policy.visibility,
+        players_can_despawn: is_pickable && spawn.policy.players_can_despawn,
         ..Policy::default()
-    };
-    let is_snapped = |spec: &PropertySpec| spec.path == "snapped" && spec.lane == Lane::Confirmed;
-    if spawn.name == "SyncedSnapZone"
-        && spawn.properties.len() == 1
-        && spawn.properties.iter().all(is_snapped)
-    {
-        let write = Access::Anyone;
-        return Policy { write, ..default };
     }
-    default
 }

@@ -1,0 +1,98 @@
+//! `SyncedNode`: attachments.
+
+use godot::prelude::*;
+use synced_protocol::{
+    attachment::HolderKind,
+    id::{ClientSeq, NodeId, PlayerId},
+};
+
+use super::SyncedNode;
+use crate::{
+    classes::context,
+    features::sockets,
+    scene::{attachments::holders, report},
+    send::attach::{self, Caller, Target},
+};
+
+#[godot_api(secondary)]
+impl SyncedNode {
+    /// Fixes the root to `holder` for every player, at its present offset. It keeps its parent,
+    /// sends no pose, and is frozen if it is a body. The change is applied locally at once. Returns
+    /// the proposal's sequence number, or prints an error and returns `0`.
+    ///
+    /// The root needs `transform` as a live property, and this player must be able to take its
+    /// ownership. The holder is any [Node3D] that every game has. If it belongs to another player,
+    /// it must be a [SyncedSocket], or be writable by this player. A socket must be empty.
+    ///
+    /// With `loose`, this player keeps the ownership and moves the root itself, and the other games
+    /// receive that motion relative to the holder. Use it for an avatar in a vehicle.
+    #[func(gd_self)]
+    fn attach(this: Gd<Self>, holder: Gd<Node3D>, #[opt(default = false)] loose: bool) -> i64 {
+        let (session, id) = (context::session(), this.bind().id().unwrap_or(NodeId::ROOT));
+        let target = session.with(|state| {
+            let root = holders::root(state, id).ok_or("the root is not a Node3D in the tree")?;
+            if !holder.is_instance_valid() || !holder.is_inside_tree() {
+                return Err("the holder is not in the tree");
+            }
+            let is_socket = holder.is_class("SyncedSocket");
+            if is_socket && !sockets::takes(state, &holder, id) {
+                return Err("the socket does not take the node. Check can_insert() first");
+            }
+            let offset = holders::pose(&holder).inverse() * holders::pose(&root);
+            Ok(Target {
+                holder,
+                kind: if is_socket {
+                    HolderKind::Socket
+                } else {
+                    HolderKind::Node
+                },
+                offset,
+                is_loose: loose,
+            })
+        });
+        let result =
+            target.and_then(|target| attach::to_node(&session, id, &target, Caller::Script));
+        number(
+            result
+                .inspect_err(|fault| report::error(&this, &format!("attach: {fault}")))
+                .ok()
+                .flatten(),
+        )
+    }
+
+    /// Takes the root off its holder for every player, and leaves it where it is. Returns the
+    /// proposal's sequence number, or `0` if it has no holder or is in another player's hand.
+    #[func(gd_self)]
+    fn detach(this: Gd<Self>) -> i64 {
+        let id = this.bind().id();
+        number(id.and_then(|id| attach::detach(&context::session(), id, Caller::Script)))
+    }
+
+    /// Returns the hand, socket or other node that holds the root, or `null`.
+    #[func]
+    fn get_holder(&self) -> Option<Gd<Node3D>> {
+        context::session().with(|state| {
+            state
+                .attachments
+                .mounted(self.id()?)?
+                .holders
+                .first()?
+                .frame()
+                .cloned()
+        })
+    }
+
+    /// Returns the id of the player who has spawned the node's scene. Returns `0` for a scene node,
+    /// and for a scene that a mod has spawned or that has come from another room.
+    #[func]
+    fn get_maker_id(&self) -> i64 {
+        self.spawned_with()
+            .and_then(NodeId::spawner)
+            .filter(|maker| *maker != PlayerId::VISITOR)
+            .map_or(0, |maker| maker.0.into())
+    }
+}
+
+fn number(seq: Option<ClientSeq>) -> i64 {
+    seq.map_or(0, |seq| seq.0.cast_signed())
+}

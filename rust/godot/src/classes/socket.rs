@@ -1,0 +1,168 @@
+//! `SyncedSocket`: a place that takes one thing.
+
+use std::rc::Rc;
+
+use godot::{classes::notify::Node3DNotification, prelude::*};
+use synced_protocol::id::NodeId;
+
+use super::{context, driver, session::SyncedSession};
+use crate::{
+    engine::hierarchy::self_and_ancestors,
+    features::sockets::{self, Occasion, SocketClass, SocketHandle},
+    scene::{attachments::holders, report},
+    send::attach::{self, Caller},
+};
+
+/// A place that takes one thing, such as a plate, a holster, a lock or a seat.
+///
+/// A thing with a [SyncedGrab] that is released within [member radius] snaps to the socket for
+/// every player, and moves with it until a hand grabs it again. If two players fill a socket at
+/// once, exactly one succeeds, and the other's thing drops.
+///
+/// The socket needs no [SyncedNode] of its own. If it moves, one of its ancestors must be synced. A
+/// socket on an avatar takes and gives things only by that player's hands.
+#[derive(GodotClass)]
+#[class(tool, init, base = Node3D)]
+pub(crate) struct SyncedSocket {
+    /// If `false`, hands can neither fill nor empty the socket. Scripts still can. Sync this
+    /// property if you change it.
+    #[export]
+    #[init(val = true)]
+    enabled: bool,
+
+    /// The maximum distance between the socket and the origin of a thing that it takes, in meters.
+    #[export(range = (0.01, 2.0, 0.01, or_greater, suffix = "m"))]
+    #[init(val = 0.15)]
+    radius: f64,
+
+    /// The socket takes only things whose root is in one of these groups. If the list is empty, it
+    /// takes anything.
+    #[export]
+    accepted_groups: PackedStringArray,
+
+    /// If `true`, the socket takes a thing out of the hand as soon as it is within [member radius].
+    #[export]
+    take_from_hand: bool,
+
+    /// The thing that is in the socket at the start of each round.
+    #[export]
+    initial_content: NodePath,
+
+    base: Base<Node3D>,
+}
+
+#[godot_api]
+impl SyncedSocket {
+    /// Emitted in every game when a thing enters the socket. A player who joins later gets it too.
+    /// For the player who fills the socket, it comes at once, and [signal removed] follows if
+    /// another player was first.
+    #[signal]
+    fn inserted(thing: Gd<Node3D>);
+
+    /// Emitted in every game when a thing leaves the socket. `thing` is `null` if it was freed.
+    #[signal]
+    fn removed(thing: Option<Gd<Node3D>>);
+
+    /// Returns the root of the thing in the socket, or `null`.
+    #[func(gd_self)]
+    fn get_content(this: Gd<Self>) -> Option<Gd<Node3D>> {
+        let socket = this.upcast();
+        context::session().with(|state| {
+            holders::root(state, sockets::content(state, &socket)?)
+                .filter(|root| holders::is_socket_for(&socket, root))
+        })
+    }
+
+    /// Returns `true` if the socket is empty and accepts `thing`, which no other player owns.
+    #[func(gd_self)]
+    fn can_insert(this: Gd<Self>, thing: Gd<Node3D>) -> bool {
+        id_of(&thing).is_some_and(|id| {
+            context::session().with(|state| {
+                let is_in_other_hand = state.attachments.shown(id).is_some_and(|held| {
+                    held.mount.is_hand() && held.mount.player != state.connection.me()
+                });
+                !is_in_other_hand
+                    && attach::keeper(state, id).is_none()
+                    && sockets::takes(state, &this.upcast(), id)
+            })
+        })
+    }
+
+    /// Puts a thing into the socket from any distance, and from this player's hand too. `thing` is
+    /// the root of a [SyncedNode] with a live `transform`. Returns [method can_insert].
+    #[func(gd_self)]
+    fn insert(this: Gd<Self>, thing: Gd<Node3D>) -> bool {
+        let (session, target) = (context::session(), sockets::target(&this.clone().upcast()));
+        let id = id_of(&thing).ok_or("the thing is not the root of a SyncedNode");
+        let result = id.and_then(|id| {
+            session.with(|state| attach::check(state, id, &target))?;
+            Self::can_insert(this.clone(), thing)
+                .then(|| attach::to_node(&session, id, &target, Caller::Script))
+                .transpose()
+        });
+        result
+            .inspect_err(|fault| report::error(&this, &format!("insert: {fault}")))
+            .is_ok_and(|sent| sent.is_some())
+    }
+
+    /// Drops the thing in the socket, if there is one.
+    #[func(gd_self)]
+    fn eject(this: Gd<Self>) {
+        let session = context::session();
+        if let Some(id) = session.with(|state| sockets::content(state, &this.upcast())) {
+            attach::detach(&session, id, Caller::Script);
+        }
+    }
+}
+
+fn id_of(thing: &Gd<Node3D>) -> Option<NodeId> {
+    context::session().with(|state| state.directory.id_of(thing.instance_id_unchecked()))
+}
+
+#[godot_api]
+impl INode3D for SyncedSocket {
+    fn on_notification(&mut self, what: Node3DNotification) {
+        match what {
+            _ if godot::init::is_editor_hint() => {}
+            Node3DNotification::ENTER_TREE => {
+                let this = self.to_gd();
+                driver::add_to_tree(&mut SyncedSession::singleton());
+                context::features().sockets.with(|sockets| {
+                    sockets.entered(SocketHandle::new(&this, Rc::new(this.clone())))
+                });
+            }
+            Node3DNotification::EXIT_TREE => context::features()
+                .sockets
+                .with(|sockets| sockets.left(self.base().instance_id())),
+            _ => {}
+        }
+    }
+
+    fn get_configuration_warnings(&self) -> PackedStringArray {
+        let is_in_rig =
+            self_and_ancestors(&self.to_gd().upcast()).any(|above| above.is_class("XROrigin3D"));
+        let warning =
+            "Other players do not see this player's XROrigin3D. Put the socket on the avatar.";
+        is_in_rig
+            .then(|| GString::from(warning))
+            .into_iter()
+            .collect()
+    }
+}
+
+impl SocketClass for Gd<SyncedSocket> {
+    fn reach(&self, occasion: Occasion) -> Option<f32> {
+        let this = self.bind();
+        (this.enabled && (this.take_from_hand || occasion == Occasion::Release))
+            .then_some(this.radius as f32)
+    }
+
+    fn is_enabled(&self) -> bool {
+        self.bind().enabled
+    }
+
+    fn initial_content(&self) -> Option<Gd<Node>> {
+        let path = &self.bind().initial_content;
+        (!path.is_empty()).then(|| self.get_node_or_null(path))?
+    }
+}

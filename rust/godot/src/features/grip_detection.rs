@@ -1,0 +1,234 @@
+//! Attaches the nodes that another toolkit or a script moves rigidly with this player's hands.
+
+use std::collections::BTreeMap;
+
+use synced_physics::{GripStatus, separation_m};
+use synced_protocol::{
+    attachment::{Attachment, Mount},
+    id::NodeId,
+    input::Pose,
+    time::Micros,
+};
+use synced_transport::clock;
+
+use crate::{
+    engine::{math, space, tick_stamp::FrameTime},
+    scene::attachments::holders,
+    send::attach,
+    state::{SessionHandle, SessionState},
+    tracker::CaptureMode,
+};
+
+/// An avatar and XR Tools can each have a pair of hands.
+const HANDS_MAX: usize = 4;
+/// The largest distance between a hand and the origin of its object, in meters.
+const REACH_M: f32 = 3.0;
+/// An object is held if it keeps its offset within `RIGID_M`, while the hand moves by `TRAVEL_M`
+/// over at least `FRAMES_MIN` frames.
+const RIGID_M: f32 = 0.001;
+const TRAVEL_M: f32 = 0.01;
+const FRAMES_MIN: u8 = 3;
+/// A grip ends when the object is this far from it, in meters.
+const SLIP_M: f32 = 0.005;
+/// The minimum time between two grips of an object, because each is an entry of the log.
+const GRIP_INTERVAL: Micros = Micros::from_millis(250);
+
+/// Finds out when this player's objects enter and leave its hands. Poses are in shared space.
+#[derive(Debug, Default)]
+pub(crate) struct GripDetector {
+    hands: [Option<Hand>; HANDS_MAX],
+    candidates: BTreeMap<NodeId, Candidate>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Hand {
+    id: NodeId,
+    local: Pose,
+    /// The poses of this frame and the last. Hands move after the scripts, so a script may follow
+    /// either.
+    poses: [Pose; 2],
+}
+
+/// An object that is held, or that moves near a hand.
+#[derive(Debug, Default)]
+struct Candidate {
+    pose: Pose,
+    /// The hand and the offset.
+    grip: Option<(NodeId, Pose)>,
+    /// The local times of its last streamed value and its last new grip.
+    streamed_at: Micros,
+    gripped_at: Micros,
+    streaks: [[Streak; 2]; HANDS_MAX],
+}
+
+/// Consecutive frames in which an object has kept its offset from a hand.
+#[derive(Debug, Default)]
+struct Streak {
+    offset: Pose,
+    /// The hand's local pose at the start. A walking player does not hold all that it wears.
+    hand: Pose,
+    frames: u8,
+}
+
+impl GripDetector {
+    /// Runs once per frame, after everything has moved. `streamed` lists the nodes whose live
+    /// values have changed.
+    pub(crate) fn run(&mut self, session: &SessionHandle, streamed: &[NodeId]) {
+        for (id, attachment) in session.with(|state| self.detect(state, streamed)) {
+            match attachment {
+                Some(attachment) => attach::to_hand(session, id, attachment, false),
+                None => attach::let_go(session, id, false),
+            }
+        }
+    }
+
+    fn detect(
+        &mut self,
+        state: &SessionState,
+        streamed: &[NodeId],
+    ) -> Vec<(NodeId, Option<Attachment>)> {
+        self.follow_hands(state);
+        let (me, frame) = (state.connection.me(), state.clock.frame_time(clock::now()));
+        for &id in streamed
+            .iter()
+            .filter(|id| self.hands[0].is_some() && is_near(state, &self.hands, **id))
+        {
+            self.candidates.entry(id).or_default().streamed_at = frame.now;
+        }
+        let mut changes = Vec::new();
+        self.candidates.retain(|&id, candidate| {
+            // A grab or a script may have taken the node over.
+            let is_detected = state
+                .attachments
+                .shown(id)
+                .is_some_and(|held| held.mount.is_loose && !held.travels)
+                && state.attachments.status(id, me) != GripStatus::Lost;
+            let before = candidate.grip.filter(|_| is_detected);
+            let Some(pose) =
+                shared_pose(state, id).filter(|_| before.is_some() || is_free(state, id))
+            else {
+                return false;
+            };
+            candidate.grip = before;
+            candidate.follow(pose, &self.hands, frame);
+            let is_thrown = state
+                .scene
+                .get(id)
+                .and_then(|node| node.body())
+                .is_some_and(|body| !body.is_held_still());
+            candidate.grip.take_if(|_| is_thrown);
+            if candidate.grip != before {
+                let attached = |(hand, offset)| {
+                    Attachment::new(Mount {
+                        is_loose: true,
+                        ..holders::in_hand(state, id, hand, offset)
+                    })
+                };
+                changes.push((id, candidate.grip.map(attached)));
+                candidate.streamed_at = frame.now;
+            }
+            candidate.grip.is_some() || frame.now.since(candidate.streamed_at) < GRIP_INTERVAL
+        });
+        changes
+    }
+
+    fn follow_hands(&mut self, state: &SessionState) {
+        let mut hands = state
+            .scene
+            .trackers()
+            .filter(|(.., tracker)| tracker.is_hand() && tracker.mode() == CaptureMode::Streamed)
+            .filter_map(|(id, ..)| Some((id, holders::root(state, id)?, shared_pose(state, id)?)));
+        self.hands = self.hands.map(|before| {
+            let (id, root, pose) = hands.next()?;
+            let before = before.filter(|before| before.id == id);
+            Some(Hand {
+                id,
+                local: math::pose(root.get_transform()),
+                poses: [pose, before.map_or(pose, |before| before.poses[0])],
+            })
+        });
+    }
+}
+
+fn shared_pose(state: &SessionState, id: NodeId) -> Option<Pose> {
+    let global = holders::root(state, id)?.get_global_transform();
+    Some(math::pose(
+        space::root::pose().spatial.inverse().transform(global),
+    ))
+}
+
+/// Whether this player's node follows no hand yet, not even through an ancestor.
+fn is_free(state: &SessionState, id: NodeId) -> bool {
+    let is_hand = |id| {
+        state
+            .scene
+            .get(id)
+            .and_then(|node| node.tracker())
+            .is_some_and(|tracker| tracker.is_hand())
+    };
+    state.replicated.is_owned_by(id, state.connection.me())
+        && !state.proposals.may_transfer(id)
+        && state.scene.get(id).is_some_and(|node| node.is_attachable())
+        && state
+            .attachments
+            .chain(id, &state.replicated)
+            .next()
+            .is_none()
+        && !state
+            .replicated
+            .ancestry(id)
+            .any(|above| is_hand(above.spawn().node))
+}
+
+fn is_near(state: &SessionState, hands: &[Option<Hand>], id: NodeId) -> bool {
+    shared_pose(state, id).is_some_and(|pose| {
+        hands
+            .iter()
+            .flatten()
+            .any(|hand| hand.poses[0].position.distance(pose.position) < REACH_M)
+    }) && is_free(state, id)
+}
+
+impl Candidate {
+    /// Takes the object's pose in a frame, and updates its grip.
+    fn follow(&mut self, pose: Pose, hands: &[Option<Hand>], frame: FrameTime) {
+        // An object that follows its hand in physics ticks stands still between them.
+        if std::mem::replace(&mut self.pose, pose) == pose && frame.tick.is_none() {
+            return;
+        }
+        let (mut found, mut is_kept) = (None, false);
+        for (hand, streaks) in hands.iter().flatten().zip(&mut self.streaks) {
+            for (from, streak) in hand.poses.iter().zip(streaks) {
+                let offset = from.inverse() * pose;
+                if streak.extend(offset, hand.local) {
+                    found.get_or_insert((hand.id, offset));
+                }
+                is_kept |= self
+                    .grip
+                    .is_some_and(|(id, grip)| id == hand.id && separation_m(grip, offset) < SLIP_M);
+            }
+        }
+        if !is_kept {
+            self.grip = found.filter(|_| frame.now.since(self.gripped_at) >= GRIP_INTERVAL);
+            self.gripped_at = self.grip.map_or(self.gripped_at, |_| frame.now);
+        }
+    }
+}
+
+impl Streak {
+    /// Adds a frame, or starts over with it. Returns whether the object is held.
+    fn extend(&mut self, offset: Pose, hand: Pose) -> bool {
+        let is_rigid = separation_m(self.offset, offset) < RIGID_M;
+        if !is_rigid || self.frames == 0 {
+            *self = Self {
+                offset,
+                hand,
+                frames: 0,
+            };
+        }
+        self.frames = self.frames.saturating_add(1);
+        self.frames >= FRAMES_MIN
+            && separation_m(self.hand, hand) >= TRAVEL_M
+            && offset.position.length() < REACH_M
+    }
+}

@@ -1,0 +1,164 @@
+//! Gives a node that has left its level an instance in the tree exactly while its parent is there.
+
+use godot::prelude::*;
+use synced_protocol::id::NodeId;
+
+use super::search::LevelSearch;
+use crate::{
+    engine::hierarchy::{self, path_from_root},
+    scene::{returning, travel, tree},
+    state::{SessionHandle, SessionState},
+};
+
+/// The number of nodes that a frame checks. Another player can displace thousands.
+const POLLS_PER_FRAME: usize = 32;
+
+#[derive(Debug, Default)]
+pub(crate) struct InstancePass {
+    /// The nodes that are left of the present turn.
+    due: Vec<NodeId>,
+    search: LevelSearch,
+}
+
+enum Action {
+    Park(Gd<Node>),
+    /// Add the first node to the second.
+    Add(Gd<Node>, Gd<Node>),
+    Free(Gd<Node>),
+    Search,
+}
+
+impl InstancePass {
+    /// Runs once per frame, before the nodes that have left the tree are processed. Runs scripts.
+    pub(crate) fn run(&mut self, session: &SessionHandle) {
+        if self.due.is_empty() {
+            session.with(|state| {
+                self.due.extend(
+                    state
+                        .travelers
+                        .instances()
+                        .chain(state.replicated.displaced().iter().copied())
+                        .chain(
+                            state
+                                .attachments
+                                .all_shown()
+                                .map(|(id, _)| id)
+                                .filter(|id| {
+                                    state
+                                        .scene
+                                        .get(*id)
+                                        .is_some_and(|node| node.binding().is_none())
+                                }),
+                        ),
+                )
+            });
+        }
+        for id in self
+            .due
+            .drain(self.due.len().saturating_sub(POLLS_PER_FRAME)..)
+        {
+            match session.with(|state| decide(state, id)) {
+                Some(Action::Park(root)) => park(session, id, &root),
+                Some(Action::Add(root, mut parent)) => {
+                    parent.add_child_ex(&root).force_readable_name(true).done()
+                }
+                Some(Action::Free(mut root)) => {
+                    root.queue_free();
+                    if let Some(mut parent) = root.get_parent() {
+                        parent.remove_child(&root);
+                    }
+                }
+                Some(Action::Search) => self.search.want(id),
+                None => {}
+            }
+        }
+        self.search.run(session);
+    }
+}
+
+fn decide(state: &mut SessionState, id: NodeId) -> Option<Action> {
+    let present = state.directory.root(id);
+    let is_obsolete = present.is_some() || !state.replicated.contains(id);
+    // The scripts of a level refer to its own instance, so that one wins.
+    if is_obsolete && let Some(parked) = state.travelers.unpark(id) {
+        return Some(Action::Free(parked));
+    }
+    let Some(known) = state.replicated.get(id) else {
+        state.travelers.take_visitor(id).then_some(())?;
+        return present
+            .filter(|root| state.roots.has_home(root))
+            .map(Action::Free);
+    };
+    if let Some(root) = present {
+        return (travel::is_elsewhere(state, id)
+            && !state.proposals.has_node(id)
+            && !state.roots.is_root(&root))
+        .then_some(Action::Park(root));
+    }
+    let Some(parent) = tree::resolve_parent(state, &known.spawn().parent, &hierarchy::tree_root()?)
+    else {
+        let has_stayed =
+            !state.replicated.displaced().contains(&id) && travel::carrier(state, id).is_none();
+        return has_stayed
+            .then(|| state.travelers.unpark(id))?
+            .map(Action::Free);
+    };
+    if state.travelers.parked(id).is_none() {
+        let has_spawner = known.scene().is_some_and(|(spawner, _)| {
+            state
+                .scene
+                .spawner(spawner)
+                .or(state.travelers.spawner(spawner))
+                .is_some()
+        });
+        let is_wanted = state.replicated.displaced().contains(&id)
+            && !state.proposals.has_node(id)
+            && !state.waiting.has_changes();
+        if is_wanted && has_spawner {
+            state.waiting.queue_instantiation(id);
+        }
+        return (is_wanted && !has_spawner).then_some(Action::Search);
+    }
+    // Nobody knows where the node is until it is back in its player's hand.
+    let is_stowed = state
+        .attachments
+        .chain(id, &state.replicated)
+        .any(|(_, held)| {
+            !held.mount.has_frame()
+                && !held.mount.is_loose
+                && held.mount.player != state.connection.me()
+        });
+    let is_waiting = is_stowed || state.waiting.is_ending(id) || !parent.is_node_ready();
+    let root = (!is_waiting).then(|| state.travelers.unpark(id))??;
+    if id.is_derived() {
+        state.travelers.add_visitor(id);
+    }
+    Some(Action::Add(root, parent))
+}
+
+fn park(session: &SessionHandle, id: NodeId, root: &Gd<Node>) {
+    let home = session.with(|state| {
+        let home = state
+            .scene
+            .get(id)
+            .and_then(|node| node.home())
+            .map(str::to_owned);
+        let path = state
+            .roots
+            .to_session(&home.clone().unwrap_or_else(|| path_from_root(root)));
+        let is_original = !state.roots.has_home(root);
+        state.roots.keep_home(root, &path);
+
+        home.filter(|_| is_original)
+    });
+    // The node returns to its place if its round ends elsewhere.
+    if let Some(home) = home {
+        returning::remember(session, id, home);
+    }
+    if let Some(mut parent) = root.get_parent() {
+        parent.remove_child(root);
+    }
+    if root.is_instance_valid() {
+        session.with(|state| travel::park(state, id, root));
+    }
+}

@@ -1,0 +1,151 @@
+//! Leads this player's nodes through the stages of their journeys.
+
+use godot::prelude::*;
+use synced_physics::GripStatus;
+use synced_protocol::{id::NodeId, mutation::ParentRef, time::Micros};
+use synced_transport::clock;
+
+use crate::{
+    engine::hierarchy,
+    scene::{attachments::holders, instance::SyncedParts, travel, tree},
+    send::attach::{self, Caller, Target},
+    state::{Journey, Origin, SessionHandle, SessionState, Stage},
+};
+
+/// How long a node waits for its holder. It is then released, so that other players can take it.
+const HOLDER_TIME_MAX: Micros = Micros::from_secs(5);
+
+/// Runs once per frame. The feature that has held a node takes it back once it has arrived.
+pub(crate) fn advance(session: &SessionHandle) {
+    for (id, journey) in session.with(|state| state.travelers.journeys()) {
+        let end = match &journey.stage {
+            Stage::ChangingRoom => None,
+            Stage::Arrived(now, until) => {
+                if put_back(session, *now, &journey).is_some() {
+                    session.with(|state| state.travelers.finish(id));
+                    continue;
+                }
+                (clock::now() >= *until).then_some(*now)
+            }
+            Stage::InTransit(origin) => {
+                let parent = destination(session, origin);
+                session.with(|state| (!proceed(state, id, &journey.stage, parent)).then_some(id))
+            }
+            stage => session.with(|state| (!proceed(state, id, stage, None)).then_some(id)),
+        };
+        if let Some(now) = end {
+            session.with(|state| {
+                state.travelers.finish(id);
+                state.inherit(now);
+                state.scene.changed(now);
+            });
+            attach::let_go(session, now, true);
+        }
+    }
+}
+
+pub(super) fn arrived(id: NodeId) -> Stage {
+    Stage::Arrived(id, clock::now() + HOLDER_TIME_MAX)
+}
+
+/// Returns `false` if the node was lost to a restart, to another player or to the rules.
+fn proceed(
+    state: &mut SessionState,
+    id: NodeId,
+    stage: &Stage,
+    destination: Option<Gd<Node>>,
+) -> bool {
+    if state.attachments.status(id, state.connection.me()) == GripStatus::Lost {
+        return false;
+    }
+    if let Some(parent) = destination {
+        // An anchor could end with the level's round, or fail to be declared.
+        let path = state.roots.to_session(&hierarchy::path_from_root(&parent));
+        travel::reparent(
+            state,
+            id,
+            ParentRef {
+                anchor: NodeId::ROOT,
+                path,
+            },
+        );
+        state.travelers.advance(id, Stage::Entering);
+    }
+    if state.proposals.has_node(id) {
+        return true;
+    }
+    let is_in_transit = state
+        .replicated
+        .get(id)
+        .is_some_and(|node| node.spawn().parent.left_level().is_some());
+    if !is_in_transit
+        && state
+            .scene
+            .alive(id)
+            .is_some_and(|node| node.binding().is_some())
+    {
+        state.travelers.advance(id, arrived(id));
+        return true;
+    }
+    match stage {
+        Stage::InTransit(_) => is_in_transit,
+        // The player may have left the new level again.
+        Stage::Entering if !is_in_transit && travel::is_elsewhere(state, id) => false,
+        _ => !is_in_transit,
+    }
+}
+
+/// Returns the player's new level, or the part of the same level that has replaced the node's.
+fn destination(session: &SessionHandle, origin: &Origin) -> Option<Gd<Node>> {
+    let is_open = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
+    if !is_open(&origin.level) {
+        let level = session.with(|state| state.roots.level())?;
+        // The scene around the levels counts as one while none is open.
+        let is_around = origin
+            .ancestors
+            .iter()
+            .any(|(above, _)| above.instance_id_unchecked() == level.instance_id());
+        return (!is_around && !level.is_class("Control") && level.is_node_ready())
+            .then_some(level);
+    }
+    let (container, last) = origin.ancestors.iter().find(|(above, _)| is_open(above))?;
+    if container.instance_id() == origin.ancestors[0].0.instance_id_unchecked() {
+        return Some(container.clone());
+    }
+    let newest = container
+        .get_children()
+        .back()
+        .filter(|child| !last.contains(&child.instance_id()))?;
+    let parts = SyncedParts::of(session, &newest);
+    (!parts.has_own && parts.nodes.len() + parts.spawners.len() > 0).then_some(newest)
+}
+
+/// Attaches a node to the new instance of a holder that is no hand.
+fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> Option<()> {
+    let mount = Some(&journey.attachment.mount).filter(|mount| !mount.is_hand())?;
+    let holder = session.with(|state| {
+        let anchor = journey
+            .key
+            .as_ref()
+            .map_or(Some(mount.holder.anchor), |key| holders::find(state, key))?;
+        tree::resolve_parent(
+            state,
+            &ParentRef {
+                anchor,
+                ..mount.holder.clone()
+            },
+            &hierarchy::tree_root()?,
+        )?
+        .try_cast()
+        .ok()
+    })?;
+    let target = Target {
+        holder,
+        kind: mount.kind,
+        offset: mount.offset.into(),
+        is_loose: mount.is_loose,
+    };
+    attach::to_node(session, id, &target, Caller::Addon)
+        .ok()
+        .map(drop)
+}

@@ -1,0 +1,154 @@
+//! Takes a node, or its spawner, from the file of a level that this game does not have open.
+//!
+//! Another player names no file. Only the project's levels are searched, for the node's id.
+
+use std::collections::BTreeSet;
+
+use godot::{classes::ResourceLoader, prelude::*};
+use synced_protocol::{
+    id::{NodeId, SpawnerId},
+    whereabouts::SceneKey,
+};
+
+use crate::{
+    engine::level_list,
+    scene::report,
+    state::{SessionHandle, SessionState},
+};
+
+/// `ResourceLoader.THREAD_LOAD_IN_PROGRESS`.
+const IN_PROGRESS: i64 = 1;
+
+/// Loads one file at a time, on another thread.
+#[derive(Debug, Default)]
+pub(super) struct LevelSearch {
+    /// The nodes of the present search, and of the next.
+    wanted: BTreeSet<NodeId>,
+    queued: BTreeSet<NodeId>,
+    /// The nodes that no file has.
+    failed: BTreeSet<NodeId>,
+    files: Vec<String>,
+    loading: Option<String>,
+}
+
+impl LevelSearch {
+    pub(super) fn want(&mut self, id: NodeId) {
+        if !self.failed.contains(&id) && !self.wanted.contains(&id) {
+            self.queued.insert(id);
+        }
+    }
+
+    /// Runs the initializers of scripts.
+    pub(super) fn run(&mut self, session: &SessionHandle) {
+        let call =
+            |method: &str, file: &str| ResourceLoader::singleton().call(method, vslice![file]);
+        if let Some(file) = self
+            .loading
+            .take_if(|file| call("load_threaded_get_status", file) != IN_PROGRESS.to_variant())
+            && let Ok(scene) = call("load_threaded_get", &file).try_to()
+        {
+            self.examine(session, &scene);
+        }
+        if self.loading.is_some() {
+            return;
+        }
+        self.loading = self.files.pop().filter(|_| !self.wanted.is_empty());
+        if let Some(file) = &self.loading {
+            call("load_threaded_request", file);
+            return;
+        }
+        for id in std::mem::replace(&mut self.wanted, std::mem::take(&mut self.queued)) {
+            self.failed.insert(id);
+            report::remote_error(
+                session,
+                id,
+                "a player has brought this node from another level, but this game finds it in no \
+                 level's file. List that level in the project setting synced_node/levels/scenes",
+            );
+        }
+        session.with(|state| {
+            if state.connection.is_idle() {
+                self.failed.clear();
+            }
+            let homes: BTreeSet<_> = self
+                .wanted
+                .iter()
+                .filter_map(|id| home(state, *id))
+                .collect();
+            let files = homes.into_iter().flat_map(|home| {
+                state
+                    .roots
+                    .known_file(home)
+                    .map_or_else(level_list::all, |file| vec![file.to_owned()])
+            });
+            self.files = files.collect::<BTreeSet<_>>().into_iter().collect();
+        });
+    }
+
+    fn examine(&mut self, session: &SessionHandle, scene: &Gd<PackedScene>) -> Option<()> {
+        let name = level_list::name_in(scene);
+        session
+            .with(|state| {
+                self.wanted
+                    .iter()
+                    .any(|id| home(state, *id) == Some(SceneKey::of(&name)))
+            })
+            .then_some(())?;
+        let level = scene.instantiate()?;
+        let nodes = level.find_children_ex("*").owned(false).done();
+        let path_of = |node: &Gd<Node>| format!("{name}/{}", level.get_path_to(node));
+        let mut taken = Vec::new();
+        for node in nodes.iter_shared() {
+            let path = path_of(&node);
+            if let Some(spawner) = session.as_spawner(&node) {
+                let (id, count) = (SpawnerId::opened(&path), self.wanted.len());
+                session.with(|state| {
+                    self.wanted.retain(|node| {
+                        state
+                            .replicated
+                            .get(*node)
+                            .and_then(|node| node.scene())
+                            .is_none_or(|(other, _)| other != id)
+                    });
+                    if self.wanted.len() < count && state.travelers.spawner(id).is_none() {
+                        state.travelers.add_spawner(id, spawner);
+                        taken.push(node);
+                    }
+                });
+                continue;
+            }
+            // An XR Tools pickable gets its `SyncedNode` only in the tree.
+            let (root, path) = match session.as_node(&node) {
+                Some(synced) => (synced.class().get_root(), path),
+                None => (Some(node), format!("{path}/SyncedNode")),
+            };
+            let id = NodeId::derived(NodeId::ROOT, &path);
+            if let Some(root) = root.filter(|root| *root != level && self.wanted.remove(&id)) {
+                session.with(|state| {
+                    if state.travelers.parked(id).is_none() {
+                        state.roots.keep_home(&root, &path_of(&root));
+                        state.travelers.park(id, root.clone());
+                        taken.push(root);
+                    }
+                });
+            }
+        }
+        for mut node in nodes
+            .iter_shared()
+            .filter(|node| node.get_owner().as_ref() == Some(&level))
+        {
+            node.set_owner(Gd::null_arg());
+        }
+        for node in taken {
+            if let Some(mut parent) = node.get_parent() {
+                parent.remove_child(&node);
+            }
+        }
+        level.free();
+        Some(())
+    }
+}
+
+fn home(state: &SessionState, id: NodeId) -> Option<SceneKey> {
+    Some(state.replicated.get(id)?.round().level)
+}

@@ -1,0 +1,10 @@
+//! Applies attachments to the scene. `synced_physics` decides which ones this game shows.
+
+pub(crate) mod holders;
+mod mounting;
+mod placement;
+mod requests;
+
+pub(crate) use mounting::{is_missing, update, update_node};
+pub(crate) use placement::{Moment, grip, place, receive};
+pub(crate) use requests::send;

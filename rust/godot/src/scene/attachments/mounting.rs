@@ -1,0 +1,381 @@
+//! Hands instances over from physics and streams to their holders, and back.
+
+use godot::prelude::*;
+use synced_physics::{Blend, BodyEvent, Mover, Role, separation_m};
+use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros};
+use synced_transport::clock;
+
+use super::{holders, placement};
+use crate::{
+    engine::{hierarchy, rigid_body::RigidBody, space},
+    scene::{carried, confirm, report, tree},
+    state::{Holder, HolderChange, Mounted, PropertyKey, SessionHandle, SessionState},
+};
+
+/// How long a caught body may still be flying toward the hand on this screen.
+const APPROACH_TIME_MAX: Micros = Micros::from_millis(500);
+/// A shorter way to the confirmed pose is made at once, in meters.
+const UNNOTICED_M: f32 = 0.005;
+
+/// The work that is left once the state is no longer borrowed.
+enum Sequel {
+    /// The node goes to its confirmed pose.
+    Return(Box<Mounted>),
+    /// The node stays where it is, which one player must confirm.
+    Stay,
+    ReportMissing,
+}
+
+/// Applies the changes that are due. Runs setters, but emits no signal.
+pub(crate) fn update(session: &SessionHandle) {
+    session.with(SessionState::pull_attachments);
+    let mut last = None;
+    while let Some(id) = session.with(|state| state.attachments.next(last)) {
+        update_node(session, id);
+        last = Some(id);
+    }
+}
+
+/// Like [`update`], for one node.
+pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
+    match session.with(|state| step(state, id)) {
+        Some(Sequel::Return(mounted)) => show_confirmed_pose(session, id, *mounted),
+        Some(Sequel::Stay) => carried::detach(session, id, || {}),
+        Some(Sequel::ReportMissing) => report::remote_error(
+            session,
+            id,
+            "another player has picked this node up, but this game does not have it. Create it \
+             with a SyncedSpawner, or add it at the same path in every game",
+        ),
+        None => {}
+    }
+    session.with(|state| state.attachments.forget_if_idle(id));
+}
+
+fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
+    let (me, was_pending) = (
+        state.connection.me(),
+        state.attachments.get(id)?.is_pending(),
+    );
+    let is_flying = approach(state, id) == Some(true);
+    let machine = state.attachments.get_mut(id)?;
+    machine.rename(me);
+    // Only a hand is shown late.
+    let is_timed = machine.shown().is_some_and(|held| held.mount.needs_owner())
+        || state
+            .replicated
+            .get(id)
+            .and_then(|node| node.attachment())
+            .is_some_and(|held| held.mount.is_hand());
+    let has_changed = machine.advance(me, |player, at| {
+        let due_at = if is_flying {
+            at + APPROACH_TIME_MAX
+        } else {
+            at
+        };
+        !is_timed
+            || state
+                .replicated
+                .get(id)
+                .is_none_or(|node| !node.is_confirmed())
+            || state.connection.is_replaying()
+            || state.clock.shown_at_time(player, clock::now()) >= due_at
+    });
+    if !has_changed && is_current(state, id) {
+        return maintain(state, id).and(None);
+    }
+    let (root, shown) = (instance(state, id), state.attachments.shown(id).cloned());
+    let mut old = state.attachments.take_mounted(id);
+    let is_replaced = |old: &mut Mounted| {
+        root.as_ref()
+            .is_none_or(|root| root.instance_id() != old.root.instance_id_unchecked())
+    };
+    if let Some(mut gone) = old.take_if(is_replaced) {
+        set_role(state, None, &mut gone, Role::default());
+        state.attachments.announce(HolderChange {
+            id,
+            root: gone.root,
+            before: gone.holders,
+            now: Vec::new(),
+        });
+    }
+    match (root, shown) {
+        (Some(root), Some(shown)) => mount(state, id, root, &shown, old, was_pending).and(None),
+        (Some(_), None) => unmount(state, id, old?, was_pending),
+        (None, shown) => (has_changed && shown?.mount.player != me && is_missing(state, id))
+            .then_some(Sequel::ReportMissing),
+    }
+}
+
+/// Returns a node's root, unless that belongs to a later round than the attachment.
+fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
+    let is_requested =
+        state.attachments.get(id)?.is_pending() && state.travelers.journey(id).is_none();
+    holders::root(state, id).filter(|_| is_requested || !state.waiting.is_ending(id))
+}
+
+/// Steers a body that another player has caught. Returns whether it is still flying here.
+fn approach(state: &mut SessionState, id: NodeId) -> Option<bool> {
+    let mount = &state.attachments.get(id)?.upcoming()?.mount;
+    let hand =
+        holders::root(state, mount.holder.anchor).filter(|_| mount.is_hand() && !mount.is_streamed);
+    let Some(hand) = hand else {
+        return Some(state.scene.get(id)?.body()?.logic().is_caught());
+    };
+    let position = space::root::pose()
+        .spatial
+        .inverse()
+        .point((holders::pose(&hand) * mount.offset.into()).position);
+    Some(
+        state
+            .scene
+            .get_mut(id)?
+            .bound_body()?
+            .body
+            .approach(mount.player, mount.since, position),
+    )
+}
+
+/// Whether the node and its holders still have the instances that were found for them.
+fn is_current(state: &SessionState, id: NodeId) -> bool {
+    let Some(mounted) = state.attachments.mounted(id) else {
+        return state.attachments.shown(id).is_none() || instance(state, id).is_none();
+    };
+    let is_found = |holder: &Holder| match holder.node {
+        Some(_) => holder.frame().is_some(),
+        None => {
+            !holder.mount.has_frame()
+                || holders::resolve(state, &holder.mount, &mounted.root).is_none()
+        }
+    };
+    let has_returned = mounted.returns_to.is_some() && mounted.blend.is_over(clock::now());
+    state.scene.alive(id).is_some_and(|node| {
+        node.root().instance_id_unchecked() == mounted.root.instance_id_unchecked()
+    }) && mounted.holders.iter().all(is_found)
+        && !has_returned
+}
+
+/// Whether a node of the session should be in this game's scene, but is not.
+pub(crate) fn is_missing(state: &SessionState, id: NodeId) -> bool {
+    let parent = || {
+        tree::resolve_parent(
+            state,
+            &state.replicated.get(id)?.spawn().parent,
+            &hierarchy::tree_root()?,
+        )
+    };
+    let is_expected = state.replicated.displaced().contains(&id)
+        || state.travelers.parked(id).is_some()
+        || state.waiting.is_away(id);
+    id.is_derived()
+        && !id.is_part()
+        && !state.scene.contains(id)
+        && !is_expected
+        && state.connection.is_up()
+        && parent().is_some()
+}
+
+/// `is_own` tells whether this player has asked for the change.
+fn mount(
+    state: &mut SessionState,
+    id: NodeId,
+    root: Gd<Node3D>,
+    shown: &Attachment,
+    old: Option<Mounted>,
+    is_own: bool,
+) -> Option<()> {
+    let (me, node) = (state.connection.me(), state.scene.get(id)?);
+    let is_in_own_hand = shown.hand_of(me).is_some();
+    let role = if node.is_attachable() || is_in_own_hand {
+        Role::of(shown, me)
+    } else {
+        Role::default()
+    };
+    let from = old
+        .as_ref()
+        .filter(|old| old.role.is_placed)
+        .and_then(|old| placement::shown_pose(old, me))
+        .unwrap_or_else(|| holders::pose(&root));
+    let now: Vec<_> = shown
+        .mounts()
+        .map(|mount| Holder {
+            node: holders::resolve(state, mount, &root).map(Into::into),
+            is_own: mount.player == me,
+            mount: mount.clone(),
+        })
+        .collect();
+    let mut mounted = Mounted {
+        role: old.as_ref().map_or_else(Role::default, |old| old.role),
+        holders: now.clone(),
+        returns_to: None,
+        is_dropped: false,
+        in_last_tick: None,
+        blend: Blend::default(),
+        scale: root.get_global_basis().get_scale(),
+        turns: is_in_own_hand || node.body().is_some() || node.config().has_live_rotation(),
+        ignored: old
+            .as_ref()
+            .map(|old| old.ignored.clone())
+            .unwrap_or_default(),
+        has_final_pose: old.as_ref().map_or(is_own, |old| old.has_final_pose),
+        key: (shown.mount.player == me && (shown.travels || is_in_own_hand))
+            .then(|| holders::key(state, shown.mount.holder.anchor))
+            .flatten(),
+        received: None,
+        measured: None,
+        root: root.clone(),
+    };
+    // A player who joins or arrives does not see what has happened before.
+    let is_recent =
+        state.clock.now().since(shown.mount.since) < APPROACH_TIME_MAX + APPROACH_TIME_MAX;
+    let had_company = old.as_ref().is_some_and(|old| old.holders.len() > 1);
+    if (had_company || !is_own && (is_recent || old.is_some()))
+        && let Some(to) = placement::shown_pose(&mounted, me)
+    {
+        mounted.blend = Blend::new(from, to, clock::now());
+    }
+    set_role(state, Some(id), &mut mounted, role);
+    let before = old.map(|old| old.holders).unwrap_or_default();
+    state.attachments.announce(HolderChange {
+        id,
+        root,
+        before,
+        now,
+    });
+    state.attachments.put_mounted(id, mounted);
+    maintain(state, id)
+}
+
+fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool) -> Option<Sequel> {
+    let (me, was_suspended) = (state.connection.me(), old.role.is_suspended);
+    let before = std::mem::take(&mut old.holders);
+    let has_holder = before.iter().all(|holder| {
+        let anchor = holder.mount.holder.anchor;
+        anchor == NodeId::ROOT || state.replicated.contains(anchor)
+    });
+    state.attachments.announce(HolderChange {
+        id,
+        root: old.root.clone(),
+        before,
+        now: Vec::new(),
+    });
+    set_role(state, Some(id), &mut old, Role::default());
+    suspend(state, id, false);
+    state.expect_movement(id);
+    let node = state.scene.get_mut(id)?;
+    let ownership = *node.ownership().filter(|_| was_suspended)?;
+    if node.body().is_some() {
+        if !is_own && ownership.mover(me) == Mover::Nobody && !ownership.is_interrupted() {
+            node.tell_body(BodyEvent::Confirmed);
+        }
+        return None;
+    }
+    let sequel = if old.has_final_pose && has_holder && !is_own {
+        Sequel::Return(Box::new(old))
+    } else {
+        Sequel::Stay
+    };
+    (!ownership.is_held_by(me)).then_some(sequel)
+}
+
+/// Undoes what the former role has done and the new one does not. `id` is `None` for an instance
+/// that is no longer in the scene.
+fn set_role(
+    state: &mut SessionState,
+    id: Option<NodeId>,
+    mounted: &mut Mounted,
+    role: Role,
+) -> Option<()> {
+    let (me, before) = (
+        state.connection.me(),
+        std::mem::replace(&mut mounted.role, role),
+    );
+    placement::set_ignored(mounted, Vec::new());
+    let mut body = RigidBody::of(
+        &mounted
+            .root
+            .is_instance_valid()
+            .then(|| mounted.root.clone().upcast())?,
+    )?;
+    if before.is_placed && !role.is_placed {
+        body.set_frozen(false);
+    }
+    let node = state.scene.get_mut(id?)?;
+    if before.is_seated && !role.is_seated {
+        let is_own = state.attachments.get(id?)?.is_pending();
+        let mover = if is_own {
+            Mover::Me
+        } else {
+            node.mover(me).unwrap_or(Mover::Nobody)
+        };
+        node.body_mut()?.unseat(mover);
+    } else if before.is_placed && !role.is_placed {
+        node.body_let_go(me);
+    }
+    Some(())
+}
+
+/// Puts the role into effect. A new binding and a change of owner undo that.
+fn maintain(state: &mut SessionState, id: NodeId) -> Option<()> {
+    let mounted = state.attachments.mounted(id)?;
+    let role = mounted.role;
+    if role.is_placed
+        && !mounted.is_dropped
+        && let Some(mut body) =
+            RigidBody::of(&mounted.root.clone().upcast()).filter(|body| !body.is_frozen())
+    {
+        body.set_frozen(true);
+    }
+    if role.is_seated {
+        state.scene.get_mut(id)?.tell_body(BodyEvent::Seated);
+    }
+    suspend(state, id, role.is_suspended)
+}
+
+fn suspend(state: &mut SessionState, id: NodeId, is_suspended: bool) -> Option<()> {
+    state
+        .scene
+        .get_mut(id)?
+        .suspend_pose(is_suspended)
+        .then_some(())?;
+    state.scene.recheck(id);
+    for at in pose_keys(state, id).into_iter().filter(|_| is_suspended) {
+        state.streams.end(at);
+    }
+    Some(())
+}
+
+fn pose_keys(state: &SessionState, id: NodeId) -> Vec<PropertyKey> {
+    let config = state.scene.get(id).map(|node| node.config());
+    let keys = config.into_iter().flat_map(|config| {
+        PropertyKey::all_of(id)
+            .take(config.properties.len())
+            .filter(|at| config.is_pose(at.property.0.into()))
+    });
+    keys.collect()
+}
+
+/// Moves a node that is no body to its confirmed pose, over several frames if that is visible.
+fn show_confirmed_pose(session: &SessionHandle, id: NodeId, mut mounted: Mounted) {
+    let from = holders::pose(&mounted.root);
+    for at in session.with(|state| pose_keys(state, id)) {
+        if let Some(write) = session.with(|state| confirm::confirm_again(state, at)) {
+            write.apply();
+        }
+    }
+    session.with(|state| {
+        let to = holders::pose(&holders::root(state, id).filter(|_| mounted.returns_to.is_none())?);
+        (separation_m(from, to) > UNNOTICED_M).then_some(())?;
+        mounted.role = Role {
+            is_placed: true,
+            is_suspended: true,
+            ..Role::default()
+        };
+        (mounted.returns_to, mounted.blend) = (
+            Some(mounted.root.get_transform()),
+            Blend::new(from, to, clock::now()),
+        );
+        state.attachments.put_mounted(id, mounted);
+        maintain(state, id)
+    });
+}

@@ -1,0 +1,221 @@
+//! Moves attached nodes to their holders.
+
+use glam::Affine3A;
+use godot::{
+    builtin::math::ApproxEq,
+    classes::{PhysicsBody3D, PhysicsServer3D},
+    prelude::*,
+};
+use synced_client::playout::{Meaning, ValueStream};
+use synced_physics::Grip;
+use synced_protocol::{
+    attachment::{HolderKind, Offset},
+    id::{NodeId, PlayerId},
+    input::Pose,
+    time::Micros,
+    value::Value,
+};
+use synced_transport::clock;
+
+use super::holders;
+use crate::{
+    engine::{hierarchy::self_and_ancestors, math, physics_interpolation, pose, variant},
+    state::{Holder, Mounted, PropertyKey, SessionHandle, SessionState},
+};
+
+/// A node that is this close to its place is not moved, in meters.
+const PLACED_M: f32 = 1e-5;
+
+/// The point of a frame at which nodes are placed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Moment {
+    /// In a physics tick. The colliders move at once.
+    Tick,
+    /// Between ticks, where physics interpolation would delay a node.
+    Frame,
+}
+
+/// Moves all attached nodes, holders first. May run scripts.
+pub(crate) fn place(session: &SessionHandle, moment: Moment) {
+    let is_rearranged = session.with(|state| state.attachments.sort(&state.replicated));
+    for id in (0..).map_while(|index| session.with(|state| state.attachments.nth(index))) {
+        let moved = session.with(|state| {
+            if is_rearranged {
+                ignore_carriers(state, id);
+            }
+            target(state, id)
+        });
+        if let Some((mut root, transform)) = moved {
+            root.set_global_transform(transform);
+            match moment {
+                Moment::Tick => pose::flush(&mut root),
+                Moment::Frame => physics_interpolation::skip(&root),
+            }
+        }
+        if moment == Moment::Tick {
+            session.with(|state| note_tick(state, id));
+        }
+    }
+}
+
+fn note_tick(state: &mut SessionState, id: NodeId) -> Option<()> {
+    let mounted = state.attachments.mounted_mut(id)?;
+    let is_in_socket = mounted.holders.first()?.mount.kind == HolderKind::Socket;
+    mounted.in_last_tick =
+        (is_in_socket && mounted.root.is_instance_valid()).then(|| mounted.root.get_transform());
+    Some(())
+}
+
+/// Returns a node that has to move, with its new global transform.
+fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform3D)> {
+    let mounted = state.attachments.mounted_mut(id).filter(|mounted| {
+        mounted.role.is_placed
+            && !mounted.is_dropped
+            && mounted.root.is_instance_valid()
+            && mounted.root.is_inside_tree()
+    })?;
+    if let Some((stream, Holder { mount, .. })) =
+        mounted.received.as_mut().zip(mounted.holders.first_mut())
+        && let Some(offset) = stream
+            .play(state.clock.shown_at(mount.player))
+            .as_ref()
+            .and_then(variant::to_transform)
+    {
+        mount.offset = math::pose(offset).into();
+    }
+    let (from, to) = (
+        mounted.root.get_global_transform(),
+        shown_pose(mounted, state.connection.me())?,
+    );
+    let mut to = math::transform(to.position, to.orientation);
+    // Rounding must not add up over the frames, but a script may scale the node.
+    let scale = from.basis.get_scale();
+    let scale = if scale.approx_eq(&mounted.scale) {
+        mounted.scale
+    } else {
+        scale
+    };
+    to.basis = if mounted.turns {
+        to.basis * Basis::from_scale(scale)
+    } else {
+        from.basis
+    };
+    let is_there = from.basis.approx_eq(&to.basis) && from.origin.distance_to(to.origin) < PLACED_M;
+    (!is_there && to.is_finite()).then(|| (mounted.root.clone(), to))
+}
+
+/// Returns a holder's present grip, if this game has the holder.
+pub(crate) fn grip(holder: &Holder) -> Option<Grip> {
+    Some(Grip {
+        holder: holders::pose(holder.frame()?),
+        offset: holder.mount.offset.into(),
+    })
+}
+
+/// Returns the global pose at which the player `me` sees a node.
+pub(super) fn shown_pose(mounted: &Mounted, me: PlayerId) -> Option<Pose> {
+    let pose = match &mounted.holders[..] {
+        [only] => grip(only)?.pose(),
+        [first, second] => match (
+            grip(first).filter(|_| !first.mount.is_streamed || first.mount.player == me),
+            grip(second),
+        ) {
+            (Some(lead), Some(partner)) => lead.carry(
+                partner,
+                if second.mount.player == me {
+                    partner
+                } else {
+                    lead
+                },
+            ),
+            (lead, partner) => lead.or(partner)?.pose(),
+        },
+        _ => math::pose(pose::parent_transform(&mounted.root) * mounted.returns_to?),
+    };
+    Some(mounted.blend.apply(pose, clock::now()))
+}
+
+/// Takes a live value that concerns an attachment. Returns `false` for any other value.
+pub(crate) fn receive(
+    state: &mut SessionState,
+    at: PropertyKey,
+    stamp: Micros,
+    value: &Value,
+) -> bool {
+    let offset = Offset::from_value(value);
+    let is_concerned = offset.is_some() || state.attachments.get(at.node).is_some();
+    if !is_concerned
+        || !state
+            .scene
+            .get(at.node)
+            .is_some_and(|node| node.config().is_pose(at.property.0.into()))
+    {
+        return false;
+    }
+    state.pull_attachments();
+    if let Some(offset) = offset {
+        if let Some(mounted) = state.attachments.mounted_mut(at.node)
+            && mounted.holders.first().is_some_and(|Holder { mount, .. }| {
+                mount.is_loose && stamp > mount.since && offset.is_within(mount.reach_m())
+            })
+        {
+            let pose = Pose::from(offset);
+            let value = Value::Transform3D(
+                Affine3A::from_rotation_translation(pose.orientation, pose.position)
+                    .to_cols_array(),
+            );
+            mounted
+                .received
+                .get_or_insert_with(|| ValueStream::new(Meaning::default()))
+                .push(stamp, value);
+        }
+        return true;
+    }
+    match value {
+        Value::Body(_) => !state.attachments.entry(at.node).streamed(stamp),
+        // This is no throw, and may only precede an entry that changes the kind of the mount.
+        _ => state
+            .replicated
+            .get(at.node)
+            .and_then(|node| node.attachment())
+            .is_some_and(|held| !held.mount.is_streamed),
+    }
+}
+
+/// Keeps a node from colliding with the bodies that carry it. It would push them forever.
+fn ignore_carriers(state: &mut SessionState, id: NodeId) -> Option<()> {
+    let chain = state
+        .attachments
+        .chain(id, &state.replicated)
+        .filter_map(|(link, _)| state.attachments.mounted(link));
+    let frames = chain
+        .flat_map(|link| &link.holders)
+        .filter_map(Holder::frame);
+    let above = frames.flat_map(|frame| self_and_ancestors(&frame.clone().upcast()));
+    let bodies = above
+        .filter_map(|node| Some(node.try_cast::<PhysicsBody3D>().ok()?.get_rid()))
+        .collect();
+    set_ignored(
+        state
+            .attachments
+            .mounted_mut(id)
+            .filter(|mounted| mounted.role.is_placed)?,
+        bodies,
+    )
+}
+
+pub(super) fn set_ignored(mounted: &mut Mounted, bodies: Vec<Rid>) -> Option<()> {
+    let root =
+        Some(&mounted.root).filter(|root| root.is_instance_valid() && mounted.ignored != bodies)?;
+    let (own, mut server) = (
+        root.clone().try_cast::<PhysicsBody3D>().ok()?.get_rid(),
+        PhysicsServer3D::singleton(),
+    );
+    for other in std::mem::replace(&mut mounted.ignored, bodies) {
+        server.body_remove_collision_exception(own, other);
+    }
+    for &other in &mounted.ignored {
+        server.body_add_collision_exception(own, other);
+    }
+    Some(())
+}

@@ -1,0 +1,71 @@
+//! Proposes this player's changes of attachments.
+
+use synced_protocol::{
+    id::{ClientSeq, NodeId, PlayerId},
+    mutation::Mutation,
+};
+
+use crate::state::{OptimisticChange, Proposal, SessionState};
+
+/// Proposes the unsent requests of these nodes as one transaction. The steps of `proposal`
+/// follow theirs. A request waits until its node and its holder are in the session.
+pub(crate) fn send(
+    state: &mut SessionState,
+    nodes: &[NodeId],
+    mut proposal: Proposal,
+) -> Option<ClientSeq> {
+    let (me, mut released) = (state.connection.me(), Vec::new());
+    let later = std::mem::take(&mut proposal.transaction.steps);
+    for &id in nodes {
+        let outgoing = state.attachments.get(id)?.outgoing(id, me)?;
+        let is_known = |step: &Mutation| match step {
+            Mutation::Attach { attachment, .. } => {
+                let anchor = attachment.mount.holder.anchor;
+                let is_unbound = |id| {
+                    state
+                        .scene
+                        .get(id)
+                        .is_some_and(|node| node.binding().is_none())
+                        && !state.proposals.has(&OptimisticChange::Declare(id))
+                };
+                !is_unbound(id) && !is_unbound(anchor)
+            }
+            _ => true,
+        };
+        outgoing
+            .transaction
+            .steps
+            .iter()
+            .all(is_known)
+            .then_some(())?;
+        proposal
+            .transaction
+            .guards
+            .extend(outgoing.transaction.guards);
+        proposal
+            .transaction
+            .steps
+            .extend(outgoing.transaction.steps);
+        proposal.changes.push(if outgoing.takes {
+            OptimisticChange::Grab(id)
+        } else {
+            OptimisticChange::Attachment(id)
+        });
+        released.extend(outgoing.releases.then_some(id));
+    }
+    proposal.transaction.steps.extend(later);
+    let seq = state.propose(proposal)?;
+    for &id in nodes {
+        state.attachments.entry(id).sent(seq);
+    }
+    for node in released {
+        state.propose(Proposal::new(
+            Mutation::TransferOwnership {
+                node,
+                to: PlayerId::SERVER,
+            },
+            OptimisticChange::Return(node),
+        ));
+    }
+    Some(seq)
+}

@@ -1,0 +1,268 @@
+//! Attaches and detaches nodes: locally at once, and for other players once confirmed.
+
+use godot::prelude::*;
+use synced_physics::BodyEvent;
+use synced_protocol::{
+    attachment::{Attachment, HolderKind, Mount},
+    id::{ClientSeq, NodeId, PlayerId},
+    input::Pose,
+    mutation::{Mutation, Transfer},
+    simulation::SimulationClaim,
+};
+use synced_transport::clock;
+
+use super::{propose, written};
+use crate::{
+    scene::{
+        attachments::{self, Moment, holders},
+        view,
+    },
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+};
+
+/// Where a node is to be attached, other than in a hand.
+#[derive(Debug)]
+pub(crate) struct Target {
+    pub holder: Gd<Node3D>,
+    pub kind: HolderKind,
+    pub offset: Pose,
+    pub is_loose: bool,
+}
+
+/// Who has asked for a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Caller {
+    /// A script, which is told the result.
+    Script,
+    Addon,
+}
+
+/// Returns the player who keeps this one from putting a hand on a node.
+pub(crate) fn keeper(state: &SessionState, id: NodeId) -> Option<PlayerId> {
+    let (me, node) = (state.connection.me(), state.scene.get(id)?);
+    let owner = node.ownership()?.expected_owner(me);
+    let is_open = match node.config().policy.transfer {
+        Transfer::Always => true,
+        Transfer::WhenFree => state
+            .attachments
+            .shown(id)
+            .is_some_and(|held| held.has_room_for(me)),
+        Transfer::ByOwner | Transfer::Role(_) => false,
+    };
+    (![me, PlayerId::SERVER].contains(&owner) && !is_open).then_some(owner)
+}
+
+/// Puts a node into one of this player's hands. The request is denied if another player's earlier
+/// touch has knocked the body away. Runs scripts.
+pub(crate) fn to_hand(
+    session: &SessionHandle,
+    id: NodeId,
+    attachment: Attachment,
+    is_borrowed: bool,
+) {
+    propose::prepare(session, Some(id));
+    session.with(|state| {
+        let may_join = state
+            .scene
+            .get(id)
+            .is_some_and(|node| node.config().policy.transfer != Transfer::Always);
+        state
+            .attachments
+            .entry(id)
+            .attach(attachment, may_join, is_borrowed);
+    });
+    attachments::update_node(session, id);
+    session.with(|state| {
+        let mut claim = Proposal::default();
+        if let Some(shared) = state
+            .scene
+            .get_mut(id)
+            .and_then(|node| node.bound_body())
+            .filter(|shared| !shared.ownership.is_held_by(state.connection.me()))
+        {
+            shared.body.handle(BodyEvent::Requested);
+            let time = shared.ownership.touch_time(
+                state.clock.session_time(clock::now()),
+                state.replicated.log_index(),
+            );
+            claim.transaction = Mutation::Simulate {
+                nodes: vec![id],
+                claim: SimulationClaim::Grab { time },
+            }
+            .into();
+        }
+        attachments::send(state, &[id], claim)
+    });
+    propose::apply_authority(session, id);
+    attachments::update_node(session, id);
+}
+
+/// Attaches a node to a socket or another node, in one change with leaving its present holder. The
+/// content of a socket is taken out in that change too. Runs scripts.
+///
+/// # Errors
+/// Returns a message if the node or the holder cannot be used.
+pub(crate) fn to_node(
+    session: &SessionHandle,
+    id: NodeId,
+    target: &Target,
+    caller: Caller,
+) -> Result<Option<ClientSeq>, &'static str> {
+    propose::prepare(session, Some(id));
+    let nodes = session.with(|state| {
+        let mount = check(state, id, target)?;
+        let replaced = state
+            .attachments
+            .content_of(&mount.holder)
+            .filter(|content| mount.kind == HolderKind::Socket && *content != id);
+        replaced.inspect(|content| state.attachments.entry(*content).take_off(true));
+        let travels = holders::wearer(state, &mount.holder) == Some(mount.player);
+        let is_borrowed = !travels && is_borrowed(state, id);
+        state.attachments.entry(id).attach(
+            Attachment {
+                travels,
+                ..Attachment::new(mount)
+            },
+            false,
+            is_borrowed,
+        );
+        Ok(Vec::from_iter(replaced.into_iter().chain([id])))
+    })?;
+    let seq = submit(session, &nodes, caller);
+    attachments::place(session, Moment::Frame);
+    Ok(seq)
+}
+
+/// Returns the mount for a target.
+///
+/// # Errors
+/// Returns a message if the node or the holder cannot be used.
+pub(crate) fn check(
+    state: &SessionState,
+    id: NodeId,
+    target: &Target,
+) -> Result<Mount, &'static str> {
+    let root = holders::root(state, id).ok_or("the root is not a Node3D in the tree")?;
+    if !state.scene.get(id).is_some_and(|node| node.is_attachable()) {
+        return Err("the node needs transform in live_properties, and no tracker");
+    }
+    let holder = Some(&target.holder)
+        .filter(|holder| holder.is_instance_valid())
+        .and_then(|holder| holders::reference(state, holder));
+    let holder = holder.ok_or(
+        "other games cannot find the holder. It must be in the tree, have no generated name in \
+         its path, and not be below the XROrigin3D or a camera. Use a node of the avatar instead",
+    )?;
+    let is_within = |node: &Gd<Node3D>| *node == root || root.is_ancestor_of(node);
+    if is_within(&target.holder)
+        || state
+            .attachments
+            .chain(holder.anchor, &state.replicated)
+            .any(|(link, held)| link == id || held.mount.holder.anchor == id)
+    {
+        return Err("a node cannot hold itself, or its own holder");
+    }
+    if [&root, &target.holder]
+        .iter()
+        .any(|node| view::is_hidden(state, &(*node).clone().upcast()))
+    {
+        return Err(view::OUTSIDE);
+    }
+    Ok(Mount {
+        is_loose: target.is_loose,
+        ..holders::mount(state, holder, target.kind, target.offset)
+    })
+}
+
+/// Whether this player needs the ownership only for the sake of an attachment.
+fn is_borrowed(state: &SessionState, id: NodeId) -> bool {
+    let is_own = state
+        .scene
+        .get(id)
+        .is_some_and(|node| node.is_held_by(state.connection.me()) && !node.config().is_grabbable);
+    let grip = state
+        .attachments
+        .get(id)
+        .and_then(|machine| machine.is_borrowed());
+    grip.unwrap_or_else(|| !is_own || state.proposals.has(&OptimisticChange::Return(id)))
+}
+
+/// Takes this player's hand off a node. Runs scripts.
+pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
+    if session
+        .with(|state| {
+            state
+                .attachments
+                .get_mut(id)
+                .map(|machine| machine.let_go(releases))
+        })
+        .is_some()
+    {
+        submit(session, &[id], Caller::Addon);
+    }
+    // The attachment may have ended with the hand, which leaves the ownership.
+    let is_left = |state: &mut SessionState| {
+        state.replicated.is_owned_by(id, state.connection.me())
+            && state.attachments.shown(id).is_none()
+            && !state.proposals.may_transfer(id)
+    };
+    if releases && session.with(is_left) {
+        propose::give_back(session, id);
+    }
+}
+
+/// Takes a node off its holder, unless that is another player's hand. Runs scripts.
+pub(crate) fn detach(session: &SessionHandle, id: NodeId, caller: Caller) -> Option<ClientSeq> {
+    session.with(|state| {
+        let (is_hand, releases) = (
+            state.attachments.shown(id)?.mount.is_hand(),
+            is_borrowed(state, id),
+        );
+        let machine = state.attachments.entry(id);
+        if is_hand {
+            machine.let_go(releases)
+        } else {
+            machine.take_off(releases)
+        }
+        Some(())
+    })?;
+    submit(session, &[id], caller)
+}
+
+/// Shows and proposes the unsent requests of these nodes, after the values that a release of the
+/// ownership would lose. Runs scripts.
+pub(super) fn submit(
+    session: &SessionHandle,
+    nodes: &[NodeId],
+    caller: Caller,
+) -> Option<ClientSeq> {
+    for &id in nodes {
+        attachments::update_node(session, id);
+        written::flush(session, Some(id));
+        if session.with(|state| {
+            state
+                .scene
+                .get(id)
+                .is_some_and(|node| node.is_held_by(state.connection.me()))
+                && !state.proposals.has(&OptimisticChange::Return(id))
+        }) {
+            propose::settle(session, id);
+        }
+    }
+    let changes = Vec::from_iter(
+        nodes
+            .last()
+            .filter(|_| caller == Caller::Script)
+            .map(|id| OptimisticChange::Step(*id)),
+    );
+    session.with(|state| {
+        attachments::send(
+            state,
+            nodes,
+            Proposal {
+                changes,
+                ..Proposal::default()
+            },
+        )
+    })
+}

@@ -1,0 +1,136 @@
+//! Keeps the log up to date with the nodes that this player holds, at the end of each frame.
+
+use godot::builtin::math::ApproxEq;
+use synced_physics::separation_m;
+use synced_protocol::{
+    attachment::Offset,
+    id::{NodeId, PropertyId},
+    input::Pose,
+    mutation::Mutation,
+};
+use synced_transport::clock;
+
+use crate::{
+    engine::{math, space},
+    scene::attachments,
+    state::{Measurement, OptimisticChange, Proposal, SessionState},
+};
+
+/// A smaller change of a loose offset is not sent, in meters.
+const TOLERANCE_M: f32 = 0.0005;
+
+pub(crate) fn run(state: &mut SessionState) {
+    let mut last = None;
+    while let Some(id) = state.attachments.next(last) {
+        if state.attachments.shown(id).is_some_and(|held| {
+            held.mount.needs_owner() && held.mount.player == state.connection.me()
+        }) {
+            measure(state, id);
+            stream_if_scaled(state, id);
+            shake_off_partner(state, id);
+        }
+        attachments::send(state, &[id], Proposal::default());
+        last = Some(id);
+    }
+}
+
+/// Streams the offset of a loose attachment while it changes, and proposes it when it rests.
+fn measure(state: &mut SessionState, id: NodeId) -> Option<()> {
+    let (frame, config) = (
+        state.clock.frame_time(clock::now()),
+        state.scene.alive(id)?.config(),
+    );
+    let mounted = state.attachments.mounted_mut(id).filter(|mounted| {
+        mounted.role.is_measured && !mounted.is_dropped && mounted.root.is_instance_valid()
+    })?;
+    let (first, to_shared) = (
+        mounted.holders.first_mut()?,
+        space::root::pose().spatial.inverse(),
+    );
+    let [node, holder] = [&mounted.root, first.frame()?]
+        .map(|node| math::pose(to_shared.transform(node.get_global_transform())));
+    let before = mounted.measured.replace(Measurement {
+        node,
+        holder,
+        streamed_at: None,
+    })?;
+    let measured = mounted.measured.insert(Measurement {
+        node,
+        holder,
+        ..before
+    });
+    // Hands move after the scripts, so a script may follow either pose. A node that follows its
+    // hand in physics ticks stands still between them.
+    let [offset, late] = [holder, before.holder].map(|holder| {
+        let offset = holder.inverse() * node;
+        Pose {
+            position: offset
+                .position
+                .clamp_length_max(first.mount.reach_m() * 0.999),
+            ..offset
+        }
+    });
+    let is_kept = [offset, late]
+        .iter()
+        .any(|offset| separation_m(*offset, first.mount.offset.into()) < TOLERANCE_M);
+    if !is_kept && (node != before.node || frame.tick.is_some()) {
+        (first.mount.offset, measured.streamed_at) = (offset.into(), Some(frame.now));
+        let property = (0..config.properties.len())
+            .find(|index| config.position_is_global(*index).is_some())?;
+        state.connection.channel()?.set_live(
+            id,
+            PropertyId(property as u8),
+            frame.now,
+            Offset::from(offset).to_value(),
+        );
+    } else if frame.now.since(measured.streamed_at?) >= config.rest_time {
+        let rested = (first.mount.offset, state.clock.session_time(frame.now));
+        state
+            .attachments
+            .entry(id)
+            .adjust(state.connection.me(), |held| {
+                (held.mount.offset, held.mount.since) = rested
+            });
+    }
+    Some(())
+}
+
+/// An offset has no scale, so a node that a script scales needs its own stream again.
+fn stream_if_scaled(state: &mut SessionState, id: NodeId) -> Option<()> {
+    let mounted = state.attachments.mounted(id).filter(|mounted| {
+        mounted.role.is_suspended && !mounted.role.is_seated && mounted.root.is_instance_valid()
+    })?;
+    if mounted.root.is_inside_tree()
+        && !mounted
+            .root
+            .get_global_basis()
+            .get_scale()
+            .approx_eq(&mounted.scale)
+    {
+        state
+            .attachments
+            .entry(id)
+            .adjust(state.connection.me(), |held| held.mount.is_streamed = true);
+    }
+    Some(())
+}
+
+/// Removes a partner whose hand is not at the node. Servers have no geometry to check that.
+fn shake_off_partner(state: &mut SessionState, node: NodeId) -> Option<()> {
+    let [own, partner] = &state.attachments.mounted(node)?.holders[..] else {
+        return None;
+    };
+    let (own, change) = (attachments::grip(own)?, OptimisticChange::Attachment(node));
+    if attachments::grip(partner).is_none_or(|partner| own.is_torn_from(partner))
+        && !state.proposals.has(&change)
+    {
+        state.propose(Proposal::new(
+            Mutation::Detach {
+                node,
+                player: partner.mount.player,
+            },
+            change,
+        ));
+    }
+    Some(())
+}

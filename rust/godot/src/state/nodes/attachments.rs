@@ -1,0 +1,325 @@
+//! The attachments that this game shows, and what it has done to their nodes.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    rc::Rc,
+};
+
+use godot::prelude::*;
+use synced_client::playout::ValueStream;
+use synced_physics::{AttachmentState, Blend, GripStatus, Role};
+use synced_protocol::{
+    attachment::{Attachment, HolderKind, MAX_ATTACHMENT_DEPTH, Mount},
+    id::{NodeId, PlayerId},
+    input::Pose,
+    mutation::ParentRef,
+    time::Micros,
+};
+
+use super::{replicated::ReplicatedNodes, travelers::HolderKey};
+
+/// The number of other players' actions that can wait for the end of a frame.
+const ACTIONS_MAX: usize = 256;
+
+/// A mount, with its holder in this game.
+#[derive(Debug, Clone)]
+pub(crate) struct Holder {
+    pub mount: Mount,
+    /// Whether this player has made the mount.
+    pub is_own: bool,
+    /// `None` if this game lacks the holder. The node may have been freed, and only an `Rc` can be
+    /// cloned then.
+    pub node: Option<Rc<Gd<Node3D>>>,
+}
+
+impl Holder {
+    /// The holder, while it is in the tree.
+    pub(crate) fn frame(&self) -> Option<&Gd<Node3D>> {
+        self.node
+            .as_deref()
+            .filter(|node| node.is_instance_valid() && node.is_inside_tree())
+    }
+
+    /// Whether the two differ at most in their offsets.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        let key = |holder: &Self| {
+            (
+                holder.mount.kind,
+                (holder.mount.is_hand() && !holder.is_own).then_some(holder.mount.player),
+                holder.node.as_deref().map(Gd::instance_id_unchecked),
+            )
+        };
+        key(self) == key(other)
+    }
+}
+
+/// The instance of an attached node.
+#[derive(Debug)]
+pub(crate) struct Mounted {
+    pub root: Gd<Node3D>,
+    pub role: Role,
+    /// Whether a toolkit has dropped the node, which may still get another holder in this frame.
+    pub is_dropped: bool,
+    /// The local transform in the last physics tick, if the node is in a socket.
+    pub in_last_tick: Option<Transform3D>,
+    /// The holder and the partner. Empty while the node returns to its confirmed pose.
+    pub holders: Vec<Holder>,
+    /// That pose, relative to the parent.
+    pub returns_to: Option<Transform3D>,
+    pub blend: Blend,
+    /// The global scale when the node was attached.
+    pub scale: Vector3,
+    /// Whether the node turns with its holder. It does not if its rotation is not synced.
+    pub turns: bool,
+    /// The bodies that carry the node, and therefore do not collide with it.
+    pub ignored: Vec<Rid>,
+    /// Whether the node belongs at its confirmed pose when the attachment ends.
+    pub has_final_pose: bool,
+    /// Finds this player's holder again after a journey.
+    pub key: Option<HolderKey>,
+    pub received: Option<ValueStream>,
+    pub measured: Option<Measurement>,
+}
+
+/// The last look at a node that this game moves in its holder's frame.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Measurement {
+    /// The poses in shared space.
+    pub node: Pose,
+    pub holder: Pose,
+    /// The local time of the last streamed offset, until that is proposed.
+    pub streamed_at: Option<Micros>,
+}
+
+/// A change of holders that the game has yet to be told of.
+#[derive(Debug)]
+pub(crate) struct HolderChange {
+    pub id: NodeId,
+    /// The node may have been freed.
+    pub root: Gd<Node3D>,
+    pub before: Vec<Holder>,
+    pub now: Vec<Holder>,
+}
+
+impl HolderChange {
+    pub(crate) fn added(&self) -> impl Iterator<Item = &Holder> {
+        self.now
+            .iter()
+            .filter(|holder| !self.before.iter().any(|old| old.is_same(holder)))
+    }
+
+    pub(crate) fn removed(&self) -> impl Iterator<Item = &Holder> {
+        self.before
+            .iter()
+            .filter(|holder| !self.now.iter().any(|new| new.is_same(holder)))
+    }
+}
+
+/// All nodes that are attached, or about to be.
+#[derive(Debug, Default)]
+pub(crate) struct Attachments {
+    states: BTreeMap<NodeId, AttachmentState>,
+    mounted: BTreeMap<NodeId, Mounted>,
+    /// The mounted nodes, holders first.
+    order: Vec<NodeId>,
+    changes: BTreeMap<(NodeId, InstanceId), HolderChange>,
+    /// The requests from before the session. They count only if this game declares their node.
+    provisional: BTreeSet<NodeId>,
+    /// The movable nodes that were bound in this frame, and whether this game has created each.
+    bound: BTreeMap<NodeId, bool>,
+    /// Whether the action of a node in another player's hand was pressed or released.
+    actions: VecDeque<(NodeId, bool)>,
+}
+
+impl Attachments {
+    /// The method of the calls that report [actions](Self::add_action).
+    pub(crate) const ACTION: &str = "_synced_action";
+
+    pub(crate) fn get(&self, id: NodeId) -> Option<&AttachmentState> {
+        self.states.get(&id)
+    }
+
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut AttachmentState> {
+        self.states.get_mut(&id)
+    }
+
+    pub(crate) fn entry(&mut self, id: NodeId) -> &mut AttachmentState {
+        self.states.entry(id).or_default()
+    }
+
+    /// Returns the node after `last`. Scripts can change the list between two calls.
+    pub(crate) fn next(&self, last: Option<NodeId>) -> Option<NodeId> {
+        let from = last.map_or(Some(0), |last| last.0.checked_add(1))?;
+        self.states.range(NodeId(from)..).next().map(|(id, _)| *id)
+    }
+
+    pub(crate) fn forget_if_idle(&mut self, id: NodeId) {
+        if self.get(id).is_some_and(AttachmentState::is_idle) && !self.mounted.contains_key(&id) {
+            self.states.remove(&id);
+        }
+    }
+
+    pub(crate) fn shown(&self, id: NodeId) -> Option<&Attachment> {
+        self.get(id)?.shown()
+    }
+
+    pub(crate) fn all_shown(&self) -> impl Iterator<Item = (NodeId, &Attachment)> {
+        self.states
+            .iter()
+            .filter_map(|(id, state)| Some((*id, state.shown()?)))
+    }
+
+    pub(crate) fn status(&self, id: NodeId, me: PlayerId) -> GripStatus {
+        self.get(id)
+            .map_or(GripStatus::Lost, |state| state.status(me))
+    }
+
+    pub(crate) fn content_of(&self, socket: &ParentRef) -> Option<NodeId> {
+        self.all_shown()
+            .find(|(_, held)| held.mount.kind == HolderKind::Socket && held.mount.holder == *socket)
+            .map(|(id, _)| id)
+    }
+
+    /// Returns the attachments with which a node moves, beginning with the nearest.
+    pub(crate) fn chain<'a>(
+        &'a self,
+        id: NodeId,
+        nodes: &'a ReplicatedNodes,
+    ) -> impl Iterator<Item = (NodeId, &'a Attachment)> {
+        let nearest = move |id| {
+            let mut lineage = std::iter::once(id)
+                .chain(nodes.ancestry(id).map(|node| node.spawn().parent.anchor));
+            lineage.find_map(|id| Some((id, self.shown(id)?)))
+        };
+        std::iter::successors(nearest(id), move |(_, held)| {
+            nearest(held.mount.holder.anchor)
+        })
+        .take(2 * MAX_ATTACHMENT_DEPTH)
+    }
+
+    /// Takes over the log's changes, which were committed at about the session time `at`.
+    pub(crate) fn pull(&mut self, nodes: &mut ReplicatedNodes, at: Micros) {
+        while let Some(id) = nodes.next_reattached() {
+            let confirmed = nodes.get(id).and_then(|node| node.attachment()).cloned();
+            if let Some(mounted) = self.mounted.get_mut(&id).filter(|_| confirmed.is_some()) {
+                mounted.has_final_pose = false;
+            }
+            self.entry(id).confirm(confirmed, at);
+        }
+    }
+
+    /// Records that a movable node was bound, and whether its state comes from this game.
+    pub(crate) fn bound(&mut self, id: NodeId, is_created: bool, nodes: &ReplicatedNodes) {
+        self.bound.insert(id, is_created);
+        if self.provisional.remove(&id) && !is_created {
+            self.entry(id).reset(None);
+            self.entry(id).confirm(
+                nodes.get(id).and_then(|node| node.attachment()).cloned(),
+                Micros::ZERO,
+            );
+        }
+    }
+
+    pub(crate) fn is_created(&self, id: NodeId) -> bool {
+        self.bound.get(&id) == Some(&true)
+    }
+
+    pub(crate) fn just_bound(&self) -> impl Iterator<Item = NodeId> {
+        self.bound.keys().copied()
+    }
+
+    pub(crate) fn end_frame(&mut self) {
+        self.bound.clear();
+        self.actions.clear();
+    }
+
+    /// Keeps the scene nodes in this player's hands for the next session. What a player has built
+    /// up while it `was_alone` is kept too.
+    pub(crate) fn end_session(&mut self, me: PlayerId, was_alone: bool) {
+        let is_authored = |id: NodeId| id == NodeId::ROOT || id.is_derived() && !id.is_part();
+        for (&id, state) in &mut self.states {
+            let kept = state.shown().and_then(|held| {
+                let mount = held.hand_of(me).or(was_alone.then_some(&held.mount))?;
+                (is_authored(id) && is_authored(mount.holder.anchor)).then(|| Attachment {
+                    mount: mount.clone(),
+                    partner: None,
+                    ..*held
+                })
+            });
+            self.provisional.extend(
+                kept.as_ref()
+                    .filter(|held| !held.mount.is_hand())
+                    .map(|_| id),
+            );
+            state.reset(kept);
+        }
+    }
+
+    pub(crate) fn add_action(&mut self, id: NodeId, is_pressed: bool) {
+        if self.actions.len() < ACTIONS_MAX {
+            self.actions.push_back((id, is_pressed));
+        }
+    }
+
+    pub(crate) fn next_action(&mut self) -> Option<(NodeId, bool)> {
+        self.actions.pop_front()
+    }
+}
+
+// The instances.
+impl Attachments {
+    pub(crate) fn mounted(&self, id: NodeId) -> Option<&Mounted> {
+        self.mounted.get(&id)
+    }
+
+    pub(crate) fn mounted_mut(&mut self, id: NodeId) -> Option<&mut Mounted> {
+        self.mounted.get_mut(&id)
+    }
+
+    pub(crate) fn set_dropped(&mut self, id: NodeId, is_dropped: bool) {
+        if let Some(mounted) = self.mounted_mut(id) {
+            mounted.is_dropped = is_dropped;
+        }
+    }
+
+    pub(crate) fn take_mounted(&mut self, id: NodeId) -> Option<Mounted> {
+        self.order.clear();
+        self.mounted.remove(&id)
+    }
+
+    pub(crate) fn put_mounted(&mut self, id: NodeId, mounted: Mounted) {
+        self.order.clear();
+        self.mounted.insert(id, mounted);
+    }
+
+    /// Orders the instances if they have changed. Returns whether they have.
+    pub(crate) fn sort(&mut self, nodes: &ReplicatedNodes) -> bool {
+        let is_due = self.order.len() != self.mounted.len();
+        if is_due {
+            let mut order: Vec<_> = self.mounted.keys().copied().collect();
+            order.sort_by_cached_key(|id| self.chain(*id, nodes).count());
+            self.order = order;
+        }
+        is_due
+    }
+
+    /// Returns a mounted node by its position in the order of placement.
+    pub(crate) fn nth(&self, index: usize) -> Option<NodeId> {
+        self.order.get(index).copied()
+    }
+
+    /// Queues the net change of an instance, unless only offsets differ.
+    pub(crate) fn announce(&mut self, mut change: HolderChange) {
+        let key = (change.id, change.root.instance_id_unchecked());
+        if let Some(earlier) = self.changes.remove(&key) {
+            change.before = earlier.before;
+        }
+        if change.added().chain(change.removed()).next().is_some() {
+            self.changes.insert(key, change);
+        }
+    }
+
+    pub(crate) fn take_changes(&mut self) -> Vec<HolderChange> {
+        std::mem::take(&mut self.changes).into_values().collect()
+    }
+}

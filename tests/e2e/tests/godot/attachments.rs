@@ -1,0 +1,52 @@
+//! Attachments, in the games of a host and two guests. The steps are in `tests/godot/attachments`.
+
+use std::fs;
+
+use synced_harness::{Failure, Outcome, folder};
+
+use crate::testing::{empty_project, run};
+
+fn play(script: &str) -> Outcome {
+    let project = empty_project(script)?;
+    let source = folder::repository().join("tests/godot/attachments");
+    for file in fs::read_dir(source)
+        .map_err(Failure::of("the project"))?
+        .flatten()
+    {
+        fs::copy(file.path(), project.join(file.file_name())).map_err(Failure::of(script))?;
+    }
+    let test = format!("res://{script}.gd");
+    run(
+        &project,
+        &[
+            "--players=3",
+            "--fps=72",
+            "--round-trip=80",
+            "--loss=1",
+            "--timeout=150",
+            &test,
+        ],
+        0,
+        "1 of 1 tests passed",
+    )
+}
+
+#[test]
+fn a_thing_is_carried_together_and_handed_over_but_not_stolen() -> Outcome {
+    play("hand_over")
+}
+
+#[test]
+fn sockets_nest_filter_and_have_one_winner() -> Outcome {
+    play("sockets")
+}
+
+#[test]
+fn a_passengers_things_and_their_colliders_stay_in_the_hand() -> Outcome {
+    play("vehicle")
+}
+
+#[test]
+fn things_travel_with_their_contents_and_are_never_doubled() -> Outcome {
+    play("travel")
+}

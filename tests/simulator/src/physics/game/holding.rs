@@ -1,0 +1,187 @@
+//! Puts balls into hands and takes them out, as `rust/godot/src/scene/attachments` does.
+
+use glam::Vec3;
+use synced_physics::{Blend, BodyEvent, Command, EngineBody, Mover, Role, Scene};
+use synced_protocol::{
+    attachment::{Attachment, HolderKind, Mount},
+    id::{NodeId, PlayerId},
+    input::Pose,
+    mutation::Mutation,
+    simulation::SimulationClaim,
+    time::Micros,
+};
+use synced_testbed::builders;
+
+use super::{Ball, GRIP, Game, Holding, Pending, shown_at};
+
+/// How long a caught ball may still be flying toward the hand on this screen.
+const APPROACH_TIME_MAX: Micros = Micros::from_millis(500);
+
+impl Game {
+    /// The ball that this player holds.
+    pub(in crate::physics) fn held(&self) -> Option<NodeId> {
+        self.balls
+            .iter()
+            .find_map(|(id, ball)| ball.holding.state.is_borrowed().and(Some(*id)))
+    }
+
+    pub(in crate::physics) fn grab(&mut self, id: NodeId) -> Option<()> {
+        let (since, hand) = (
+            self.session_time(self.now),
+            builders::under(NodeId::spawned(self.me, 1)),
+        );
+        let mount = Mount {
+            offset: pose_at(GRIP).into(),
+            since,
+            ..Mount::new(hand, HolderKind::Hand, self.me)
+        };
+        self.balls
+            .get_mut(&id)?
+            .holding
+            .state
+            .attach(Attachment::new(mount), false, true);
+        self.update_holder(id);
+        let ball = self.balls.get_mut(&id)?;
+        ball.body.handle(BodyEvent::Requested);
+        let claim = SimulationClaim::Grab {
+            time: ball.ownership.touch_time(since, self.log_index),
+        };
+        self.send_request(
+            id,
+            Some(Mutation::Simulate {
+                nodes: vec![id],
+                claim,
+            }),
+        )
+    }
+
+    pub(in crate::physics) fn throw(&mut self, velocity: Vec3) -> Option<()> {
+        let id = self.held()?;
+        self.balls.get_mut(&id)?.holding.state.let_go(true);
+        self.update_holder(id);
+        let ball = self.balls.get_mut(&id)?;
+        if ball.holding.state.shown().is_none() {
+            ball.sphere.set_velocity(velocity);
+        }
+        self.send_request(id, None)
+    }
+
+    pub(super) fn confirm_holder(
+        &mut self,
+        id: NodeId,
+        attachment: Option<&Attachment>,
+    ) -> Option<()> {
+        let at = self.session_time(self.now) - Micros(self.round_trip.0 / 2);
+        let holding = &mut self.balls.get_mut(&id)?.holding;
+        holding.confirmed = attachment.map(|held| held.mount.player);
+        holding.state.confirm(attachment.cloned(), at);
+        Some(())
+    }
+
+    /// Applies the changes that are due, and moves the held balls to their hands.
+    pub(super) fn update_holders(&mut self) {
+        for id in Vec::from_iter(self.balls.keys().copied()) {
+            self.update_holder(id);
+            self.send_request(id, None);
+        }
+    }
+
+    fn update_holder(&mut self, id: NodeId) -> Option<()> {
+        let (me, now) = (self.me, self.session_time(self.now));
+        let in_hand = |held: &Attachment| {
+            Some(
+                pose_at(self.paddles.get(&held.mount.holder.anchor)?.position)
+                    * held.mount.offset.into(),
+            )
+        };
+        let ball = self.balls.get_mut(&id)?;
+        let state = &mut ball.holding.state;
+        let is_flying = state.upcoming().is_some_and(|held| {
+            in_hand(held).is_some_and(|pose| {
+                ball.body
+                    .approach(held.mount.player, held.mount.since, pose.position)
+            })
+        });
+        let (was_pending, wait) = (
+            state.is_pending(),
+            if is_flying {
+                APPROACH_TIME_MAX
+            } else {
+                Micros::ZERO
+            },
+        );
+        let has_changed = state.advance(me, |player, at| {
+            shown_at(&self.delays, player, now) >= at + wait
+        });
+        let target = state.shown().and_then(in_hand);
+        if has_changed {
+            ball.change_role(me, was_pending);
+            ball.holding.blend = target.map_or_else(Blend::default, |to| {
+                Blend::new(pose_at(ball.sphere.position()), to, self.now)
+            });
+        }
+        if ball.holding.role.is_placed && !ball.sphere.is_frozen() {
+            ball.sphere.execute(Command::Freeze);
+        }
+        if ball.holding.role.is_seated {
+            ball.body.handle(BodyEvent::Seated);
+        }
+        ball.sphere
+            .move_to(ball.holding.blend.apply(target?, self.now).position);
+        Some(())
+    }
+
+    fn send_request(&mut self, id: NodeId, claim: Option<Mutation>) -> Option<()> {
+        let ball = self.balls.get_mut(&id)?;
+        let mut outgoing = ball.holding.state.outgoing(id, self.me)?;
+        outgoing.transaction.steps.extend(claim);
+        let seq = self.channel.propose(outgoing.transaction);
+        ball.holding.state.sent(seq);
+        if outgoing.takes {
+            self.pending.insert(seq, Pending::Grab(id));
+            ball.ownership.request(seq);
+        }
+        if outgoing.releases {
+            self.channel.propose(builders::give(id, PlayerId::SERVER));
+        }
+        Some(())
+    }
+}
+
+impl Ball {
+    /// `is_own` tells whether this player has asked for the change.
+    fn change_role(&mut self, me: PlayerId, is_own: bool) {
+        let Holding { state, role, .. } = &mut self.holding;
+        let before = std::mem::replace(
+            role,
+            state
+                .shown()
+                .map_or_else(Role::default, |held| Role::of(held, me)),
+        );
+        let (mover, is_freed) = (
+            self.ownership.mover(me),
+            before.is_placed && !role.is_placed,
+        );
+        if is_freed {
+            self.sphere.execute(Command::Thaw);
+        }
+        if before.is_seated && !role.is_seated {
+            self.body.unseat(
+                if state.is_pending() { Mover::Me } else { mover },
+                &mut self.sphere,
+            );
+        } else if is_freed {
+            self.body.let_go(mover, &mut self.sphere);
+        }
+        if is_freed && !is_own && mover == Mover::Nobody && !self.ownership.is_interrupted() {
+            self.body.handle(BodyEvent::Confirmed);
+        }
+    }
+}
+
+fn pose_at(position: Vec3) -> Pose {
+    Pose {
+        position,
+        ..Pose::default()
+    }
+}
