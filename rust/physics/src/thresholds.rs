@@ -264,6 +264,8 @@ pub(crate) const PASS_THROUGH_TIME: Micros = Micros::from_millis(200);
 
 /// The time in which a node moves to a holder that this player has not chosen.
 pub(crate) const ATTACHMENT_BLEND: Micros = Micros::from_millis(200);
+/// How long a caught body may still be flying toward the hand on this screen.
+pub(crate) const APPROACH_TIME_MAX: Micros = Micros::from_millis(500);
 /// A change of holder that is further ahead is shown at once. A game that has just joined dates
 /// changes before it knows the session's clock.
 pub(crate) const ATTACHMENT_WAIT_MAX: Micros = Micros::from_secs(1);

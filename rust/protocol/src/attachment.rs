@@ -61,6 +61,8 @@ pub enum HolderKind {
     Socket,
     /// Any other node. It can hold any number of nodes.
     Node,
+    /// Like a socket, but for any number of nodes at different offsets, such as a rifle's rail.
+    Rack,
 }
 
 /// A pose in a holder's frame, without scale.
@@ -193,7 +195,7 @@ impl Mount {
     #[must_use]
     pub const fn reach_m(&self) -> f32 {
         match self.kind {
-            HolderKind::Hand | HolderKind::Socket => MAX_REACH_M,
+            HolderKind::Hand | HolderKind::Socket | HolderKind::Rack => MAX_REACH_M,
             HolderKind::Node => MAX_COORDINATE_M,
         }
     }

@@ -45,6 +45,62 @@ pub(crate) fn set(
     Ok(())
 }
 
+/// Changes the owner of a node. Emits no effect if the owner and its consent are unchanged.
+pub(crate) fn change_owner(
+    tree: &mut Tree,
+    node: NodeId,
+    to: PlayerId,
+    is_gift: bool,
+    effects: &mut Vec<Effect>,
+) -> Result<(), Rejection> {
+    let (from, was_gift) = tree.set_owner(node, to, is_gift)?;
+    if from != to {
+        effects.push(Effect::OwnerChanged {
+            node,
+            from,
+            to,
+            is_gift,
+        });
+        if let Some(held) = tree
+            .get(node)?
+            .attachment()
+            .filter(|held| held.mount.needs_owner())
+        {
+            let left = held.without(from).filter(|left| left.hand_of(to).is_some());
+            set(tree, node, left, effects)?;
+        }
+    } else if was_gift != is_gift {
+        effects.push(Effect::ConsentChanged {
+            node,
+            owner: to,
+            is_gift,
+        });
+    }
+    Ok(())
+}
+
+/// Takes a player's hand off a node. A partner who remains becomes the owner.
+pub(crate) fn let_go(
+    tree: &mut Tree,
+    node: NodeId,
+    player: PlayerId,
+    effects: &mut Vec<Effect>,
+) -> Result<(), Rejection> {
+    let known = tree.get(node)?;
+    let Some(held) = known
+        .attachment()
+        .filter(|held| held.hand_of(player).is_some())
+    else {
+        return Ok(());
+    };
+    match held.without(player) {
+        Some(left) if left.mount.player != known.owner() => {
+            change_owner(tree, node, left.mount.player, false, effects)
+        }
+        left => set(tree, node, left, effects),
+    }
+}
+
 /// Keeps a dropped node in range of the players around its holder, until its authority reports a
 /// location. The location of a private holder is a secret.
 fn locate_at_holder(
@@ -115,6 +171,15 @@ pub(crate) fn drop_from(
         let Some(node) = tree.held_by(holder).next() else {
             return Ok(());
         };
+        let leader = tree
+            .get(node)?
+            .attachment()
+            .filter(|held| held.partner.is_some() && held.mount.holder.anchor == holder)
+            .map(|held| held.mount.player);
+        // The node drops if the partner cannot become its owner.
+        if leader.is_some_and(|leader| let_go(tree, node, leader, effects).is_ok()) {
+            continue;
+        }
         let kept = tree
             .get(node)?
             .attachment()

@@ -68,8 +68,12 @@ impl SyncedSocket {
     fn get_content(this: Gd<Self>) -> Option<Gd<Node3D>> {
         let socket = this.upcast();
         context::session().with(|state| {
-            holders::root(state, sockets::content(state, &socket)?)
-                .filter(|root| holders::is_socket_for(&socket, root))
+            let id = sockets::content(state, &socket)?;
+            let is_filtered = state
+                .attachments
+                .mounted(id)
+                .is_some_and(|mounted| mounted.holders.iter().any(|holder| holder.is_filtered));
+            holders::root(state, id).filter(|_| !is_filtered)
         })
     }
 

@@ -23,12 +23,16 @@ pub(crate) fn note_first_scene() -> Option<()> {
         return None;
     }
     let main = Some(main_scene()).filter(|it| !it.is_empty())?;
-    let state = ResourceLoader::singleton()
-        .load(&main)?
-        .call("get_state", &[]);
-    let name = state.call("get_node_name", vslice![0]).to_string();
+    let name = root_name(ResourceLoader::singleton().load(&main)?);
     (first.get_name() == name.as_str()).then_some(())?;
     STAND_IN.set(first.get_scene_file_path().to_string()).ok()
+}
+
+fn root_name(mut scene: Gd<Resource>) -> String {
+    scene
+        .call("get_state", &[])
+        .call("get_node_name", vslice![0])
+        .to_string()
 }
 
 fn main_scene() -> String {
@@ -129,13 +133,9 @@ pub(crate) fn name_of(root: &Gd<Node>) -> String {
 
 /// Like [`name_of`], without an instance of the scene.
 pub(crate) fn name_in(scene: &Gd<PackedScene>) -> String {
-    let root_name = scene
-        .clone()
-        .call("get_state", &[])
-        .call("get_node_name", vslice![0]);
     let mut stand_in = Node::new_alloc();
     stand_in.set_scene_file_path(&scene.get_path());
-    let name = name_as(&stand_in, root_name.to_string());
+    let name = name_as(&stand_in, root_name(scene.clone().upcast()));
     stand_in.free();
     name
 }

@@ -1,8 +1,8 @@
 //! Wrappers for the engine: Variants, properties, transforms, bodies and raw calls.
 //! They do not access the session.
 
+pub(crate) mod background_load;
 pub(crate) mod cache;
-pub(crate) mod cargo;
 mod collisions;
 pub(crate) mod concealment;
 pub(crate) mod directory;

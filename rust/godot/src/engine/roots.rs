@@ -209,13 +209,6 @@ impl SceneRoots {
             .filter(|file| !file.is_empty())
     }
 
-    pub(crate) fn is_open(&self, key: SceneKey) -> bool {
-        let is_it = |node: &Gd<Node>| is_open(node) && SceneKey::of(&self.name_of(node)) == key;
-        self.roots.iter().any(|root| is_it(&root.node))
-            || super::hierarchy::tree_root()
-                .is_some_and(|top| top.get_children().iter_shared().any(|child| is_it(&child)))
-    }
-
     /// Whether a scene is open, or may be reloading.
     pub(crate) fn has_scene(&self, path: &str) -> bool {
         self.scenes.contains_key(path)

@@ -37,6 +37,9 @@ pub(crate) struct Sockets {
     /// The nodes that this game shows in sockets, oldest first. A socket has two while this
     /// player's request is losing, and scripts know only the first.
     contents: Vec<(InstanceId, InstanceId)>,
+    /// The sockets that have lost these contents outside the tree, and emit `removed` on their
+    /// return.
+    overdue: Vec<(InstanceId, InstanceId)>,
 }
 
 impl Sockets {
@@ -165,6 +168,7 @@ pub(crate) fn offer(
 
 /// Fills the sockets that held nodes have reached, and those whose first content is new.
 pub(crate) fn run(session: &SessionHandle, sockets: &Shared<Sockets>) {
+    announce_overdue(sockets);
     if sockets.borrow().in_scene.is_empty() {
         return;
     }
@@ -180,39 +184,61 @@ pub(crate) fn run(session: &SessionHandle, sockets: &Shared<Sockets>) {
         offer(session, sockets, id, Occasion::Approach);
         last = Some(id);
     }
+    fill_initially(session, sockets);
+}
+
+fn fill_initially(session: &SessionHandle, sockets: &Shared<Sockets>) {
+    // The implicit session creates the nodes, which counts only in the same frame.
+    if session.with(|state| state.connection.is_idle())
+        && sockets
+            .borrow()
+            .in_scene
+            .iter()
+            .any(|socket| socket.class().initial_content().is_some())
+    {
+        session.ensure();
+    }
+    if session.with(|state| state.attachments.just_bound().next().is_none()) {
+        return;
+    }
     let filled: Vec<_> = sockets
         .borrow()
         .in_scene
         .iter()
         .filter_map(|socket| {
-            let content = socket.class().initial_content()?;
-            if session.with(|state| state.connection.is_idle()) {
-                return Some((socket.clone(), None));
-            }
-            let is_due = |state: &SessionState, id| {
-                state.attachments.is_created(id) && state.attachments.shown(id).is_none()
-            };
+            let content = socket.class().initial_content()?.instance_id();
             let id = session.with(|state| {
-                state
-                    .directory
-                    .id_of(content.instance_id())
-                    .filter(|id| is_due(state, *id))
+                state.directory.id_of(content).filter(|id| {
+                    state.attachments.is_created(*id) && state.attachments.shown(*id).is_none()
+                })
             })?;
-            Some((socket.clone(), Some(id)))
+            Some((socket.clone(), id))
         })
         .collect();
     for (socket, id) in filled
         .into_iter()
         .filter(|(socket, _)| socket.is_instance_valid())
     {
-        let Some(id) = id else {
-            return session.ensure();
-        };
         let node = socket.node().clone().cast();
         if session.with(|state| content(state, &node).is_none())
             && let Err(fault) = attach::to_node(session, id, &target(&node), Caller::Addon)
         {
             report::error(&socket, &format!("initial_content: {fault}"));
+        }
+    }
+}
+
+fn announce_overdue(sockets: &Shared<Sockets>) {
+    for pair @ (socket, content) in sockets.with(|sockets| std::mem::take(&mut sockets.overdue)) {
+        match Gd::<Node>::try_from_instance_id(socket) {
+            Ok(mut socket) if socket.is_inside_tree() => {
+                _ = socket.emit_signal(
+                    "removed",
+                    vslice![Gd::<Node3D>::try_from_instance_id(content).ok()],
+                )
+            }
+            Ok(_) => sockets.with(|sockets| sockets.overdue.push(pair)),
+            Err(_) => {}
         }
     }
 }
@@ -224,7 +250,14 @@ pub(crate) fn announce_removal(sockets: &Shared<Sockets>, change: &HolderChange)
     sockets
         .with(|sockets| sockets.remove(id, change.root.instance_id_unchecked()))
         .then_some(())?;
-    let socket = sockets.borrow().find(holder).cloned()?;
+    let Some(socket) = sockets.borrow().find(holder).cloned() else {
+        sockets.with(|sockets| {
+            sockets
+                .overdue
+                .push((id, change.root.instance_id_unchecked()))
+        });
+        return None;
+    };
     sockets.with(|sockets| sockets.leaving.push((change.id, socket.clone())));
     socket.emit(
         "removed",
@@ -238,6 +271,7 @@ pub(crate) fn announce_removal(sockets: &Shared<Sockets>, change: &HolderChange)
 
 /// Emits `inserted` for the socket that a node has entered.
 pub(crate) fn announce_insertion(sockets: &Shared<Sockets>, change: &HolderChange) -> Option<()> {
+    announce_overdue(sockets);
     let socket = sockets
         .borrow()
         .find(change.added().next()?)

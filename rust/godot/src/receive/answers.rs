@@ -87,6 +87,9 @@ pub(super) fn rejected(
         declare_rejected(session, *node, reason);
         return;
     }
+    if let [OptimisticChange::Grab(node) | OptimisticChange::Attachment(node)] = *changes {
+        session.with(|state| state.attachments.refuse(node));
+    }
     let code = super::fault::rejection_code(reason);
     // Only the debugger shows why a grab was denied.
     if let [OptimisticChange::Grab(node)] = *changes {

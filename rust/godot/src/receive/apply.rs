@@ -12,7 +12,8 @@ use super::{
 };
 use crate::{
     scene::{
-        authored, binding, carried,
+        attachments::dropping,
+        authored, binding,
         confirm::{self, ConfirmedProperty, ReadBack},
         shift,
     },
@@ -270,7 +271,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         }
         SessionEvent::SceneEnded { nodes } => nodes::end_scene(session, &nodes),
         SessionEvent::Detached { node, parent } => {
-            carried::detach(session, node, || nodes::reparent(session, node, *parent));
+            dropping::detach(session, node, || nodes::reparent(session, node, *parent));
         }
         SessionEvent::Called(called) if called.method == ContactReport::METHOD => {
             contacts::run(session, &called)

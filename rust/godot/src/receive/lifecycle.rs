@@ -135,9 +135,13 @@ pub(crate) struct Remains {
 impl Remains {
     /// Ends the session without running a script. See [`SessionState::end_session`].
     pub(crate) fn of(state: &mut SessionState) -> Self {
+        Self::with(state, false)
+    }
+
+    fn with(state: &mut SessionState, has_lost_host: bool) -> Self {
         Self {
             unanswered: state.proposals.take_all(),
-            roots: state.end_session(),
+            roots: state.end_session(has_lost_host),
         }
     }
 
@@ -179,7 +183,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             room: state.connection.room().cloned(),
             identity: me.and_then(|me| me.identity),
         };
-        let remains = Remains::of(state);
+        let remains = Remains::with(state, has_lost_host);
         state.connection.set_ended(Some(ended));
         state.connection.set_fault(end_code(reason));
         (remains, has_lost_host)

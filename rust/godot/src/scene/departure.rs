@@ -12,9 +12,9 @@ use synced_protocol::{
     mutation::OnOwnerLeft,
 };
 
-use super::{last_values, pool, report, returning, travel, tree};
+use super::{attachments::rescue, last_values, pool, report, returning, tree};
 use crate::{
-    engine::{cargo::Cargo, hierarchy::self_and_ancestors},
+    engine::{hierarchy::self_and_ancestors, pose::GlobalPose},
     state::{Departure, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
@@ -40,25 +40,10 @@ pub(crate) fn left_tree(
     root: Option<Gd<Node>>,
     carried_from: Option<InstanceId>,
 ) {
-    let is_sheltered = root
+    let rescued = root
         .as_ref()
-        .and_then(|root| travel::shelter(session, id, root))
-        .is_some();
-    let cargo = carried_from
-        .filter(|_| !is_sheltered)
-        .zip(root.as_ref())
-        .and_then(|(home, root)| {
-            let cargo = Cargo::new(root.clone());
-            // The session decides whether a spawned scene is despawned along with its carrier.
-            if id.is_derived() || !is_below_despawn(session, root) {
-                let is_offline = session.with(|state| state.connection.is_idle());
-                let session = session.clone();
-                cargo.unload_before_deletion(home, is_offline, move || {
-                    session.with(|state| state.waiting.mark_unloaded(id));
-                });
-            }
-            id.is_derived().then_some(cargo)
-        });
+        .filter(|root| rescue::prepare(session, id, root, carried_from) && id.is_derived());
+    let (outlasts_parent, pose) = (rescued.is_some(), rescued.and_then(GlobalPose::of));
     let is_opened_scene = !id.is_part()
         && id.is_derived()
         && root.as_ref().is_some_and(|root| {
@@ -82,7 +67,8 @@ pub(crate) fn left_tree(
             root,
             is_opened_scene,
             listed: left.map_or(0, |(left, _)| left.config().properties.len()),
-            cargo,
+            outlasts_parent,
+            pose,
             last_values: last_values::collect(state, id).unwrap_or_default(),
             is_let_go: left
                 .is_some_and(|(left, _)| left.spawned_with().is_none() && left.is_held_by(me)),
@@ -106,12 +92,6 @@ pub(crate) fn left_tree(
             state.waiting.add_departure(departure);
         }
     });
-}
-
-/// Whether the root of a synced node at or above `root` is queued for deletion.
-fn is_below_despawn(session: &SessionHandle, root: &Gd<Node>) -> bool {
-    let mut queued = self_and_ancestors(root).filter(|node| node.is_queued_for_deletion());
-    queued.any(|node| session.with(|state| state.directory.id_of(node.instance_id()).is_some()))
 }
 
 /// Notifies the session about the nodes that left the tree.
@@ -334,10 +314,8 @@ fn keep_pooled<'a>(
             .clone()
             .filter(|root| root.is_instance_valid() && !root.is_inside_tree());
         let Some(mut root) = root else { continue };
-        if let Some((cargo, parent)) = departure.cargo.as_ref().zip(top.parent.as_ref()) {
-            if cargo.unload(parent) {
-                session.with(|state| state.waiting.mark_unloaded(departure.id));
-            }
+        if let Some(parent) = top.parent.as_ref().filter(|_| departure.outlasts_parent) {
+            rescue::drop_into(session, departure.id, &root, parent, departure.pose);
         } else if !departure.id.is_derived() {
             let id = departure.id;
             let is_kept = id == top.id

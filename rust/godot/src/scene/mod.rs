@@ -7,7 +7,6 @@ pub(crate) mod audience;
 pub(crate) mod authored;
 mod authored_record;
 pub(crate) mod binding;
-pub(crate) mod carried;
 pub(crate) mod confirm;
 pub(crate) mod confirmed_write;
 pub(crate) mod declaration;

@@ -1,26 +1,28 @@
 //! Saves held nodes from a level that is unloaded, and takes them into transit before its round
 //! can end. `features::travel` brings them into the next level.
 
-use godot::{
-    classes::{Engine, object::ConnectFlags},
-    prelude::*,
-};
+use godot::{classes::ClassDb, prelude::*};
 use synced_protocol::{
     attachment::Attachment,
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::{Mutation, ParentRef},
+    time::Micros,
     whereabouts::SceneKey,
 };
+use synced_transport::clock;
 
 use super::{
     attachments::{self, holders},
     tree,
 };
 use crate::{
-    engine::hierarchy::{path_from_root, self_and_ancestors, tree_root},
-    state::{Journey, OptimisticChange, Origin, Proposal, SessionHandle, SessionState, Stage},
+    engine::hierarchy::{path_from_root, self_and_ancestors},
+    state::{Journey, OptimisticChange, Origin, Proposal, SessionState, Stage},
 };
+
+/// How long a node waits for its holder. It is then released, so that other players can take it.
+const HOLDER_TIME_MAX: Micros = Micros::from_secs(5);
 
 /// Returns the player whom a node follows out of its level by itself, and not as a descendant.
 pub(crate) fn carrier(state: &SessionState, id: NodeId) -> Option<PlayerId> {
@@ -42,32 +44,27 @@ pub(crate) fn carrier(state: &SessionState, id: NodeId) -> Option<PlayerId> {
     .then_some(held.mount.player)
 }
 
-/// Whether a node is in transit, or was taken to a level that this game does not have open.
+/// Whether a node has a `SyncedGrab` with `stay_in_level`.
+pub(crate) fn must_stay(root: &Gd<Node>) -> bool {
+    root.get_children().iter_shared().any(|child| {
+        child.is_class("SyncedGrab")
+            && ClassDb::singleton()
+                .class_get_property(&child, "stay_in_level")
+                .booleanize()
+    })
+}
+
+/// Whether a node has traveled to a place that this game lacks: transit, a closed level, or a part
+/// of a level that a script swaps.
 pub(crate) fn is_elsewhere(state: &SessionState, id: NodeId) -> bool {
-    // A script may swap the parts of one level.
-    let lacks_parent = || {
-        let parent = &state.replicated.get(id)?.spawn().parent;
-        Some(
-            parent.anchor == NodeId::ROOT
-                && tree::resolve_parent(state, parent, &tree_root()?).is_none(),
-        )
-    };
-    if carrier(state, id).is_some()
-        && !state.waiting.is_unloaded(id)
-        && lacks_parent() == Some(true)
-    {
-        return true;
-    }
     let is_traveler = state.replicated.displaced().contains(&id)
+        || state.travelers.parked(id).is_some()
         || state
             .directory
             .root(id)
-            .is_some_and(|root| state.roots.has_home(&root));
-    let level = state.replicated.level_around(id);
-    is_traveler
-        && !state.waiting.is_unloaded(id)
-        && level != SceneKey::NONE
-        && !state.roots.is_open(level)
+            .is_some_and(|root| state.roots.has_home(&root))
+        || carrier(state, id).is_some_and(|player| player != state.connection.me());
+    is_traveler && !state.waiting.is_unloaded(id) && tree::replicated_parent(state, id).is_none()
 }
 
 /// Parks an instance that has left the tree, so that its nodes do not count as unloaded.
@@ -84,57 +81,47 @@ pub(crate) fn park(state: &mut SessionState, id: NodeId, root: &Gd<Node>) {
     }
 }
 
-/// Has a node that is leaving the tree parked if its parent leaves too. Returns `None` unless the
-/// node is a traveler.
-pub(super) fn shelter(session: &SessionHandle, id: NodeId, root: &Gd<Node>) -> Option<()> {
-    let journey = session.with(|state| {
-        let is_traveler = carrier(state, id).is_some() || state.roots.has_home(root);
-        let is_main = || {
-            root.is_inside_tree()
-                && state.directory.id_of(root.instance_id()) == Some(id)
-                && !root.is_queued_for_deletion()
-        };
-        (is_traveler && is_main()).then(|| {
-            (
-                origin(state, root)
-                    .and_then(|origin| plan(state, id, Stage::Leaving(origin.into()))),
-                state.roots.to_session(&path_from_root(root)),
-            )
-        })
-    });
-    let ((journey, home), mut parent) = (journey?, root.get_parent()?);
-    session.with(|state| state.travelers.add_leaving(root.clone()));
-    let (session, root) = (session.clone(), root.clone());
-    let frame = Engine::singleton().get_process_frames();
-    let on_exit = Callable::from_fn("park", move |_| {
-        let has_left = root.is_instance_valid()
-            && !root.is_inside_tree()
-            && Engine::singleton().get_process_frames() == frame;
-        if let Some(mut parent) = has_left.then(|| root.get_parent()).flatten() {
-            parent.remove_child(&root);
-            session.with(|state| {
-                state.roots.keep_home(&root, &home);
-                park(state, id, &root);
-                journey
-                    .iter()
-                    .for_each(|journey| stow(state, id, journey.clone()));
-            });
+/// Returns what parks a node that is leaving the tree, if the node is a traveler.
+pub(super) fn prepare(
+    state: &mut SessionState,
+    id: NodeId,
+    root: &Gd<Node>,
+) -> Option<impl Fn(&mut SessionState) + use<>> {
+    let is_traveler = carrier(state, id).is_some() || state.roots.has_home(root);
+    if !is_traveler
+        || !root.is_inside_tree()
+        || root.is_queued_for_deletion()
+        || state.directory.id_of(root.instance_id()) != Some(id)
+    {
+        return None;
+    }
+    let journey = origin(state, &root.get_parent()?)
+        .and_then(|origin| plan(state, id, Stage::Leaving(origin.into())));
+    let (home, root) = (state.roots.to_session(&path_from_root(root)), root.clone());
+    let is_left = must_stay(&root) && carrier(state, id) == Some(state.connection.me());
+    state.travelers.add_leaving(root.clone());
+    Some(move |state: &mut SessionState| {
+        state.roots.keep_home(&root, &home);
+        park(state, id, &root);
+        if is_left {
+            state.attachments.entry(id).take_off(true);
+            attachments::send(state, &[id], Proposal::default());
+        } else if let Some(journey) = &journey {
+            stow(state, id, journey.clone());
         }
-    });
-    parent.connect_flags("tree_exited", &on_exit, ConnectFlags::ONE_SHOT);
-    Some(())
+    })
 }
 
-fn origin(state: &SessionState, root: &Gd<Node>) -> Option<Origin> {
-    let level = state.roots.root_around(root)?;
+/// Describes the place of a node below `parent`.
+pub(crate) fn origin(state: &SessionState, parent: &Gd<Node>) -> Option<Origin> {
+    let level = state.roots.root_around(parent)?;
     let children = |node: &Gd<Node>| {
         node.get_children()
             .iter_shared()
             .map(|child| child.instance_id())
             .collect()
     };
-    let ancestors = self_and_ancestors(root)
-        .skip(1)
+    let ancestors = self_and_ancestors(parent)
         .map(|above| (above.clone(), children(&above)))
         .collect();
     Some(Origin {
@@ -164,6 +151,11 @@ pub(crate) fn plan(state: &SessionState, id: NodeId, stage: Stage) -> Option<Jou
     })
 }
 
+/// Returns the stage of a node that begins to wait for its holder.
+pub(crate) fn arrived(id: NodeId) -> Stage {
+    Stage::Arrived(id, clock::now() + HOLDER_TIME_MAX)
+}
+
 /// Gives a node a hand that needs no node, because the player's avatar may end with the level.
 fn stow(state: &mut SessionState, id: NodeId, journey: Journey) {
     let attachment = Attachment {
@@ -178,10 +170,14 @@ fn stow(state: &mut SessionState, id: NodeId, journey: Journey) {
 /// Takes this player's nodes out of the levels that it has left. A restart resets them instead.
 pub(super) fn depart(state: &mut SessionState) {
     for (id, journey) in state.travelers.journeys() {
-        let Stage::Leaving(origin) = journey.stage else {
-            continue;
+        let is_in_tree = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
+        let origin = match journey.stage {
+            Stage::Leaving(origin) => origin,
+            // The player has moved on before the node has arrived.
+            Stage::Entering(place) if !is_in_tree(&place.ancestors[0].0) => place,
+            _ => continue,
         };
-        let is_open = origin.level.is_instance_valid() && origin.level.is_inside_tree();
+        let is_open = is_in_tree(&origin.level);
         let may_reload = !is_open && state.roots.has_scene(&origin.level_name);
         let restarts = state.levels.is_restarting(SceneKey::of(&origin.level_name));
         let is_replaced = state.waiting.is_ending(id) || is_open && state.scene.contains(id);

@@ -67,6 +67,15 @@ pub(super) fn path_from(
     }
 }
 
+/// Returns the parent that a node has in the session, if it is in the scene.
+pub(crate) fn replicated_parent(state: &SessionState, id: NodeId) -> Option<Gd<Node>> {
+    resolve_parent(
+        state,
+        &state.replicated.get(id)?.spawn().parent,
+        &hierarchy::tree_root()?,
+    )
+}
+
 /// Resolves a parent reference to a local node, if it is in the scene.
 pub(crate) fn resolve_parent(
     state: &SessionState,

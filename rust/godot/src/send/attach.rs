@@ -15,9 +15,9 @@ use super::{propose, written};
 use crate::{
     scene::{
         attachments::{self, Moment, holders},
-        view,
+        tree, view,
     },
-    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{HolderChange, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// Where a node is to be attached, other than in a hand.
@@ -227,6 +227,29 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, caller: Caller) -> Opt
         Some(())
     })?;
     submit(session, &[id], caller)
+}
+
+/// Drops a node whose socket refuses it, or whose holder was freed without the session's knowledge.
+/// One player does that for all. Runs scripts.
+pub(crate) fn drop_if_unsupported(session: &SessionHandle, change: &HolderChange) {
+    let Some(now) = change.now.first().filter(|now| now.node.is_none()) else {
+        return;
+    };
+    let is_freed = change.before.iter().any(|old| {
+        old.mount.holder == now.mount.holder
+            && old
+                .node
+                .as_ref()
+                .is_some_and(|node| !node.is_instance_valid() || node.is_queued_for_deletion())
+    });
+    let is_due = session.with(|state| {
+        let anchor = now.mount.holder.anchor;
+        let has_anchor = anchor == NodeId::ROOT || holders::root(state, anchor).is_some();
+        (now.is_filtered || is_freed && has_anchor) && tree::is_first_choice(state, change.id)
+    });
+    if is_due {
+        detach(session, change.id, Caller::Addon);
+    }
 }
 
 /// Shows and proposes the unsent requests of these nodes, after the values that a release of the

@@ -29,14 +29,15 @@ use crate::{
     },
     scene::{
         arrival,
+        attachments::dropping,
         attachments::{self, Moment},
         authored,
         binding::{self, BindingTime},
-        carried, departure,
+        departure,
         physics::PhysicsScene,
         reshape, returning, shift,
     },
-    send::{change_detection::ChangeDetector, offsets, positions::PositionPass, spawn},
+    send::{attach, change_detection::ChangeDetector, offsets, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
     tracker::openxr,
 };
@@ -96,7 +97,7 @@ impl EarlyFrame {
         let meter = CostMeter::start();
 
         let updates = session.as_shared_code(|| apply::run(session, budget, &mut self.reparents));
-        carried::run(session);
+        dropping::run(session);
         session.as_shared_code(|| messages::run(session, Some(budget)));
         session.with(SessionState::begin_frame);
         follow_world_root(session, features);
@@ -254,6 +255,7 @@ fn announce_holders(session: &SessionHandle, features: &Features) {
         if let Some(node) = session.with(|state| state.synced_node(change.id)) {
             node.emit("holder_changed", &[]);
         }
+        attach::drop_if_unsupported(session, change);
     }
 }
 

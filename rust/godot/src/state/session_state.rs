@@ -26,6 +26,7 @@ use synced_transport::clock as process_clock;
 use synced_world::Proposer;
 
 use super::{
+    AuthoredStage,
     diagnostics::{
         debug_log::DebugLog, frame_stats::FrameStats, link_meter::LinkMeter,
         reported::ReportedErrors,
@@ -381,7 +382,12 @@ impl SessionState {
             self.reported.remember_path(id, node.get_path().to_string());
         }
         self.end_streams(id);
-        let left = self.scene.remove(id);
+        let mut left = self.scene.remove(id);
+        // The instance may return, and nothing would know that its body was frozen for a stream.
+        if let Some(left) = &mut left {
+            left.unbind();
+            left.apply_authority(PlayerId::SERVER);
+        }
         if left.as_ref().is_some_and(|it| it.spawned_with().is_none()) {
             self.roots.mark_stale();
         }
@@ -680,7 +686,7 @@ impl SessionState {
 
     /// Ends the session. Returns the roots of the spawned scenes, which the caller must free. The
     /// scene's own nodes remain, under local control.
-    pub(crate) fn end_session(&mut self) -> Vec<Gd<Node>> {
+    pub(crate) fn end_session(&mut self, has_lost_host: bool) -> Vec<Gd<Node>> {
         for (id, node) in self.scene.iter() {
             if node.spawned_with().is_some() {
                 self.keep_last_owner(id);
@@ -696,8 +702,12 @@ impl SessionState {
             .filter_map(|(id, _)| self.directory.root(id))
             .chain(self.travelers.end_session())
             .collect();
-        self.attachments
-            .end_session(self.connection.me(), self.connection.is_implicit());
+        self.attachments.end_session(
+            self.connection.me(),
+            self.connection.is_implicit()
+                || has_lost_host
+                || self.authored.stage() == AuthoredStage::Orphaned,
+        );
         for node in self.scene.iter_mut() {
             node.unbind();
             node.apply_authority(PlayerId::SERVER);

@@ -7,7 +7,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::thresholds::{ATTACHMENT_WAIT_MAX, GRAB_STAMP_ERROR};
+use crate::thresholds::{APPROACH_TIME_MAX, ATTACHMENT_WAIT_MAX, GRAB_STAMP_ERROR};
 
 /// One game's state of what holds a node. All times are session times.
 ///
@@ -264,8 +264,14 @@ impl AttachmentState {
     }
 
     /// Updates what is shown, and returns whether that has changed. `is_shown` tells whether this
-    /// game has reached a time of another player.
-    pub fn advance(&mut self, me: PlayerId, is_shown: impl Fn(PlayerId, Micros) -> bool) -> bool {
+    /// game has reached a time of another player. A caught body that `is_flying` here gets time to
+    /// reach the hand.
+    pub fn advance(
+        &mut self,
+        me: PlayerId,
+        is_flying: bool,
+        is_shown: impl Fn(PlayerId, Micros) -> bool,
+    ) -> bool {
         if self.request.is_none() {
             match (self.grip, self.status(me)) {
                 (Some(_), GripStatus::Lost) => (self.grip, self.due) = (None, AT_ONCE),
@@ -274,8 +280,24 @@ impl AttachmentState {
                 _ => {}
             }
         }
-        let is_due = |&mut (player, at): &mut _| {
-            [me, PlayerId::SERVER].contains(&player)
+        // Only hands are shown late.
+        let is_timed = self
+            .shown
+            .as_ref()
+            .is_some_and(|held| held.mount.needs_owner())
+            || self
+                .confirmed
+                .as_ref()
+                .is_some_and(|held| held.mount.is_hand());
+        let wait = if is_flying {
+            APPROACH_TIME_MAX
+        } else {
+            Micros::ZERO
+        };
+        let is_due = |&mut (player, at): &mut (PlayerId, Micros)| {
+            let at = at + wait;
+            !is_timed
+                || [me, PlayerId::SERVER].contains(&player)
                 || is_shown(player, at)
                 || !is_shown(player, at.since(ATTACHMENT_WAIT_MAX))
         };
@@ -347,6 +369,11 @@ impl AttachmentState {
         self.request.is_some()
     }
 
+    /// Whether a change is waiting to be shown.
+    pub const fn is_due(&self) -> bool {
+        self.due.is_some()
+    }
+
     /// Whether the state can be forgotten.
     #[must_use]
     pub const fn is_idle(&self) -> bool {
@@ -384,7 +411,7 @@ mod tests {
 
     /// Returns the holding players on a screen that shows the others at a time in milliseconds.
     fn holders(state: &mut AttachmentState, ms: u64) -> Vec<PlayerId> {
-        state.advance(ME, |_, at| at <= Micros::from_millis(ms));
+        state.advance(ME, false, |_, at| at <= Micros::from_millis(ms));
         state
             .shown()
             .into_iter()

@@ -18,7 +18,8 @@ use crate::{
 impl Body {
     /// Applies the stream. Returns `false` if the body rests, and there is nothing to apply.
     pub(super) fn follow(&mut self, step: &mut Step<'_>) -> bool {
-        if self.follow_flight(step).is_some() {
+        self.detect_ride(step);
+        if self.ride_lead_s.is_none() && self.follow_flight(step).is_some() {
             return true;
         }
         let time_scale = step.tick.simulated.as_secs_f64() / step.tick.length.as_secs_f64();
@@ -42,6 +43,7 @@ impl Body {
                 self.sensed.mode = Mode::Frozen;
             }
             Some(BodyMotion::Simulated(remote)) => {
+                let remote = self.ride(remote, step);
                 let was_held = self.holder == Some(Holder::Stream);
                 let local = self.accept(&remote, step);
                 let offset = BodyOffset::between(&local, &remote);
@@ -53,6 +55,7 @@ impl Body {
                 }
             }
             Some(BodyMotion::Teleported(remote)) => {
+                let remote = self.ride(remote, step);
                 let local = self.accept(&remote, step);
                 self.jump_to(&remote, BodyOffset::between(&local, &remote), step);
             }

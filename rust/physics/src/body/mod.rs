@@ -8,6 +8,7 @@ mod flying;
 mod following;
 mod notices;
 mod resting;
+mod riding;
 mod sensing;
 mod simulating;
 mod states;
@@ -25,6 +26,7 @@ use self::{
     states::{Holder, Motion},
 };
 use crate::{
+    attachments::Role,
     contacts::{Action, ImpactMeter, LocalPushes},
     correction::{BodyCorrection, BodyOffset},
     engine::{Command, EngineBody, Mode, Velocities, speed},
@@ -75,7 +77,7 @@ pub enum BodyEvent {
     Requested,
     /// A local hand has taken and frozen the body.
     Taken,
-    /// An attachment places the body, until [`Body::unseat`] is called.
+    /// An attachment places the body, until [`Body::change_role`] ends that.
     Seated,
     /// This player has teleported the body.
     Teleported,
@@ -120,6 +122,8 @@ pub struct Body {
     notices: Notices,
     received: ReceivedMotion,
     correction: BodyCorrection,
+    /// How far a vehicle on this screen is ahead of the one in the mover's stream, in seconds.
+    ride_lead_s: Option<f32>,
     rest: RestDetector,
     priority: SendPriority,
     /// The body's last teleport since this player began to simulate it.
@@ -183,6 +187,7 @@ impl Body {
             notices: Notices::default(),
             received: ReceivedMotion::default(),
             correction: BodyCorrection::default(),
+            ride_lead_s: None,
             rest: RestDetector::default(),
             priority: SendPriority::default(),
             mark: TeleportMark::default(),
@@ -261,8 +266,24 @@ impl Body {
         }
     }
 
+    /// Undoes what the first role has done to the body and the second does not. `is_requested`
+    /// tells whether an undecided request of this player causes the change.
+    pub fn change_role(
+        &mut self,
+        [before, now]: [Role; 2],
+        is_requested: bool,
+        mover: Mover,
+        engine: &mut dyn EngineBody,
+    ) {
+        if before.is_seated && !now.is_seated {
+            self.unseat(if is_requested { Mover::Me } else { mover }, engine);
+        } else if before.is_placed && !now.is_placed {
+            self.let_go(mover, engine);
+        }
+    }
+
     /// Ends [`BodyEvent::Seated`]. The body stays where it is until its mover's stream begins.
-    pub fn unseat(&mut self, mover: Mover, engine: &mut dyn EngineBody) {
+    fn unseat(&mut self, mover: Mover, engine: &mut dyn EngineBody) {
         let is_followed = matches!(mover, Mover::Owner(_) | Mover::Simulator(_));
         engine.execute(if is_followed {
             Command::Freeze
@@ -335,6 +356,7 @@ impl Body {
         }
         let has_new_sender = former.sender() != mover.sender();
         if has_new_sender {
+            self.ride_lead_s = None;
             self.correction.clear();
             self.pushes.forget_stream();
         }

@@ -56,6 +56,14 @@ impl Surroundings {
         self.anchors.iter().any(|anchor| anchor.escorts(state))
     }
 
+    /// The lasting velocity of a player, in m/s.
+    pub(crate) fn drift_of(&self, player: PlayerId) -> Vec3 {
+        self.anchors
+            .iter()
+            .find(|anchor| anchor.player == player)
+            .map_or(Vec3::ZERO, |anchor| anchor.drift)
+    }
+
     pub(crate) const fn allows_flights(&self) -> bool {
         self.fast_bodies <= FAST_BODIES_MAX && !self.anchors.is_empty()
     }

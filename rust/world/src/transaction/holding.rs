@@ -7,7 +7,7 @@ use synced_protocol::{
     view::Sight,
 };
 
-use super::{TransactionExecutor, let_go};
+use super::TransactionExecutor;
 use crate::{attachments, effect::Effect, node::Node, permissions::not_owner};
 
 impl TransactionExecutor<'_> {
@@ -142,7 +142,7 @@ impl TransactionExecutor<'_> {
             Some(held) if player == PlayerId::SERVER && !held.mount.is_hand() => {
                 attachments::set(self.tree, node, None, self.effects)
             }
-            _ => let_go(self.tree, node, player, self.effects),
+            _ => attachments::let_go(self.tree, node, player, self.effects),
         }
     }
 

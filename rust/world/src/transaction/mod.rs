@@ -347,7 +347,7 @@ impl<'a> TransactionExecutor<'a> {
         };
         let is_accepted = target.owner() == to && !target.is_gift();
         let is_gift = is_gift_from(self.proposer.player, to) && !is_accepted;
-        change_owner(self.tree, node, to, is_gift, self.effects)?;
+        attachments::change_owner(self.tree, node, to, is_gift, self.effects)?;
         change_simulator(self.tree, node, simulator, self.effects)
     }
 
@@ -491,62 +491,6 @@ pub(crate) fn check_call(
     arguments
         .iter()
         .try_for_each(|argument| encode_value(argument, tree.scratch()).map(drop))
-}
-
-/// Changes the owner of a node. Emits no effect if the owner and its consent are unchanged.
-pub(crate) fn change_owner(
-    tree: &mut Tree,
-    node: NodeId,
-    to: PlayerId,
-    is_gift: bool,
-    effects: &mut Vec<Effect>,
-) -> Result<(), Rejection> {
-    let (from, was_gift) = tree.set_owner(node, to, is_gift)?;
-    if from != to {
-        effects.push(Effect::OwnerChanged {
-            node,
-            from,
-            to,
-            is_gift,
-        });
-        if let Some(held) = tree
-            .get(node)?
-            .attachment()
-            .filter(|held| held.mount.needs_owner())
-        {
-            let left = held.without(from).filter(|left| left.hand_of(to).is_some());
-            attachments::set(tree, node, left, effects)?;
-        }
-    } else if was_gift != is_gift {
-        effects.push(Effect::ConsentChanged {
-            node,
-            owner: to,
-            is_gift,
-        });
-    }
-    Ok(())
-}
-
-/// Takes a player's hand off a node. A partner who remains becomes the owner.
-pub(crate) fn let_go(
-    tree: &mut Tree,
-    node: NodeId,
-    player: PlayerId,
-    effects: &mut Vec<Effect>,
-) -> Result<(), Rejection> {
-    let known = tree.get(node)?;
-    let Some(held) = known
-        .attachment()
-        .filter(|held| held.hand_of(player).is_some())
-    else {
-        return Ok(());
-    };
-    match held.without(player) {
-        Some(left) if left.mount.player != known.owner() => {
-            change_owner(tree, node, left.mount.player, false, effects)
-        }
-        left => attachments::set(tree, node, left, effects),
-    }
 }
 
 /// Changes the simulator of a body. Emits no effect if the simulator is unchanged, or if the body

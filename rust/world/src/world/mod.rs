@@ -30,6 +30,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    attachments,
     despawn::{Fate, Tombstones, despawn},
     effect::{ApplyOutcome, Effect},
     intents::Intents,
@@ -443,7 +444,7 @@ impl World {
             node.attachment()
                 .is_some_and(|held| held.hand_of(id).is_some())
         }) {
-            transaction::let_go(&mut self.tree, node, id, effects)?;
+            attachments::let_go(&mut self.tree, node, id, effects)?;
         }
         let goes_with_owner =
             |node: &Node| node.goes_with(id) && (player.hosts || !is_protected(node));
@@ -469,7 +470,7 @@ impl World {
                     )?;
                 }
                 Some(false) => {
-                    transaction::change_owner(
+                    attachments::change_owner(
                         &mut self.tree,
                         node,
                         PlayerId::SERVER,

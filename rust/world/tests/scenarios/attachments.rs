@@ -3,7 +3,7 @@
 use synced_protocol::{
     attachment::{
         Attachment,
-        HolderKind::{Hand, Node, Socket},
+        HolderKind::{Hand, Node, Rack, Socket},
         MAX_ATTACHMENT_DEPTH, Mount,
     },
     id::{NodeId, PlayerId},
@@ -125,6 +125,32 @@ fn a_thing_is_handed_over_but_not_stolen() {
 }
 
 #[test]
+fn a_partner_keeps_a_thing_whose_first_hand_is_despawned() {
+    let (mut session, [plank]) = with_things();
+    let [first, second] = [A, B].map(|player| make(&mut session, player, 1, THING));
+    session.must(A, share(plank, first, A, SERVER));
+    session.must(B, share(plank, second, B, A));
+    session.must(A, despawn(first));
+    assert_eq!(
+        (holder(&session, plank), session.owner(plank)),
+        (Some(second), B)
+    );
+}
+
+#[test]
+fn a_rack_in_another_players_hand_takes_several_things() {
+    let (mut session, [rifle, scope, lamp]) = with_things();
+    session.must(A, grab(rifle, A));
+    for thing in [scope, lamp] {
+        session.must(B, attach(thing, rifle, Rack, B));
+    }
+    assert_eq!(
+        [scope, lamp].map(|thing| holder(&session, thing)),
+        [Some(rifle); 2]
+    );
+}
+
+#[test]
 fn only_a_socket_on_a_thing_is_open_to_other_players() {
     let (mut session, [plate, egg]) = with_things();
     let personal = Policy {
@@ -133,7 +159,12 @@ fn only_a_socket_on_a_thing_is_open_to_other_players() {
     };
     let [driver, passenger] = [A, B].map(|player| make(&mut session, player, 1, personal));
     session.must(A, grab(plate, A));
-    for (node, kind) in [(driver, Hand), (driver, Socket), (plate, Node)] {
+    for (node, kind) in [
+        (driver, Hand),
+        (driver, Socket),
+        (driver, Rack),
+        (plate, Node),
+    ] {
         assert_eq!(
             session.propose(B, attach(egg, node, kind, B)),
             Err(Rejection::NotOwner { node, owner: A })

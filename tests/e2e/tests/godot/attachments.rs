@@ -50,3 +50,8 @@ fn a_passengers_things_and_their_colliders_stay_in_the_hand() -> Outcome {
 fn things_travel_with_their_contents_and_are_never_doubled() -> Outcome {
     play("travel")
 }
+
+#[test]
+fn a_hold_can_end_with_a_tap_a_lost_holder_or_a_door() -> Outcome {
+    play("endings")
+}

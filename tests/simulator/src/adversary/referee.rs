@@ -359,7 +359,7 @@ impl Actor {
             let may_take = self.has(old.policy().write) && (joins || self.may_own(old));
             let anchor = mount.holder.anchor;
             let is_burden = before.node(anchor).is_some_and(|holder| {
-                let is_open = mount.kind == HolderKind::Socket
+                let is_open = matches!(mount.kind, HolderKind::Socket | HolderKind::Rack)
                     && holder.policy().on_owner_left != OnOwnerLeft::Despawn;
                 holder.owner() != PlayerId::SERVER
                     && !self.may_own(holder)

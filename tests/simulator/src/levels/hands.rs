@@ -182,7 +182,7 @@ impl Thing {
     }
 
     fn submit(&mut self, node: NodeId, me: PlayerId, outbox: &mut Outbox) {
-        self.state.advance(me, |_, _| true);
+        self.state.advance(me, false, |_, _| true);
         if let Some(outgoing) = self.state.outgoing(node, me) {
             self.state.sent(outbox.push(outgoing.transaction));
             if outgoing.releases {

@@ -26,7 +26,13 @@ impl SyncedGrab {
     /// [signal grab_denied] is emitted. The node must be within 4 m of the hand.
     #[func(gd_self)]
     fn grab(this: Gd<Self>, hand: Gd<SyncedNode>) -> bool {
-        let begun = if hand.is_instance_valid() {
+        let id = this.bind().id();
+        let is_locked = |id| {
+            context::session().with(|state| context::features().sockets.borrow().locks(state, id))
+        };
+        let begun = if id.is_some_and(is_locked) {
+            Ok(false)
+        } else if hand.is_instance_valid() {
             let (handle, hand) = (handles::grab(&this), handles::node(&hand));
             grab::begin(
                 &context::session(),

@@ -176,15 +176,19 @@ impl Grabs {
             if !grab.is_instance_valid() || !synced.is_instance_valid() {
                 continue;
             }
+            let id = synced.class().id().unwrap_or(NodeId::ROOT);
+            let is_refused = state.attachments.is_refused(id);
             let update = match OwnershipStatus::of(state, &synced) {
-                OwnershipStatus::Requested => {
+                OwnershipStatus::Unknown => continue,
+                OwnershipStatus::Theirs(owner) if is_refused => HoldUpdate::Deny(grab, owner),
+                OwnershipStatus::Free if is_refused => HoldUpdate::Deny(grab, PlayerId::SERVER),
+                OwnershipStatus::Requested | OwnershipStatus::Theirs(_)
+                    if state.proposals.has_node(id) =>
+                {
                     self.unanswered.push((grab, synced));
                     continue;
                 }
-                OwnershipStatus::Theirs(owner) => HoldUpdate::Deny(grab, owner),
-                OwnershipStatus::Free => HoldUpdate::Deny(grab, PlayerId::SERVER),
-                OwnershipStatus::Mine | OwnershipStatus::GivenAway => HoldUpdate::Confirm(grab),
-                OwnershipStatus::Unknown => continue,
+                _ => HoldUpdate::Confirm(grab),
             };
             updates.push(update);
         }

@@ -1,10 +1,11 @@
 //! One of the hands that hold a node.
 
-use godot::{classes::Node3D, prelude::*};
+use godot::{classes::Engine, classes::Node3D, prelude::*};
 use synced_protocol::{attachment::MAX_REACH_M, time::Micros};
 
 use super::motion_history::MotionHistory;
 use crate::{
+    engine::raw::tick_length,
     engine::{math, pose, space},
     features::jumps::Jumps,
     state::{NodeHandle, SessionState},
@@ -142,7 +143,8 @@ impl HoldingHand {
         let to_shared = space::root::pose().spatial.inverse();
         let [hand, parent] =
             [self.transform(), self.parent_transform()].map(|it| to_shared.transform(it));
-        self.history.record(now, &hand);
-        self.parent_history.record(now, &parent);
+        let simulated = Micros(Engine::singleton().get_physics_frames() * tick_length().0);
+        self.history.record(now, simulated, &hand);
+        self.parent_history.record(now, simulated, &parent);
     }
 }

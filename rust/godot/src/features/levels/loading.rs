@@ -7,13 +7,10 @@ use godot::{
 };
 
 use crate::{
-    engine::{hierarchy, level_list},
+    engine::{background_load, hierarchy, level_list},
     scene::levels,
     state::SessionHandle,
 };
-
-/// `ResourceLoader.THREAD_LOAD_IN_PROGRESS`. The bindings lack loading in the background.
-const IN_PROGRESS: i64 = 1;
 
 /// Loads one level at a time in the background, so that a headset keeps drawing.
 #[derive(Debug, Default)]
@@ -26,10 +23,11 @@ pub(super) struct LevelLoading {
 
 impl LevelLoading {
     pub(super) fn run(&mut self, session: &SessionHandle) {
-        let is_done =
-            |file: &str| call("load_threaded_get_status", file) != IN_PROGRESS.to_variant();
-        if let Some((file, order)) = self.pending.take_if(|(file, _)| is_done(file)) {
-            self.loaded = call("load_threaded_get", &file).try_to().ok();
+        if let Some((file, order)) = self
+            .pending
+            .take_if(|(file, _)| background_load::is_done(file))
+        {
+            self.loaded = background_load::finish(&file);
             let opens = |scene| open(session, &file, scene);
             if order == current_order(session) && !self.loaded.as_ref().is_some_and(opens) {
                 let advice = "cannot be loaded. See the errors above";
@@ -53,7 +51,7 @@ impl LevelLoading {
             );
             return fail(session, wanted, "level_missing", &advice);
         };
-        call("load_threaded_request", &file);
+        background_load::begin(&file);
         self.pending = Some((file, current_order(session)));
     }
 }
@@ -63,10 +61,6 @@ fn current_order(session: &SessionHandle) -> (u64, u32) {
         let number = state.levels.destination().number;
         (state.connection.session_number(), number)
     })
-}
-
-fn call(method: &str, file: &str) -> Variant {
-    ResourceLoader::singleton().call(method, &[file.to_variant()])
 }
 
 /// Returns whether the level is being opened.

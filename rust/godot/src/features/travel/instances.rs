@@ -5,7 +5,7 @@ use synced_protocol::id::NodeId;
 
 use super::search::LevelSearch;
 use crate::{
-    engine::hierarchy::{self, path_from_root},
+    engine::hierarchy::path_from_root,
     scene::{returning, travel, tree},
     state::{SessionHandle, SessionState},
 };
@@ -95,8 +95,7 @@ fn decide(state: &mut SessionState, id: NodeId) -> Option<Action> {
             && !state.roots.is_root(&root))
         .then_some(Action::Park(root));
     }
-    let Some(parent) = tree::resolve_parent(state, &known.spawn().parent, &hierarchy::tree_root()?)
-    else {
+    let Some(parent) = tree::replicated_parent(state, id) else {
         let has_stayed =
             !state.replicated.displaced().contains(&id) && travel::carrier(state, id).is_none();
         return has_stayed

@@ -2,18 +2,18 @@
 
 use godot::prelude::*;
 use synced_physics::GripStatus;
-use synced_protocol::{id::NodeId, mutation::ParentRef, time::Micros};
+use synced_protocol::{id::NodeId, mutation::ParentRef};
 use synced_transport::clock;
 
 use crate::{
-    engine::hierarchy,
+    engine::{hierarchy, viewpoint},
     scene::{attachments::holders, instance::SyncedParts, travel, tree},
     send::attach::{self, Caller, Target},
     state::{Journey, Origin, SessionHandle, SessionState, Stage},
 };
 
-/// How long a node waits for its holder. It is then released, so that other players can take it.
-const HOLDER_TIME_MAX: Micros = Micros::from_secs(5);
+/// Where a node without a holder is dropped, relative to the head, in meters.
+const DROP_OFFSET: Vector3 = Vector3::new(0.0, -0.3, -0.4);
 
 /// Runs once per frame. The feature that has held a node takes it back once it has arrived.
 pub(crate) fn advance(session: &SessionHandle) {
@@ -34,6 +34,10 @@ pub(crate) fn advance(session: &SessionHandle) {
             stage => session.with(|state| (!proceed(state, id, stage, None)).then_some(id)),
         };
         if let Some(now) = end {
+            if matches!(journey.stage, Stage::Arrived(..)) {
+                bring_to_player(session, now);
+            }
+
             session.with(|state| {
                 state.travelers.finish(id);
                 state.inherit(now);
@@ -44,8 +48,14 @@ pub(crate) fn advance(session: &SessionHandle) {
     }
 }
 
-pub(super) fn arrived(id: NodeId) -> Stage {
-    Stage::Arrived(id, clock::now() + HOLDER_TIME_MAX)
+/// Moves a node that has found no holder. Its pose is still one of the former level.
+fn bring_to_player(session: &SessionHandle, id: NodeId) {
+    let root = session.with(|state| {
+        holders::root(state, id).filter(|_| state.replicated.is_owned_by(id, state.connection.me()))
+    });
+    if let Some((mut root, head)) = root.zip(viewpoint::head(None)) {
+        root.set_global_position(head.to_global(DROP_OFFSET));
+    }
 }
 
 /// Returns `false` if the node was lost to a restart, to another player or to the rules.
@@ -58,7 +68,9 @@ fn proceed(
     if state.attachments.status(id, state.connection.me()) == GripStatus::Lost {
         return false;
     }
-    if let Some(parent) = destination {
+    if let Some(parent) = destination
+        && let Some(place) = travel::origin(state, &parent)
+    {
         // An anchor could end with the level's round, or fail to be declared.
         let path = state.roots.to_session(&hierarchy::path_from_root(&parent));
         travel::reparent(
@@ -69,7 +81,7 @@ fn proceed(
                 path,
             },
         );
-        state.travelers.advance(id, Stage::Entering);
+        state.travelers.advance(id, Stage::Entering(place.into()));
     }
     if state.proposals.has_node(id) {
         return true;
@@ -84,15 +96,10 @@ fn proceed(
             .alive(id)
             .is_some_and(|node| node.binding().is_some())
     {
-        state.travelers.advance(id, arrived(id));
+        state.travelers.advance(id, travel::arrived(id));
         return true;
     }
-    match stage {
-        Stage::InTransit(_) => is_in_transit,
-        // The player may have left the new level again.
-        Stage::Entering if !is_in_transit && travel::is_elsewhere(state, id) => false,
-        _ => !is_in_transit,
-    }
+    is_in_transit == matches!(stage, Stage::InTransit(_))
 }
 
 /// Returns the player's new level, or the part of the same level that has replaced the node's.

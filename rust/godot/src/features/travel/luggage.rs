@@ -2,7 +2,6 @@
 
 use synced_protocol::id::{NodeId, PlayerId};
 
-use super::journeys;
 use crate::{
     scene::travel,
     state::{SessionState, Stage},
@@ -34,6 +33,10 @@ impl Luggage {
                         && state.myself().may_come_to_write(node.spawn().policy)
             });
             is_free
+                && !state
+                    .directory
+                    .root(id)
+                    .is_some_and(|root| travel::must_stay(&root))
                 && state
                     .spawner_of(id)
                     .is_some_and(|spawner| spawner.class().assigned_id().is_none())
@@ -101,7 +104,7 @@ impl Luggage {
                 None if journey.key.is_none() && !journey.attachment.mount.is_hand() => continue,
                 None => {}
             }
-            journey.stage = journeys::arrived(now);
+            journey.stage = travel::arrived(now);
             state.travelers.begin(id, journey);
         }
     }

@@ -4,20 +4,17 @@
 
 use std::collections::BTreeSet;
 
-use godot::{classes::ResourceLoader, prelude::*};
+use godot::prelude::*;
 use synced_protocol::{
     id::{NodeId, SpawnerId},
     whereabouts::SceneKey,
 };
 
 use crate::{
-    engine::level_list,
+    engine::{background_load, level_list},
     scene::report,
     state::{SessionHandle, SessionState},
 };
-
-/// `ResourceLoader.THREAD_LOAD_IN_PROGRESS`.
-const IN_PROGRESS: i64 = 1;
 
 /// Loads one file at a time, on another thread.
 #[derive(Debug, Default)]
@@ -40,12 +37,8 @@ impl LevelSearch {
 
     /// Runs the initializers of scripts.
     pub(super) fn run(&mut self, session: &SessionHandle) {
-        let call =
-            |method: &str, file: &str| ResourceLoader::singleton().call(method, vslice![file]);
-        if let Some(file) = self
-            .loading
-            .take_if(|file| call("load_threaded_get_status", file) != IN_PROGRESS.to_variant())
-            && let Ok(scene) = call("load_threaded_get", &file).try_to()
+        if let Some(file) = self.loading.take_if(|file| background_load::is_done(file))
+            && let Some(scene) = background_load::finish(&file)
         {
             self.examine(session, &scene);
         }
@@ -54,7 +47,7 @@ impl LevelSearch {
         }
         self.loading = self.files.pop().filter(|_| !self.wanted.is_empty());
         if let Some(file) = &self.loading {
-            call("load_threaded_request", file);
+            background_load::begin(file);
             return;
         }
         for id in std::mem::replace(&mut self.wanted, std::mem::take(&mut self.queued)) {

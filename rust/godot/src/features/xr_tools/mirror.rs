@@ -40,7 +40,8 @@ pub(super) fn run(
     let is_for_tools = |holder: &Holder| match holder.mount.kind {
         HolderKind::Hand => !holder.is_own,
         HolderKind::Socket => holder.frame().is_some_and(snap_zones::is_zone),
-        HolderKind::Node => holder.frame().is_some_and(snap_zones::is_snap_path),
+        HolderKind::Rack => holder.frame().is_some(),
+        HolderKind::Node => false,
     };
     let wanted = session.with(|state| {
         state
@@ -56,8 +57,8 @@ pub(super) fn run(
             .as_ref()
             .is_some_and(|wanted| match wanted.mount.kind {
                 HolderKind::Hand => Companion::REMOTE_HAND.get(node).as_ref() == Some(&present),
-                HolderKind::Socket => wanted.frame() == Some(&present),
-                HolderKind::Node => wanted.frame() == snap_zones::path_of(&present).as_ref(),
+                HolderKind::Socket | HolderKind::Node => wanted.frame() == Some(&present),
+                HolderKind::Rack => wanted.frame() == snap_zones::path_of(&present).as_ref(),
             });
         if is_right || wanted.is_none() && reclaim(session, id, node, &present) {
             return None;
@@ -70,8 +71,8 @@ pub(super) fn run(
             Companion::REMOTE_HAND.add_to(&node.clone().upcast());
             Companion::REMOTE_HAND.get(node)?
         }
-        HolderKind::Socket => wanted.frame()?.clone(),
-        HolderKind::Node => snap_zones::add_to_path(&wanted, node)?,
+        HolderKind::Socket | HolderKind::Node => wanted.frame()?.clone(),
+        HolderKind::Rack => snap_zones::add_to_path(&wanted, node)?,
     };
     let transform = node.is_instance_valid().then(|| node.get_transform())?;
     pick_up(session, tools, node, &holder);

@@ -7,6 +7,7 @@ mod carrier;
 
 mod classes;
 mod companions;
+mod duplicates;
 mod handles;
 mod hands;
 mod levers;
@@ -19,6 +20,7 @@ mod rig_shift;
 mod script;
 mod share;
 mod snap_zones;
+mod traveling;
 
 pub(crate) use classes::warning;
 pub(crate) use handles::{XrToolsClass, XrToolsHandle};

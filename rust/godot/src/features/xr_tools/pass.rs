@@ -3,7 +3,7 @@
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
-use super::{carrier, levers, mirror, pickables, registry::XrTools, script};
+use super::{carrier, levers, mirror, pickables, registry::XrTools, script, traveling};
 use crate::{
     features::{jumps::Jumps, sockets::Sockets},
     scene::report,
@@ -56,7 +56,7 @@ impl XrToolsPass {
 
         self.watch_hands(session, tools);
         spawn_hands(session, tools);
-        pickables::take_back(session, tools);
+        traveling::take_back(session, tools);
         while let Some((id, is_pressed)) = session.with(|state| state.attachments.next_action()) {
             mirror::act(session, tools, id, is_pressed);
         }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
-use super::script;
+use super::{classes::ancestor, script};
 use crate::state::NodeHandle;
 
 /// A pickable in the scene. Its nodes may have been freed, and only an `Rc` can be cloned then.
@@ -32,6 +32,8 @@ pub(super) enum Stage {
     Held(OwnHolder),
     /// It was dropped in this frame. A snap zone can still take it at the end of the frame.
     Dropped(u64),
+    /// The game has built it in place of a pickable that has traveled, so it is about to be freed.
+    Duplicate,
 }
 
 /// One of this player's holders, in a form that outlasts a level.
@@ -43,6 +45,35 @@ pub(super) struct OwnHolder {
     pub path: Option<NodePath>,
     /// The scene file and the script of the held pickable.
     pub kind: (GString, Option<InstanceId>),
+}
+
+impl OwnHolder {
+    pub(super) fn new(held: NodeId, pickable: &Gd<Node3D>, holder: Gd<Node3D>) -> Self {
+        Self {
+            held,
+            path: path_in_rig(&holder),
+            node: holder.into(),
+            kind: (
+                pickable.get_scene_file_path(),
+                pickable.get_script().map(|script| script.instance_id()),
+            ),
+        }
+    }
+
+    /// Whether a node is this holder, or has its place in another level's rig.
+    pub(super) fn is_at(&self, node: &Gd<Node3D>) -> bool {
+        self.node.instance_id_unchecked() == node.instance_id()
+            || self.path.is_some() && self.path == path_in_rig(node)
+    }
+}
+
+fn path_in_rig(holder: &Gd<Node3D>) -> Option<NodePath> {
+    Some(
+        ancestor(&holder.clone().upcast(), |above| {
+            above.is_class("XROrigin3D")
+        })?
+        .get_path_to(holder),
+    )
 }
 
 impl Pickable {

@@ -11,8 +11,8 @@ use synced_protocol::{
 };
 
 use super::{
-    classes::ancestor,
     companions::Companion,
+    duplicates,
     hands::controller_of,
     levers, mirror,
     pickable::{OwnHolder, Pickable, Stage},
@@ -34,7 +34,11 @@ pub(super) fn picked_up(
     node: &Gd<Node3D>,
 ) -> Option<()> {
     let pickable = tools.borrow().acted_on(node)?;
-    let (id, by) = (pickable.id()?, pickable.holder()?);
+    let by = pickable
+        .holder()
+        .filter(|by| !duplicates::refuse(session, tools, &pickable, by))?;
+    let id = pickable.id()?;
+    tools.with(|tools| tools.traveling().retain(|old| old.held != id));
     session.with(|state| state.attachments.set_dropped(id, false));
     let target = snap_zones::is_zone(&by).then(|| snap_zones::target(node, &by));
     if let Some(target) = target.filter(|target| {
@@ -44,7 +48,15 @@ pub(super) fn picked_up(
                 .is_some()
     }) {
         if matches!(pickable.stage, Stage::New { .. }) {
-            tools.with(|tools| tools.set_initial_zone(node.instance_id(), by));
+            // A zone also takes a pickable that the session has just placed there.
+            if session.with(|state| state.attachments.mounted(id).is_none())
+                || !script::get(&by, "initial_object")
+                    .try_to::<NodePath>()
+                    .unwrap_or_default()
+                    .is_empty()
+            {
+                tools.with(|tools| tools.set_initial_zone(node.instance_id(), by));
+            }
             return None;
         }
         tools.with(|tools| tools.set_stage(node, Stage::Mirrored));
@@ -52,46 +64,14 @@ pub(super) fn picked_up(
             .ok()
             .map(drop);
     }
-    let holder = OwnHolder {
-        held: id,
-        path: path_in_rig(&by),
-        node: by.into(),
-        kind: (
-            node.get_scene_file_path(),
-            node.get_script().map(|script| script.instance_id()),
-        ),
-    };
+    let holder = OwnHolder::new(id, node, by);
     tools.with(|tools| tools.set_stage(node, Stage::Held(holder.clone())));
     if pickable.is_handle {
         levers::grabbed(session, &pickable);
-    } else if !is_copy(tools, &pickable, &holder)
-        && session.with(|state| attach::keeper(state, id)).is_none()
-    {
+    } else if session.with(|state| attach::keeper(state, id)).is_none() {
         hold(session, tools, &pickable, &holder);
     }
     Some(())
-}
-
-fn path_in_rig(holder: &Gd<Node3D>) -> Option<NodePath> {
-    Some(
-        ancestor(&holder.clone().upcast(), |above| {
-            above.is_class("XROrigin3D")
-        })?
-        .get_path_to(holder),
-    )
-}
-
-/// Whether a game has built a pickable again for a holder whose own is still on its way.
-fn is_copy(tools: &Shared<XrTools>, pickable: &Pickable, holder: &OwnHolder) -> bool {
-    let is_same = |other: &OwnHolder| {
-        let is_same_holder = other.node.instance_id_unchecked()
-            == holder.node.instance_id_unchecked()
-            || other.path.is_some() && other.path == holder.path;
-        is_same_holder && other.kind == holder.kind && other.held != holder.held
-    };
-    pickable.node.get_owner().is_none()
-        && holder.held.is_derived()
-        && tools.with(|tools| tools.traveling().iter().any(is_same))
 }
 
 fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, holder: &OwnHolder) {
@@ -218,6 +198,7 @@ pub(super) fn follow(
     let is_created = |id| session.with(|state| state.attachments.is_created(id));
     match (&pickable.stage, pickable.id()) {
         (Stage::Held(holder), _) => return keep_holding(session, tools, pickable, holder),
+        (Stage::Duplicate, _) => duplicates::free(session, tools, pickable),
         (Stage::Mirrored, None) => {}
         (_, None) => set_stage(Stage::Mirrored),
         (&Stage::Dropped(frame), _) if frame == now => return true,
@@ -327,7 +308,7 @@ fn keep_holding(
         }
         _ if is_traveling => tools.with(|tools| tools.traveling().push(holder.clone())),
         None => attach::let_go(session, id, true),
-        Some(_) if is_copy(tools, pickable, holder) => Gd::clone(&pickable.node).queue_free(),
+        Some(by) if duplicates::refuse(session, tools, pickable, &by) => return true,
         Some(_) if has_successor || pickable.node.is_queued_for_deletion() => {}
         // The hands that others see have ended, with a session or a level.
         Some(_) if is_own && holder.node.is_instance_valid() => {
@@ -339,49 +320,6 @@ fn keep_holding(
     tools.with(|tools| tools.set_stage(&pickable.node, Stage::Mirrored));
     mirror::drop(session, tools, &pickable.node);
     false
-}
-
-/// Gives the pickables that have arrived in a level or a room back to their holders.
-pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>) {
-    let waiting = session.with(|state| {
-        tools.with(|tools| {
-            tools
-                .traveling()
-                .retain(|holder| state.travelers.journey(holder.held).is_some());
-            tools.traveling().clone()
-        })
-    });
-    for old in waiting {
-        let is_here = |node: &Gd<Node3D>| node.is_instance_valid() && node.is_inside_tree();
-        let is_successor = |node: &Gd<Node3D>| {
-            is_here(node) && old.path.is_some() && path_in_rig(node) == old.path
-        };
-        let successor = || {
-            tools.with(|tools| {
-                tools
-                    .carriers()
-                    .filter_map(|carrier| carrier.node().clone().try_cast().ok())
-                    .find(is_successor)
-            })
-        };
-        let root = session.with(|state| holders::root(state, state.travelers.arrived(old.held)?));
-        if let Some((mut root, holder)) = root.and_then(|root| {
-            Some((
-                root,
-                is_here(&old.node)
-                    .then(|| Gd::clone(&old.node))
-                    .or_else(successor)?,
-            ))
-        }) {
-            root.set_global_position(holder.get_global_position());
-            mirror::drop(session, tools, &root);
-            mirror::pick_up(session, tools, &root, &holder);
-            tools.with(|tools| tools.traveling().retain(|other| other.held != old.held));
-            if picked_up(session, tools, &root).is_some() {
-                session.with(|state| state.travelers.finish(old.held));
-            }
-        }
-    }
 }
 
 /// Lets an empty hand take hold of a pickable in another player's hand, once it `has_closed`.

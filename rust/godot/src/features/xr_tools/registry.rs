@@ -20,7 +20,8 @@ pub(crate) struct XrTools {
     pickables: HashMap<InstanceId, Pickable>,
     /// The pickable whose signals come from the session at the moment, and not from this player.
     mirrored: Option<InstanceId>,
-    /// The holders whose pickables are on their way to another level or room.
+    /// The holders whose pickables are on their way to another level or room, or have not been
+    /// put down since.
     traveling: Vec<OwnHolder>,
     /// The hands, snap zones and player bodies whose signals are connected.
     connected: HashSet<InstanceId>,

@@ -28,7 +28,7 @@ pub(super) fn destination(pickable: &Gd<Node3D>, holder: &Gd<Node3D>) -> Transfo
 pub(super) fn target(pickable: &Gd<Node3D>, zone: &Gd<Node3D>) -> Target {
     let (holder, kind) = path_of(zone).map_or_else(
         || (zone.clone(), HolderKind::Socket),
-        |path| (path, HolderKind::Node),
+        |path| (path, HolderKind::Rack),
     );
     let offset = holders::pose(&holder).inverse() * math::pose(destination(pickable, zone));
     Target {
@@ -41,14 +41,7 @@ pub(super) fn target(pickable: &Gd<Node3D>, zone: &Gd<Node3D>) -> Target {
 
 /// Returns the `Path3D` of the snap path that has created a zone.
 pub(super) fn path_of(zone: &Gd<Node3D>) -> Option<Gd<Node3D>> {
-    zone.get_parent()?.try_cast().ok().filter(is_snap_path)
-}
-
-pub(super) fn is_snap_path(node: &Gd<Node3D>) -> bool {
-    node.is_class("Path3D")
-        && node
-            .get_parent()
-            .is_some_and(|parent| parent.has_method("_make_temp_zone"))
+    zone.get_parent()?.try_cast().ok().filter(holders::is_rack)
 }
 
 /// Does what a snap path does for a dropped pickable, except for choosing the position.

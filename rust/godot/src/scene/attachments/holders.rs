@@ -90,10 +90,10 @@ pub(super) fn resolve(
         .ok()?;
     let is_valid = match mount.kind {
         HolderKind::Hand => mount.holder.path.is_empty(),
-        kind => {
-            reference(state, &holder)? == mount.holder
-                && (kind == HolderKind::Node || is_socket_for(&holder, root))
-        }
+        _ if reference(state, &holder)? != mount.holder => false,
+        HolderKind::Socket => holder.is_class("SyncedSocket") || is_socket_for(&holder, root),
+        HolderKind::Rack => is_rack(&holder),
+        HolderKind::Node => true,
     };
     (is_valid && holder.is_inside_tree() && holder != *root && !root.is_ancestor_of(&holder))
         .then_some(holder)
@@ -114,6 +114,14 @@ pub(crate) fn is_socket_for(holder: &Gd<Node3D>, thing: &Gd<Node3D>) -> bool {
             .as_slice()
             .iter()
             .any(|group| thing.is_in_group(&StringName::from(group)))
+}
+
+/// Whether a node is the `Path3D` of an XR Tools snap path.
+pub(crate) fn is_rack(node: &Gd<Node3D>) -> bool {
+    node.is_class("Path3D")
+        && node
+            .get_parent()
+            .is_some_and(|parent| parent.has_method("_make_temp_zone"))
 }
 
 /// Returns the player for whom a holder stands, such as the owner of an avatar.

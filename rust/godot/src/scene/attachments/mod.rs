@@ -1,9 +1,11 @@
 //! Applies attachments to the scene. `synced_physics` decides which ones this game shows.
 
+pub(crate) mod dropping;
 pub(crate) mod holders;
 mod mounting;
 mod placement;
 mod requests;
+pub(crate) mod rescue;
 
 pub(crate) use mounting::{is_missing, update, update_node};
 pub(crate) use placement::{Moment, grip, place, receive};

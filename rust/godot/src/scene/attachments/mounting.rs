@@ -2,18 +2,22 @@
 
 use godot::prelude::*;
 use synced_physics::{Blend, BodyEvent, Mover, Role, separation_m};
-use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros};
+use synced_protocol::{
+    attachment::{Attachment, HolderKind},
+    id::NodeId,
+    time::Micros,
+};
 use synced_transport::clock;
 
 use super::{holders, placement};
 use crate::{
-    engine::{hierarchy, rigid_body::RigidBody, space},
-    scene::{carried, confirm, report, tree},
+    engine::{rigid_body::RigidBody, space},
+    scene::{confirm, report, tree},
     state::{Holder, HolderChange, Mounted, PropertyKey, SessionHandle, SessionState},
 };
 
-/// How long a caught body may still be flying toward the hand on this screen.
-const APPROACH_TIME_MAX: Micros = Micros::from_millis(500);
+/// An older change has happened before this player joined or arrived, and is not animated.
+const RECENT: Micros = Micros::from_secs(1);
 /// A shorter way to the confirmed pose is made at once, in meters.
 const UNNOTICED_M: f32 = 0.005;
 
@@ -29,6 +33,10 @@ enum Sequel {
 /// Applies the changes that are due. Runs setters, but emits no signal.
 pub(crate) fn update(session: &SessionHandle) {
     session.with(SessionState::pull_attachments);
+    // A blend must begin from holders that are in their places.
+    if session.with(|state| state.attachments.has_due()) {
+        placement::place(session, placement::Moment::Frame);
+    }
     let mut last = None;
     while let Some(id) = session.with(|state| state.attachments.next(last)) {
         update_node(session, id);
@@ -40,7 +48,7 @@ pub(crate) fn update(session: &SessionHandle) {
 pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
     match session.with(|state| step(state, id)) {
         Some(Sequel::Return(mounted)) => show_confirmed_pose(session, id, *mounted),
-        Some(Sequel::Stay) => carried::detach(session, id, || {}),
+        Some(Sequel::Stay) => super::dropping::detach(session, id, || {}),
         Some(Sequel::ReportMissing) => report::remote_error(
             session,
             id,
@@ -52,35 +60,27 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
     session.with(|state| state.attachments.forget_if_idle(id));
 }
 
+/// Advances a node's state machine. Returns whether it shows another attachment now.
+fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
+    let (me, is_flying) = (state.connection.me(), approach(state, id) == Some(true));
+    let is_live = state
+        .replicated
+        .get(id)
+        .is_some_and(|node| node.is_confirmed())
+        && !state.connection.is_replaying();
+    let machine = state.attachments.get_mut(id)?;
+    machine.rename(me);
+    Some(machine.advance(me, is_flying, |player, at| {
+        !is_live || state.clock.shown_at_time(player, clock::now()) >= at
+    }))
+}
+
 fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
     let (me, was_pending) = (
         state.connection.me(),
         state.attachments.get(id)?.is_pending(),
     );
-    let is_flying = approach(state, id) == Some(true);
-    let machine = state.attachments.get_mut(id)?;
-    machine.rename(me);
-    // Only a hand is shown late.
-    let is_timed = machine.shown().is_some_and(|held| held.mount.needs_owner())
-        || state
-            .replicated
-            .get(id)
-            .and_then(|node| node.attachment())
-            .is_some_and(|held| held.mount.is_hand());
-    let has_changed = machine.advance(me, |player, at| {
-        let due_at = if is_flying {
-            at + APPROACH_TIME_MAX
-        } else {
-            at
-        };
-        !is_timed
-            || state
-                .replicated
-                .get(id)
-                .is_none_or(|node| !node.is_confirmed())
-            || state.connection.is_replaying()
-            || state.clock.shown_at_time(player, clock::now()) >= due_at
-    });
+    let has_changed = advance(state, id)?;
     if !has_changed && is_current(state, id) {
         return maintain(state, id).and(None);
     }
@@ -100,18 +100,31 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
         });
     }
     match (root, shown) {
-        (Some(root), Some(shown)) => mount(state, id, root, &shown, old, was_pending).and(None),
+        (Some(root), Some(shown)) => {
+            let is_witnessed = has_changed
+                && !was_pending
+                && state.attachments.just_bound().all(|bound| bound != id);
+            let holders = find_holders(state, &root, &shown, old.as_ref(), is_witnessed);
+            mount(state, id, root, (&shown, holders), old, was_pending).and(None)
+        }
         (Some(_), None) => unmount(state, id, old?, was_pending),
         (None, shown) => (has_changed && shown?.mount.player != me && is_missing(state, id))
             .then_some(Sequel::ReportMissing),
     }
 }
 
-/// Returns a node's root, unless that belongs to a later round than the attachment.
+/// Returns a node's root. A new instance may belong to a later round than the log's attachment,
+/// which is known only once the instance is bound.
 fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
+    let root = holders::root(state, id)?;
     let is_requested =
         state.attachments.get(id)?.is_pending() && state.travelers.journey(id).is_none();
-    holders::root(state, id).filter(|_| is_requested || !state.waiting.is_ending(id))
+    let is_known = state.scene.get(id)?.binding().is_some()
+        || state
+            .attachments
+            .mounted(id)
+            .is_some_and(|mounted| mounted.root.instance_id_unchecked() == root.instance_id());
+    (is_requested || is_known && !state.waiting.is_ending(id)).then_some(root)
 }
 
 /// Steers a body that another player has caught. Returns whether it is still flying here.
@@ -145,6 +158,7 @@ fn is_current(state: &SessionState, id: NodeId) -> bool {
         Some(_) => holder.frame().is_some(),
         None => {
             !holder.mount.has_frame()
+                || holder.is_filtered
                 || holders::resolve(state, &holder.mount, &mounted.root).is_none()
         }
     };
@@ -157,13 +171,6 @@ fn is_current(state: &SessionState, id: NodeId) -> bool {
 
 /// Whether a node of the session should be in this game's scene, but is not.
 pub(crate) fn is_missing(state: &SessionState, id: NodeId) -> bool {
-    let parent = || {
-        tree::resolve_parent(
-            state,
-            &state.replicated.get(id)?.spawn().parent,
-            &hierarchy::tree_root()?,
-        )
-    };
     let is_expected = state.replicated.displaced().contains(&id)
         || state.travelers.parked(id).is_some()
         || state.waiting.is_away(id);
@@ -172,7 +179,38 @@ pub(crate) fn is_missing(state: &SessionState, id: NodeId) -> bool {
         && !state.scene.contains(id)
         && !is_expected
         && state.connection.is_up()
-        && parent().is_some()
+        && tree::replicated_parent(state, id).is_some()
+}
+
+/// A socket's filter applies only to an insertion that this game `is_witnessing`, because a node
+/// may change its groups in the socket.
+fn find_holders(
+    state: &SessionState,
+    root: &Gd<Node3D>,
+    shown: &Attachment,
+    old: Option<&Mounted>,
+    is_witnessing: bool,
+) -> Vec<Holder> {
+    shown
+        .mounts()
+        .map(|mount| {
+            let node = holders::resolve(state, mount, root);
+            let known = old
+                .and_then(|old| old.holders.first())
+                .filter(|old| old.mount.kind == mount.kind && old.mount.holder == mount.holder);
+            let is_filtered = known.map_or(is_witnessing, |old| old.is_filtered)
+                && mount.kind == HolderKind::Socket
+                && node
+                    .as_ref()
+                    .is_some_and(|socket| !holders::is_socket_for(socket, root));
+            Holder {
+                node: node.filter(|_| !is_filtered).map(Into::into),
+                is_own: mount.player == state.connection.me(),
+                is_filtered,
+                mount: mount.clone(),
+            }
+        })
+        .collect()
 }
 
 /// `is_own` tells whether this player has asked for the change.
@@ -180,7 +218,7 @@ fn mount(
     state: &mut SessionState,
     id: NodeId,
     root: Gd<Node3D>,
-    shown: &Attachment,
+    (shown, now): (&Attachment, Vec<Holder>),
     old: Option<Mounted>,
     is_own: bool,
 ) -> Option<()> {
@@ -196,14 +234,6 @@ fn mount(
         .filter(|old| old.role.is_placed)
         .and_then(|old| placement::shown_pose(old, me))
         .unwrap_or_else(|| holders::pose(&root));
-    let now: Vec<_> = shown
-        .mounts()
-        .map(|mount| Holder {
-            node: holders::resolve(state, mount, &root).map(Into::into),
-            is_own: mount.player == me,
-            mount: mount.clone(),
-        })
-        .collect();
     let mut mounted = Mounted {
         role: old.as_ref().map_or_else(Role::default, |old| old.role),
         holders: now.clone(),
@@ -225,9 +255,8 @@ fn mount(
         measured: None,
         root: root.clone(),
     };
-    // A player who joins or arrives does not see what has happened before.
-    let is_recent =
-        state.clock.now().since(shown.mount.since) < APPROACH_TIME_MAX + APPROACH_TIME_MAX;
+
+    let is_recent = state.clock.now().since(shown.mount.since) < RECENT;
     let had_company = old.as_ref().is_some_and(|old| old.holders.len() > 1);
     if (had_company || !is_own && (is_recent || old.is_some()))
         && let Some(to) = placement::shown_pose(&mounted, me)
@@ -249,6 +278,15 @@ fn mount(
 fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool) -> Option<Sequel> {
     let (me, was_suspended) = (state.connection.me(), old.role.is_suspended);
     let before = std::mem::take(&mut old.holders);
+    // This player has kept the ownership only to wear the node.
+    if !is_own
+        && before
+            .iter()
+            .any(|holder| holder.is_own && !holder.mount.is_hand())
+    {
+        state.inherit(id);
+        state.scene.changed(id);
+    }
     let has_holder = before.iter().all(|holder| {
         let anchor = holder.mount.holder.anchor;
         anchor == NodeId::ROOT || state.replicated.contains(anchor)
@@ -301,17 +339,12 @@ fn set_role(
         body.set_frozen(false);
     }
     let node = state.scene.get_mut(id?)?;
-    if before.is_seated && !role.is_seated {
-        let is_own = state.attachments.get(id?)?.is_pending();
-        let mover = if is_own {
-            Mover::Me
-        } else {
-            node.mover(me).unwrap_or(Mover::Nobody)
-        };
-        node.body_mut()?.unseat(mover);
-    } else if before.is_placed && !role.is_placed {
-        node.body_let_go(me);
-    }
+    let mover = node.mover(me).unwrap_or(Mover::Nobody);
+    node.body_mut()?.change_role(
+        [before, role],
+        state.attachments.get(id?)?.is_pending(),
+        mover,
+    );
     Some(())
 }
 

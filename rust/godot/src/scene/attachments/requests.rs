@@ -17,6 +17,8 @@ pub(crate) fn send(
     let (me, mut released) = (state.connection.me(), Vec::new());
     let later = std::mem::take(&mut proposal.transaction.steps);
     for &id in nodes {
+        // A session may have begun in this frame.
+        state.attachments.get_mut(id)?.rename(me);
         let outgoing = state.attachments.get(id)?.outgoing(id, me)?;
         let is_known = |step: &Mutation| match step {
             Mutation::Attach { attachment, .. } => {

@@ -27,6 +27,8 @@ pub(crate) struct Holder {
     pub mount: Mount,
     /// Whether this player has made the mount.
     pub is_own: bool,
+    /// Whether the holder is a socket whose filter has refused the node in this game.
+    pub is_filtered: bool,
     /// `None` if this game lacks the holder. The node may have been freed, and only an `Rc` can be
     /// cloned then.
     pub node: Option<Rc<Gd<Node3D>>>,
@@ -102,6 +104,14 @@ pub(crate) struct HolderChange {
 }
 
 impl HolderChange {
+    fn is_parked(&self) -> bool {
+        let is_away = |node: &Gd<Node3D>| node.is_instance_valid() && !node.is_inside_tree();
+        is_away(&self.root)
+            && self.before.iter().all(|holder| {
+                !holder.mount.is_hand() && holder.node.as_deref().is_some_and(is_away)
+            })
+    }
+
     pub(crate) fn added(&self) -> impl Iterator<Item = &Holder> {
         self.now
             .iter()
@@ -127,6 +137,8 @@ pub(crate) struct Attachments {
     provisional: BTreeSet<NodeId>,
     /// The movable nodes that were bound in this frame, and whether this game has created each.
     bound: BTreeMap<NodeId, bool>,
+    /// The nodes for which the log has refused a request of this player in this frame.
+    refused: BTreeSet<NodeId>,
     /// Whether the action of a node in another player's hand was pressed or released.
     actions: VecDeque<(NodeId, bool)>,
 }
@@ -228,19 +240,37 @@ impl Attachments {
         self.bound.keys().copied()
     }
 
+    pub(crate) fn refuse(&mut self, id: NodeId) {
+        self.refused.insert(id);
+    }
+
+    pub(crate) fn is_refused(&self, id: NodeId) -> bool {
+        self.refused.contains(&id)
+    }
+
+    /// Whether any node is about to change its holder.
+    pub(crate) fn has_due(&self) -> bool {
+        self.states.values().any(AttachmentState::is_due)
+    }
+
     pub(crate) fn end_frame(&mut self) {
         self.bound.clear();
+        self.refused.clear();
         self.actions.clear();
     }
 
-    /// Keeps the scene nodes in this player's hands for the next session. What a player has built
-    /// up while it `was_alone` is kept too.
-    pub(crate) fn end_session(&mut self, me: PlayerId, was_alone: bool) {
+    /// Keeps the scene nodes in this player's hands for the next session. A game that `keeps_scene`
+    /// keeps the contents of sockets too.
+    pub(crate) fn end_session(&mut self, me: PlayerId, keeps_scene: bool) {
         let is_authored = |id: NodeId| id == NodeId::ROOT || id.is_derived() && !id.is_part();
         for (&id, state) in &mut self.states {
             let kept = state.shown().and_then(|held| {
-                let mount = held.hand_of(me).or(was_alone.then_some(&held.mount))?;
-                (is_authored(id) && is_authored(mount.holder.anchor)).then(|| Attachment {
+                let mount = held.hand_of(me).or(Some(&held.mount)
+                    .filter(|mount| keeps_scene && (mount.player == me || !mount.needs_owner())))?;
+                (self.mounted.contains_key(&id)
+                    && is_authored(id)
+                    && is_authored(mount.holder.anchor))
+                .then(|| Attachment {
                     mount: mount.clone(),
                     partner: None,
                     ..*held
@@ -319,7 +349,11 @@ impl Attachments {
         }
     }
 
+    /// Returns the changes to announce. One of a parked node waits, and its return may undo it.
     pub(crate) fn take_changes(&mut self) -> Vec<HolderChange> {
-        std::mem::take(&mut self.changes).into_values().collect()
+        self.changes
+            .extract_if(.., |_, change| !change.is_parked())
+            .map(|(_, change)| change)
+            .collect()
     }
 }

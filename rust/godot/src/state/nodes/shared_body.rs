@@ -3,7 +3,7 @@
 use glam::Vec3;
 use godot::{classes::Node, prelude::*};
 use synced_physics::{
-    Body, BodyConfig, BodyEvent, BodyMut, BodyOffset, Mode, Mover, NodeOwnership, Placement,
+    Body, BodyConfig, BodyEvent, BodyMut, BodyOffset, Mode, Mover, NodeOwnership, Placement, Role,
     Velocities, lost_motion,
 };
 use synced_protocol::{id::PropertyId, mutation::Lane, time::Micros, value::BodyState};
@@ -84,8 +84,9 @@ impl SharedBody {
         self.logic.let_go(mover, &mut self.engine);
     }
 
-    pub(crate) fn unseat(&mut self, mover: Mover) {
-        self.logic.unseat(mover, &mut self.engine);
+    pub(crate) fn change_role(&mut self, roles: [Role; 2], is_requested: bool, mover: Mover) {
+        self.logic
+            .change_role(roles, is_requested, mover, &mut self.engine);
     }
 
     pub(super) fn thaw(&mut self) {

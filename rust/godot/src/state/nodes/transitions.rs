@@ -9,7 +9,7 @@ use synced_protocol::{
 };
 
 use super::handles::{NodeHandle, SpawnerHandle};
-use crate::engine::{cargo::Cargo, pose::GlobalPose};
+use crate::engine::pose::GlobalPose;
 
 /// A scene instance that is not in the tree yet, with an id for each of its `SyncedNode`s.
 #[derive(Debug)]
@@ -83,8 +83,10 @@ pub(crate) struct Departure {
     pub is_opened_scene: bool,
     /// The number of synced properties.
     pub listed: usize,
-    /// `None` unless the node is a scene node that the session has reparented.
-    pub cargo: Option<Cargo>,
+    /// Whether the node is a scene node that the session has reparented.
+    pub outlasts_parent: bool,
+    /// The pose of such a node.
+    pub pose: Option<GlobalPose>,
 }
 
 /// The original location of a scene node.

@@ -39,8 +39,8 @@ pub(crate) enum Stage {
     Leaving(Rc<Origin>),
     /// The node is on its way into transit, or there.
     InTransit(Rc<Origin>),
-    /// The node is on its way to a level.
-    Entering,
+    /// The node is on its way to this place.
+    Entering(Rc<Origin>),
     ChangingRoom,
     /// The node has this id now, and waits for its holder until this local time.
     Arrived(NodeId, Micros),

@@ -306,13 +306,13 @@ fn check_ownership(played: &DemoResult) -> PromiseCheck {
         .filter_map(|seen| agreed_chain(seen))
         .map(<[OwnerChange]>::len)
         .sum();
-    let lost = played.count("grabs_lost");
+    let [lost, passed] = ["grabs_lost", "mugs_received"].map(|action| played.count(action));
     PromiseCheck {
-        holds: disputed.is_none(),
+        holds: disputed.is_none() && passed == 2,
         text: match disputed {
             None => format!(
                 "each mug had one owner at a time, the same for everyone: {changes} changes, \
-                 {lost} grabs lost to another player"
+                 {lost} grabs lost to another player, {passed} of 2 passes from hand to hand"
             ),
             Some((mug, seen)) => {
                 format!("players disagree on the ownership changes of mug {mug}: {seen:?}")

@@ -11,7 +11,12 @@ use synced_world::Node;
 use super::Requests;
 use crate::adversary::game::{BODIES, Kind, authored};
 
-const KINDS: [HolderKind; 3] = [HolderKind::Hand, HolderKind::Socket, HolderKind::Node];
+const KINDS: [HolderKind; 4] = [
+    HolderKind::Hand,
+    HolderKind::Socket,
+    HolderKind::Node,
+    HolderKind::Rack,
+];
 
 impl Requests<'_> {
     /// Returns a node that players pick up.

@@ -14,9 +14,6 @@ use synced_testbed::builders;
 
 use super::{Ball, GRIP, Game, Holding, Pending, shown_at};
 
-/// How long a caught ball may still be flying toward the hand on this screen.
-const APPROACH_TIME_MAX: Micros = Micros::from_millis(500);
-
 impl Game {
     /// The ball that this player holds.
     pub(in crate::physics) fn held(&self) -> Option<NodeId> {
@@ -102,16 +99,9 @@ impl Game {
                     .approach(held.mount.player, held.mount.since, pose.position)
             })
         });
-        let (was_pending, wait) = (
-            state.is_pending(),
-            if is_flying {
-                APPROACH_TIME_MAX
-            } else {
-                Micros::ZERO
-            },
-        );
-        let has_changed = state.advance(me, |player, at| {
-            shown_at(&self.delays, player, now) >= at + wait
+        let was_pending = state.is_pending();
+        let has_changed = state.advance(me, is_flying, |player, at| {
+            shown_at(&self.delays, player, now) >= at
         });
         let target = state.shown().and_then(in_hand);
         if has_changed {
@@ -165,14 +155,8 @@ impl Ball {
         if is_freed {
             self.sphere.execute(Command::Thaw);
         }
-        if before.is_seated && !role.is_seated {
-            self.body.unseat(
-                if state.is_pending() { Mover::Me } else { mover },
-                &mut self.sphere,
-            );
-        } else if is_freed {
-            self.body.let_go(mover, &mut self.sphere);
-        }
+        self.body
+            .change_role([before, *role], state.is_pending(), mover, &mut self.sphere);
         if is_freed && !is_own && mover == Mover::Nobody && !self.ownership.is_interrupted() {
             self.body.handle(BodyEvent::Confirmed);
         }

@@ -12,12 +12,12 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::{confirm, confirmed_write::show_confirmed, tree};
 use crate::{
     engine::{
         pose::{self, GlobalPose},
         variant,
     },
+    scene::{confirm, confirmed_write::show_confirmed, tree},
     state::{DetachedNode, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
