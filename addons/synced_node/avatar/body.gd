@@ -5,6 +5,7 @@ extends Node3D
 signal _player_changed
 
 const _Humanoid := preload("humanoid/humanoid.gd")
+const _HitShape := preload("hit_shape.gd")
 const _NAME_TAG_GAP := 0.12
 ## Limits the work that a player causes by changing models.
 const _MODEL_INTERVAL_MSEC := 500
@@ -43,6 +44,7 @@ var _is_collapsed := false
 var _shown_index := 0
 var _next_model_msec := 0
 var _models: Array[PackedScene] = []
+var _hit_shapes: Array = []
 
 ## The node that replicates the avatar's transform.
 @onready var synced: SyncedNode = $SyncedNode
@@ -112,6 +114,18 @@ func _dress(models: Array[PackedScene], show_hands: bool) -> void:
 		add_child(humanoid)
 
 
+## A [param layer] of [code]0[/code] leaves the avatar without hit shapes.
+func _set_hit_layer(layer: int) -> void:
+	if _hit_shapes.is_empty() and layer != 0 and _is_whole():
+		for part: _HitShape.Part in _HitShape.Part.values():
+			_hit_shapes.append(_HitShape.new(part))
+			[head, head, left_hand, right_hand][part].add_child(_hit_shapes[-1])
+	for shape: _HitShape in _hit_shapes.filter(is_instance_valid):
+		shape.collision_layer = layer
+		shape.player_id = player_id
+		shape._resize(_shown_scale)
+
+
 func _show_model() -> void:
 	_shown_index = model_index
 	_next_model_msec = Time.get_ticks_msec() + _MODEL_INTERVAL_MSEC
@@ -136,6 +150,7 @@ func _set_player(id: int) -> void:
 	var player_name: String = SyncedSession.get_players().get(id, "")
 	name_tag.text = "Player %d" % id if player_name == "Player" else player_name.strip_escapes()
 	name_tag.visible = not is_local()
+	_set_hit_layer(0)
 	hide()
 	_player_changed.emit()
 
@@ -146,6 +161,8 @@ func _resize() -> void:
 		return
 	humanoid.world_scale = size
 	name_tag.scale *= size / _shown_scale
+	for shape: _HitShape in _hit_shapes.filter(is_instance_valid):
+		shape._resize(size)
 	_shown_scale = size
 
 

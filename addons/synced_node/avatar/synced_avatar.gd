@@ -15,6 +15,8 @@ signal avatar_added(avatar: Body)
 const Body := preload("body.gd")
 ## The visible part of an avatar.
 const Humanoid := preload("humanoid/humanoid.gd")
+## A part of an avatar that can be hit.
+const HitShape := preload("hit_shape.gd")
 const _Rig := preload("rig.gd")
 const _PersonalSpace := preload("../safety/personal_space.gd")
 const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
@@ -36,6 +38,13 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## player's head or torso, or an arm within half of it. It grows with this player's
 ## [member XROrigin3D.world_scale]. [code]0[/code] disables it. See [code]docs/safety.md[/code].
 @export_range(0.0, 2.0, 0.05, "or_greater", "suffix:m") var personal_space := 0.45
+## If any layer is set, each avatar has an [AnimatableBody3D] on these layers for its head, its torso
+## and each hand. See [code]docs/combat.md[/code].
+@export_flags_3d_physics var hit_layer := 0:
+	set(value):
+		hit_layer = value
+		for avatar in get_avatars():
+			avatar._set_hit_layer(value)
 
 @export_group("Appearance")
 ## The scenes with a humanoid skeleton among which players choose. An empty list or entry stands for
@@ -186,6 +195,17 @@ func get_avatars() -> Array[Body]:
 	return avatars
 
 
+## Returns the avatar whose head is nearest to a global position, or [code]null[/code] if there is
+## none. Only the players in this level count, including this one.
+func get_nearest_avatar(to: Vector3) -> Body:
+	var nearest: Body
+	for avatar in get_avatars():
+		var is_here := avatar._is_whole() and (SyncedSession.is_game_server() or SyncedSession.is_in_same_level(avatar.player_id))
+		if is_here and (nearest == null or avatar.head.global_position.distance_to(to) < nearest.head.global_position.distance_to(to)):
+			nearest = avatar
+	return nearest
+
+
 ## Waves this player's right hand for a moment. Has no effect in a headset.
 func wave() -> void:
 	_rig.wave()
@@ -275,6 +295,7 @@ func _on_player_changed(avatar: Body) -> void:
 		_own = avatar
 		_own.model_index = model_index
 	avatar._dress(models, show_hands)
+	avatar._set_hit_layer(hit_layer)
 	if voice_enabled:
 		avatar._add_voice(_voice_settings)
 	_show_in_level(avatar)

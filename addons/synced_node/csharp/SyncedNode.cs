@@ -13,6 +13,7 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public Key WaveKey { get => Native.Get("wave_key").As<Key>(); set => Native.Set("wave_key", (long)value); }
     public bool AnimateHands { get => Native.Get("animate_hands").As<bool>(); set => Native.Set("animate_hands", value); }
     public double PersonalSpace { get => Native.Get("personal_space").As<double>(); set => Native.Set("personal_space", value); }
+    public long HitLayer { get => Native.Get("hit_layer").As<long>(); set => Native.Set("hit_layer", value); }
     public Array<PackedScene> Models { get => Native.Get("models").As<Array<PackedScene>>(); set => Native.Set("models", value); }
     public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
@@ -25,6 +26,7 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public double MaxDistance { get => Native.Get("max_distance").As<double>(); set => Native.Set("max_distance", value); }
     public SyncedAvatarBody GetAvatar(long playerId = 0) => Native.Call("get_avatar", playerId).As<Node3D>() is { } native ? new(native) : null;
     public SyncedAvatarBody[] GetAvatars() => System.Array.ConvertAll(Native.Call("get_avatars").AsGodotObjectArray<Node3D>(), native => new SyncedAvatarBody(native));
+    public SyncedAvatarBody GetNearestAvatar(Vector3 to) => Native.Call("get_nearest_avatar", to).As<Node3D>() is { } native ? new(native) : null;
     public void Wave() => Native.Call("wave");
     public event System.Action<Node3D> AvatarAdded { add => Native.Connect("avatar_added", Callable.From(value)); remove => Native.Disconnect("avatar_added", Callable.From(value)); }
 }
@@ -43,6 +45,13 @@ public record SyncedAvatarBody(Node3D Native)
     public Node3D RightHand { get => Native.Get("right_hand").As<Node3D>(); set => Native.Set("right_hand", value); }
     public Label3D NameTag { get => Native.Get("name_tag").As<Label3D>(); set => Native.Set("name_tag", value); }
     public bool IsLocal() => Native.Call("is_local").As<bool>();
+}
+
+public record SyncedAvatarHitShape(AnimatableBody3D Native)
+{
+    public static Dictionary Part => GD.Load<GDScript>("res://addons/synced_node/avatar/hit_shape.gd").GetScriptConstantMap()["Part"].As<Dictionary>();
+    public res://addons/synced_node/avatar/hit_shape.gd Part { get => Native.Get("part").As<res://addons/synced_node/avatar/hit_shape.gd>(); set => Native.Set("part", (long)value); }
+    public long PlayerId { get => Native.Get("player_id").As<long>(); set => Native.Set("player_id", value); }
 }
 
 public record SyncedAvatarHumanoid(Node3D Native)
@@ -144,6 +153,7 @@ public record SyncedNode(Node Native)
     public double RestTimeMsec { get => Native.Get("rest_time_msec").As<double>(); set => Native.Set("rest_time_msec", value); }
     public bool HideLatency { get => Native.Get("hide_latency").As<bool>(); set => Native.Set("hide_latency", value); }
     public bool ConfirmContacts { get => Native.Get("confirm_contacts").As<bool>(); set => Native.Set("confirm_contacts", value); }
+    public bool FavorAttacker { get => Native.Get("favor_attacker").As<bool>(); set => Native.Set("favor_attacker", value); }
     public bool ReceiveLive { get => Native.Get("receive_live").As<bool>(); set => Native.Set("receive_live", value); }
     public bool CarryOver { get => Native.Get("carry_over").As<bool>(); set => Native.Set("carry_over", value); }
     public bool Saved { get => Native.Get("saved").As<bool>(); set => Native.Set("saved", value); }
@@ -196,6 +206,7 @@ public record SyncedNode(Node Native)
     public long RequestOwnership() => Native.Call("request_ownership").As<long>();
     public Dictionary SampleAt(long timeUsec) => Native.Call("sample_at", timeUsec).As<Dictionary>();
     public void SetVisibilityFor(long playerId, bool visible) => Native.Call("set_visibility_for", playerId, visible);
+    public Dictionary Shoot(Node3D ray) => Native.Call("shoot", ray).As<Dictionary>();
     public Error StartTraceRecording(string path) => Native.Call("start_trace_recording", path).As<Error>();
     public void StopTraceRecording() => Native.Call("stop_trace_recording");
     public void Teleport() => Native.Call("teleport");
@@ -208,6 +219,8 @@ public record SyncedNode(Node Native)
     public event System.Action<long> TouchConfirmed { add => Native.Connect("touch_confirmed", Callable.From(value)); remove => Native.Disconnect("touch_confirmed", Callable.From(value)); }
     public event System.Action<Node, long> HitConfirmed { add => Native.Connect("hit_confirmed", Callable.From(value)); remove => Native.Disconnect("hit_confirmed", Callable.From(value)); }
     public event System.Action<Node, long> AreaEntryConfirmed { add => Native.Connect("area_entry_confirmed", Callable.From(value)); remove => Native.Disconnect("area_entry_confirmed", Callable.From(value)); }
+    public event System.Action<Dictionary> ContactConfirmed { add => Native.Connect("contact_confirmed", Callable.From(value)); remove => Native.Disconnect("contact_confirmed", Callable.From(value)); }
+    public event System.Action<Dictionary> ContactPredicted { add => Native.Connect("contact_predicted", Callable.From(value)); remove => Native.Disconnect("contact_predicted", Callable.From(value)); }
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
     public event System.Action HolderChanged { add => Native.Connect("holder_changed", Callable.From(value)); remove => Native.Disconnect("holder_changed", Callable.From(value)); }
     public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }

@@ -12,10 +12,12 @@
 //! | [`NodeOwnership`], [`Mover`] | who moves a body |
 //! | [`AttachmentState`] | what holds a node on this screen |
 //! | [`ContactRecords`] | the contacts that the log has confirmed |
+//! | [`Arbiter`] | the contacts between the things of two players |
 //!
 //! Positions are in meters in shared space. Times are local unless they are called session times.
 //! All tuned values are in `thresholds.rs`.
 
+mod arbitration;
 mod attachments;
 mod body;
 mod contacts;
@@ -35,6 +37,9 @@ mod thresholds;
 mod tick;
 mod tick_clock;
 
+pub use arbitration::{
+    Arbiter, ColliderSpec, ColliderState, Convex, Favored, Jurisdiction, Shape, Shot,
+};
 pub use attachments::{AttachmentState, Blend, Grip, GripStatus, Outgoing, Role, separation_m};
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};

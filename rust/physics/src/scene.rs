@@ -11,6 +11,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    arbitration::{Arbiter, Jurisdiction},
     body::Body,
     engine::{EngineBody, ObjectId},
     outcomes::ContactRecords,
@@ -88,9 +89,7 @@ pub enum Request {
 }
 
 /// One player's scene and session. No method may run a script of the game.
-pub trait Scene {
-    /// This player.
-    fn me(&self) -> PlayerId;
+pub trait Scene: Jurisdiction {
     /// All players, in the order in which they take bodies over.
     fn players(&self) -> impl Iterator<Item = PlayerId>;
     /// The last log entry that was applied.
@@ -138,6 +137,8 @@ pub trait Scene {
     fn activity(&mut self) -> &mut SimulatorActivity;
     /// The contacts of the bodies that confirm them.
     fn records(&mut self) -> &mut ContactRecords;
+    /// The contacts between the things of two players.
+    fn arbiter(&mut self) -> &mut Arbiter;
     /// Sends a request at once.
     fn send(&mut self, request: Request);
 }

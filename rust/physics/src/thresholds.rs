@@ -225,6 +225,11 @@ pub(crate) const GAIN_MAX_SHARE: f32 = 0.6;
 pub(crate) const LOSS_MAX_SHARE: f32 = 0.8;
 /// The same for both directions while no touch is ahead, and there is no hurry.
 pub(crate) const IDLE_SHIFT_SHARE: f32 = 0.25;
+/// A body that can hit a player gains at most this much on that screen. More would take the time
+/// for a dodge, and less would let a runner escape the thrower's aim.
+pub(crate) const REACTION_LOSS_MAX_S: f32 = 0.055;
+/// An arrow needs longer shifts to gain that much, and its speed hides them.
+pub(crate) const THREAT_SHIFT_MAX_M: f32 = 0.2;
 /// The longest lag. A later answer cannot be hidden.
 pub(crate) const LAG_MAX_S: f32 = 0.35;
 /// The most by which the times of two copies differ, because the lags of both can add up.
@@ -281,3 +286,64 @@ pub(crate) const GRIP_STRAIN_M_MAX: f32 = 1.0;
 pub(crate) const STEERING_SPAN_M: [f32; 2] = [0.2, 0.5];
 /// The time by which the stamp of a physics tick can be ahead of a grab in the same frame.
 pub(crate) const GRAB_STAMP_ERROR: Micros = Micros::from_millis(30);
+
+// Meetings of two flying bodies.
+
+/// Bodies of a typical size may collide if their origins pass within this distance.
+pub(crate) const MEETING_M: f32 = 0.6;
+/// Bodies that close in more slowly are usually parts of one collapsing pile.
+pub(crate) const MEETING_M_S: f32 = 3.0;
+/// Drag and spin make a later meeting uncertain.
+pub(crate) const MEETING_HORIZON_S: f32 = 1.2;
+/// A meeting is computed and announced again at this interval.
+pub(crate) const MEETING_INTERVAL: Micros = Micros::from_millis(60);
+/// Bounds the memory that a hostile player can claim.
+pub(crate) const MEETINGS_PER_PLAYER_MAX: usize = 8;
+
+// Contacts between the things of two players.
+
+/// Shapes that are closer are in contact.
+pub(crate) const TOUCH_M: f32 = 0.002;
+/// A contact ends at this distance.
+pub(crate) const PARTING_M: f32 = 0.1;
+/// Only a graze takes more steps of a sweep.
+pub(crate) const SWEEP_STEPS_MAX: usize = 64;
+/// The colliders near one striker that are swept in a tick.
+pub(crate) const SWEPT_PAIRS_MAX: usize = 24;
+/// A longer way in one tick is a teleport: 70 m/s for a hand at 72 Hz, and 200 m/s for an arrow.
+pub(crate) const HELD_SWEEP_MAX_M: f32 = 1.0;
+pub(crate) const FREE_SWEEP_MAX_M: f32 = 3.0;
+/// A hit waits this long for the defender's view, after the time that a claim has for its way.
+pub(crate) const DEFENSE_WAIT_MAX: Micros = Micros::from_millis(200);
+pub(crate) const CLAIM_WAY_MAX: Micros = Micros::from_millis(100);
+/// A defender watches this much longer before it reports a miss, because it may be hit a tick
+/// later.
+pub(crate) const VIEW_MARGIN: Micros = Micros::from_millis(20);
+/// The age of a claim, and the time by which it may show the other player late.
+pub(crate) const REWIND_MAX: Micros = Micros::from_millis(400);
+/// The claims of two players within this time describe one contact.
+pub(crate) const SAME_CONTACT: Micros = Micros::from_millis(180);
+/// Cases and tracks are kept for this long, which covers the oldest claim and its wait.
+pub(crate) const CASE_LIFETIME: Micros = Micros::from_secs(1);
+/// A player's cases within that time. Each can cost the referee one proposal.
+pub(crate) const CASES_PER_PLAYER_MAX: usize = 48;
+/// An honest message is shorter, so a longer one is not decoded.
+pub(crate) const CLAIM_BYTES_MAX: usize = 768;
+/// A claimed pose may be this far from the referee's track, plus this share of a tick's way, within
+/// this time. That covers lost samples, and frames that do not coincide with ticks.
+pub(crate) const CLAIM_ERROR_M: f32 = 0.06;
+pub(crate) const CLAIM_STEP_SHARE: f32 = 0.3;
+pub(crate) const CLAIM_TIME_ERROR: Micros = Micros::from_millis(50);
+/// A shooter aims at a predicted pose, which may be this far off, and this far ahead.
+pub(crate) const PREDICTION_ERROR_M: f32 = 0.08;
+pub(crate) const PREDICTION_TIME_MAX: Micros = Micros::from_millis(150);
+/// A miss is refuted if the striker reaches this inner share of the target within this time.
+pub(crate) const CORE_SHARE: f32 = 0.7;
+pub(crate) const DODGE_TIME: Micros = Micros::from_millis(100);
+/// A block stops a stroke for this long, unless the chord is less than this share of its way.
+pub(crate) const BLOCK_TIME_MAX: Micros = Micros::from_millis(600);
+pub(crate) const STRAIGHT_SHARE: f32 = 0.8;
+/// A stroke has paused if it makes less than this share of its way in a quarter of its time.
+pub(crate) const PAUSE_SHARE: f32 = 0.03;
+/// An engine notices a kinematic body one step after it has moved.
+pub(crate) const REPLAY_TICKS: u8 = 2;

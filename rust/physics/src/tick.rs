@@ -6,7 +6,10 @@ use synced_protocol::{
 };
 
 use crate::{
-    contacts::Contacts, engine::EngineBody, flight::Surroundings, ownership::NodeOwnership,
+    contacts::{Contact, Contacts, Party},
+    engine::EngineBody,
+    flight::{Appointment, Surroundings},
+    ownership::NodeOwnership,
 };
 
 /// What all bodies have in common in one tick.
@@ -36,6 +39,17 @@ impl Tick {
     }
 }
 
+/// What lies ahead of a fast body.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Outlook {
+    /// Whether no other player can take the body over.
+    pub(crate) is_reserved: bool,
+    /// Whether it can hit the body of a player, who may dodge.
+    pub(crate) is_threat: bool,
+    /// Its meeting with another body, and the seconds until that is due on this screen.
+    pub(crate) meeting: Option<(Appointment, f32)>,
+}
+
 /// What one body works with in one tick.
 pub(crate) struct Step<'a> {
     pub(crate) tick: &'a Tick,
@@ -45,4 +59,20 @@ pub(crate) struct Step<'a> {
     pub(crate) surroundings: &'a Surroundings,
     /// The playout time of the player who moves the body, in session time.
     pub(crate) shown_at: Micros,
+    pub(crate) outlook: Outlook,
+}
+
+impl Step<'_> {
+    /// Whether the body has hit a collider of this player, or its body in a meeting that it leads.
+    pub(crate) fn is_touched(&self) -> bool {
+        let partner = self
+            .outlook
+            .meeting
+            .filter(|(meeting, _)| meeting.leader == self.tick.me)
+            .map(|(meeting, _)| meeting.partner);
+        self.contacts.0.iter().any(|contact| match *contact {
+            Contact::Collision(object, party) => party == Party::Me || Some(object) == partner,
+            _ => false,
+        })
+    }
 }

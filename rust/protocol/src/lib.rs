@@ -36,6 +36,7 @@ pub mod bits;
 mod body_value;
 mod bounded;
 pub mod bytes_io;
+pub mod contact;
 pub mod control;
 pub mod curve;
 pub mod edit;

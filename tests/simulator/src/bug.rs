@@ -35,6 +35,8 @@ pub enum InjectedBug {
     LostInterruption,
     /// A game admits reports of contacts by its own prediction of the mover, not by the log.
     PredictedReporter,
+    /// A hit counts without the defender's view.
+    IgnoredDefense,
     /// A game spawns below a node of the previous round, without declaring it for its own.
     StaleAnchor,
     /// A game goes on predicting an attachment that was refused.
@@ -42,7 +44,7 @@ pub enum InjectedBug {
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 17] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 18] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -58,6 +60,7 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 17] = [
     (InjectedBug::UnnoticedStall, "unnoticed-stall"),
     (InjectedBug::LostInterruption, "lost-interruption"),
     (InjectedBug::PredictedReporter, "predicted-reporter"),
+    (InjectedBug::IgnoredDefense, "ignored-defense"),
     (InjectedBug::StaleAnchor, "stale-anchor"),
     (InjectedBug::UnheardRefusal, "unheard-refusal"),
 ];

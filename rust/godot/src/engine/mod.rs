@@ -29,6 +29,7 @@ pub(crate) mod rigid_body;
 pub(crate) mod room;
 pub(crate) mod roots;
 pub(crate) mod rpc;
+pub(crate) mod shapes;
 pub(crate) mod space;
 pub(crate) mod spawnable_scene;
 pub(crate) mod tick_stamp;

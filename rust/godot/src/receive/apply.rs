@@ -3,7 +3,7 @@
 use godot::prelude::*;
 use synced_client::event::{EndReason, SessionEvent};
 use synced_physics::ContactReport;
-use synced_protocol::{id::NodeId, mutation::Origin, time::Micros};
+use synced_protocol::{contact::Verdict, id::NodeId, mutation::Origin, time::Micros};
 use synced_transport::clock;
 
 use super::{
@@ -272,6 +272,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::SceneEnded { nodes } => nodes::end_scene(session, &nodes),
         SessionEvent::Detached { node, parent } => {
             dropping::detach(session, node, || nodes::reparent(session, node, *parent));
+        }
+        SessionEvent::Called(called) if called.method == Verdict::METHOD => {
+            contacts::apply_verdict(session, &called)
         }
         SessionEvent::Called(called) if called.method == ContactReport::METHOD => {
             contacts::run(session, &called)

@@ -32,6 +32,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
                 receive_notice(
                     &mut PhysicsScene::new(state),
                     message.from,
+                    message.channel.number,
                     &message.bytes,
                     clock::now(),
                 )

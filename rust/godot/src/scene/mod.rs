@@ -9,6 +9,7 @@ mod authored_record;
 pub(crate) mod binding;
 pub(crate) mod confirm;
 pub(crate) mod confirmed_write;
+pub(crate) mod contacts;
 pub(crate) mod declaration;
 pub(crate) mod departure;
 pub(crate) mod digest;

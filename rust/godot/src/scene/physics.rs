@@ -6,13 +6,14 @@ use godot::{
     prelude::*,
 };
 use synced_physics::{
-    AnchorKind, AnchorNode, BodyMut, Collider, ContactRecords, NodeOwnership, ObjectId, Request,
-    Scene, SimulatorActivity, VIEW_EDGE_M,
+    AnchorKind, AnchorNode, Arbiter, BodyMut, Collider, ContactRecords, Jurisdiction, Mode,
+    NodeOwnership, ObjectId, Request, Scene, SimulatorActivity, VIEW_EDGE_M,
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     limits::MAX_NAME_BYTES,
     mutation::{Mutation, ParentRef, Policy},
+    simulation::SimulationClaim,
     time::Micros,
     value::Value,
 };
@@ -21,7 +22,7 @@ use super::{tree, view};
 use crate::{
     engine::{
         driven_body::{node_in_tree, object_id},
-        viewpoint,
+        math, shapes, space, viewpoint,
     },
     state::{OptimisticChange, Proposal, SessionState, SyncedProperty},
 };
@@ -34,13 +35,62 @@ impl<'a> PhysicsScene<'a> {
     pub(crate) const fn new(state: &'a mut SessionState) -> Self {
         Self { state }
     }
+
+    /// Claims an unowned body that this player has just spawned. Otherwise the level's authority
+    /// would simulate it, and have more time to react to it than any other player.
+    pub(crate) fn adopt(&mut self, id: NodeId) {
+        let is_loose = self.body(id).is_some_and(|shared| {
+            shared.ownership.sender() == PlayerId::SERVER
+                && shared.engine.is_alive()
+                && shared.engine.mode() == Mode::Awake
+        });
+        if is_loose && self.may_simulate(id) && !self.is_at_edge(id) {
+            self.send(Request::Claim(
+                vec![id],
+                SimulationClaim::Takeover {
+                    from: PlayerId::SERVER,
+                },
+            ));
+        }
+    }
 }
 
-impl Scene for PhysicsScene<'_> {
+impl Jurisdiction for PhysicsScene<'_> {
     fn me(&self) -> PlayerId {
         self.state.connection.me()
     }
 
+    fn referee(&self, id: NodeId) -> PlayerId {
+        self.state.referee(id)
+    }
+
+    fn is_alias(&self, name: &ParentRef) -> bool {
+        super::contacts::find(self.state, name)
+            .is_some_and(|node| tree::parent_ref(self.state, &node) != *name)
+    }
+
+    fn has_wall(&self, ray: ObjectId, from: Vec3, to: Vec3) -> bool {
+        let [from, to] =
+            [from, to].map(|point| math::vector3(space::root::pose().spatial.point(point)));
+        let is_fixed = |node: &Gd<Node>| {
+            let is_moved = match self.collider(object_id(node)) {
+                Collider::Synced(id) => self.state.scene.get(id).is_some_and(|node| {
+                    node.tracker().is_some() || node.config().has_live_position()
+                }),
+                collider => collider == Collider::Own,
+            };
+            !is_moved
+                && !["RigidBody3D", "AnimatableBody3D", "Area3D"]
+                    .iter()
+                    .any(|class| node.is_class(*class))
+        };
+        node_in_tree(ray)
+            .and_then(|ray| shapes::cast(&ray.try_cast().ok()?, from, to, is_fixed))
+            .is_some()
+    }
+}
+
+impl Scene for PhysicsScene<'_> {
     fn players(&self) -> impl Iterator<Item = PlayerId> {
         self.state.roster.simulators()
     }
@@ -140,12 +190,7 @@ impl Scene for PhysicsScene<'_> {
     }
 
     fn is_public(&self, id: NodeId) -> bool {
-        let mut settings = self
-            .state
-            .replicated
-            .ancestry(id)
-            .map(|node| node.visibility());
-        settings.all(|visibility| visibility.is_public && visibility.radius().is_none())
+        self.state.is_in_every_view(id)
     }
 
     fn is_at_edge(&self, id: NodeId) -> bool {
@@ -182,6 +227,10 @@ impl Scene for PhysicsScene<'_> {
 
     fn records(&mut self) -> &mut ContactRecords {
         self.state.contacts()
+    }
+
+    fn arbiter(&mut self) -> &mut Arbiter {
+        self.state.arbiter()
     }
 
     fn send(&mut self, request: Request) {

@@ -22,6 +22,7 @@ use crate::{
         binding::{self, BindingTime},
         declaration,
         instance::{self, Blueprint, FUNCTION},
+        physics::PhysicsScene,
         pool, report, shift, spawn_pose, spawn_properties, tree,
     },
     state::{
@@ -238,6 +239,7 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
     }
     for (id, _) in &instance.nodes {
         binding::bind_if_possible(session, *id, BindingTime::WithinCommit);
+        session.with(|state| PhysicsScene::new(state).adopt(*id));
     }
     instance::emit_spawned(session, spawner, &instance.root);
     Ok(())

@@ -9,7 +9,7 @@ use super::{retry::RetryPass, room_change, saved_world, server_log};
 use crate::{
     engine::{game_server::Heartbeats, heap::allocations},
     features::{
-        Features, blocking,
+        Features, blocking, contacts,
         grab::{self, GrabPass},
         grip_detection::GripDetector,
         inherited::InheritedPass,
@@ -140,6 +140,7 @@ impl LateFrame {
         let meter = CostMeter::start();
         follow_world_root(session, features);
         attachments::place(session, Moment::Tick);
+        contacts::run(session, &features.colliders);
         session.with(|state| {
             PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now());
             state.frame_stats.tick_done(meter.cost(0));
@@ -173,6 +174,9 @@ impl LateFrame {
         reshape::run(session);
         binding::run(session, time);
         self.run_features(session, features);
+        features
+            .colliders
+            .with(|colliders| colliders.end_frame(session.with(|state| state.connection.me())));
         self.changes.run(session);
         self.grips.run(session, self.changes.streamed());
         session.with(offsets::run);

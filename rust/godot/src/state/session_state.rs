@@ -12,7 +12,7 @@ use synced_client::{
     limits::MESSAGES_COLLECTED_BYTES_MAX,
     stats::ClientStats,
 };
-use synced_physics::{ContactRecords, ContactReport, NodeOwnership, SimulatorActivity};
+use synced_physics::{Arbiter, ContactRecords, ContactReport, NodeOwnership, SimulatorActivity};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, SpawnerId},
     messaging::Service,
@@ -100,6 +100,7 @@ pub(crate) struct SessionState {
     pub authored: AuthoredScene,
     simulators: SimulatorActivity,
     contacts: ContactRecords,
+    arbiter: Arbiter,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
     pub reported: ReportedErrors,
@@ -526,6 +527,37 @@ impl SessionState {
             .admit(call, self.connection.me(), sender, self.roster.simulators())
     }
 
+    pub(crate) const fn arbiter(&mut self) -> &mut Arbiter {
+        &mut self.arbiter
+    }
+
+    /// The player who decides the contacts of a node with other players' things: the authority of
+    /// its level, or its mover if that authority may not have the node in view.
+    pub(crate) fn referee(&self, id: NodeId) -> PlayerId {
+        let Some(node) = self.replicated.get(id) else {
+            return PlayerId::SERVER;
+        };
+        let mover = NodeOwnership::new(node.owner(), node.simulator()).sender();
+        let authority = self
+            .levels
+            .rounds()
+            .level(self.replicated.level_around(id))
+            .map(|level| level.authority);
+        let authority = authority
+            .filter(|player| *player != PlayerId::SERVER)
+            .or_else(|| self.roster.first_near(mover));
+        authority
+            .filter(|player| *player == self.roster.acting_host() || self.is_in_every_view(id))
+            .unwrap_or(mover)
+    }
+
+    pub(crate) fn is_in_every_view(&self, id: NodeId) -> bool {
+        self.replicated
+            .ancestry(id)
+            .map(|node| node.visibility())
+            .all(|visibility| visibility.is_public && visibility.radius().is_none())
+    }
+
     /// Stores the new simulator of a body. `now` is local time.
     pub(crate) fn set_simulator(&mut self, id: NodeId, to: Simulator, now: Micros) {
         self.replicated.set_simulator(id, to);
@@ -735,6 +767,7 @@ impl SessionState {
         self.levels = LevelState::default();
         self.inherited.clear();
         self.contacts.clear();
+        self.arbiter = Arbiter::default();
         self.view.end_session();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();

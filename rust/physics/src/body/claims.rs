@@ -36,10 +36,7 @@ impl Body {
         let since = match mover {
             Mover::Owner(_) => None,
             Mover::Me => self.is_contested(position, step).then_some(log_index),
-            _ if self.is_awake()
-                && step.contacts.has_collision_with(Party::Me)
-                && !self.yields_to_rival(step) =>
-            {
+            _ if self.is_awake() && step.is_touched() && !self.yields_to_rival(step) => {
                 Some(interaction.touch(now, log_index))
             }
             _ => self.is_struck(position, step).then_some(log_index),

@@ -6,15 +6,18 @@ use synced_protocol::{id::PlayerId, time::Micros, value::BodyState};
 
 use super::{
     Body,
+    states::Deflection,
     states::{Flying, Holder},
 };
 use crate::{
     contacts::Party,
     correction::BodyOffset,
     engine::{Command, Mode, speed},
-    flight::{Flight, FlightStep},
+    flight::{Flight, FlightStep, Prospect},
     received_motion::BodyMotion,
-    thresholds::{CREEP_M_S, FAST_M_S, PASS_THROUGH_M, PASS_THROUGH_TIME},
+    thresholds::{
+        CREEP_M_S, FAST_M_S, PASS_THROUGH_M, PASS_THROUGH_TIME, REWIND_MAX, THROW_ERROR_MAX_M,
+    },
     tick::Step,
 };
 
@@ -48,11 +51,18 @@ impl Body {
             None if !step.surroundings.allows_flights() || step.surroundings.has_escort(&local) => {
                 return None;
             }
-            None => begin(step.tick.me, &step.engine.state_for_step(), step)?,
+            None => begin(
+                self.prospect(step),
+                step.tick.me,
+                &step.engine.state_for_step(),
+                step,
+            )?,
         };
         if is_touched {
             flying.filter.keep_pace();
         }
+        restore_collisions(Some(&mut flying), step);
+        self.apply_deflection(&mut flying, step);
         let change = flying
             .filter
             .step(0.0, &step.surroundings.around(step.engine))?;
@@ -62,19 +72,15 @@ impl Body {
     /// Paces and corrects a body that another player moves. Returns `None` if the body has to
     /// follow its stream directly.
     pub(super) fn follow_flight(&mut self, step: &mut Step<'_>) -> Option<()> {
-        let flight = self.motion.take_flight();
+        let mut flight = self.motion.take_flight();
         if !self.can_fly(step) {
             return None;
         }
-        if flight
-            .as_ref()
-            .is_none_or(|flying| step.tick.now > flying.passes_until)
-        {
-            step.engine.execute(Command::RestoreCollisions);
-        }
+        restore_collisions(flight.as_deref_mut(), step);
         let (intake, mut flying) = match flight {
             Some(flying) => {
                 let mut flying = self.observe(flying, step);
+                self.apply_deflection(&mut flying, step);
                 (self.take_next(&mut flying, step)?, flying)
             }
             None => self.begin_from_stream(step)?,
@@ -103,6 +109,7 @@ impl Body {
     }
 
     fn observe(&self, mut flying: Box<Flying>, step: &Step<'_>) -> Box<Flying> {
+        flying.filter.expect(self.prospect(step));
         flying.filter.observe(
             self.state(step.engine),
             self.sensed.impacts.steady_change(),
@@ -126,7 +133,7 @@ impl Body {
         if speed(&remote) < FAST_M_S || (!is_released && step.surroundings.has_escort(&remote)) {
             return None;
         }
-        let mut flying = begin(self.mover.sender(), &remote, step)?;
+        let mut flying = begin(self.prospect(step), self.mover.sender(), &remote, step)?;
         flying.filter.start_from(self.state(step.engine));
         self.join(&mut flying, stamp, &remote, step);
         Some((Intake::State(stamp, remote), flying))
@@ -137,6 +144,11 @@ impl Body {
         let (sender, filter) = (self.mover.sender(), &mut flying.filter);
         let is_answer = filter.sender() != sender;
         let own_time = step.tick.session_time - filter.lag();
+        // The sender's copy may wait for a meeting too, so its states are due earlier.
+        let own_time = step
+            .outlook
+            .meeting
+            .map_or(own_time, |_| own_time.max(step.shown_at));
         let is_slow = |state: &BodyState| speed(state) < FAST_M_S;
         if let Some((_, BodyMotion::Simulated(remote))) =
             self.received.newest_until(step.shown_at.max(own_time))
@@ -163,39 +175,27 @@ impl Body {
         };
         let space = step.surroundings.around(step.engine);
         if is_answer && filter.flies_to(filter.place_of_touch(sender, &remote, &space), 0.5) {
-            self.pass_through(flying, remote.position.into(), step);
+            pass_through(flying, self.mover.sender(), remote.position.into(), step);
             return Some(Intake::Nothing);
         }
         // The state may be from just before the same impact, and would undo it.
         if !is_answer && step.contacts.has_impact() {
             return Some(Intake::Nothing);
         }
-        if is_answer || !filter.compare(&remote, step.tick.age_s(stamp)) {
+        // The owner's copy may have flown on until a deflection has reached it.
+        let is_outdated = stamp < flying.deflection.time() + REWIND_MAX;
+        if is_answer || !(filter.compare(&remote, step.tick.age_s(stamp)) || is_outdated) {
             self.join(flying, stamp, &remote, step);
         }
         Some(Intake::State(stamp, remote))
     }
 
     fn join(&self, flying: &mut Flying, stamp: Micros, remote: &BodyState, step: &mut Step<'_>) {
-        self.pass_through(flying, remote.position.into(), step);
+        pass_through(flying, self.mover.sender(), remote.position.into(), step);
         let space = step.surroundings.around(step.engine);
         flying
             .filter
             .join(self.mover.sender(), remote, step.tick.age_s(stamp), &space);
-    }
-
-    /// Lets the body pass through the sender's colliders around a touch.
-    fn pass_through(&self, flying: &mut Flying, center: Vec3, step: &mut Step<'_>) {
-        if !step.engine.passes_through() {
-            flying.passes_until = step.tick.now + PASS_THROUGH_TIME;
-            for root in step.surroundings.objects_of(self.mover.sender()) {
-                step.engine.execute(Command::PassThrough {
-                    root,
-                    center,
-                    radius_m: PASS_THROUGH_M,
-                });
-            }
-        }
     }
 
     fn continue_flight(
@@ -220,16 +220,30 @@ impl Body {
     }
 }
 
-/// Returns a flight if a body in this state moves freely toward a player.
-fn begin(sender: PlayerId, state: &BodyState, step: &Step<'_>) -> Option<Box<Flying>> {
+/// Returns a flight if a body in this state moves freely toward a player or a meeting.
+fn begin(
+    prospect: Prospect,
+    sender: PlayerId,
+    state: &BodyState,
+    step: &Step<'_>,
+) -> Option<Box<Flying>> {
     let (engine, surroundings) = (&*step.engine, step.surroundings);
-    let filter = Flight::new(
+    let mut filter = Flight::new(
         sender,
         *state,
         engine.gravity(),
         step.tick.length.as_secs_f64() as f32,
     );
-    let is_free = filter.approach(&surroundings.around(engine)).is_some()
+    filter.expect(prospect);
+    // A copy that has missed the start of a throw catches up, instead of jumping.
+    let local = engine.state();
+    let is_late = prospect.is_threat
+        && speed(&local) < FAST_M_S
+        && BodyOffset::between(&local, state).distance.length() > THROW_ERROR_MAX_M;
+    let is_needed = is_late
+        || filter.shift_to_meeting().is_some()
+        || filter.approach(&surroundings.around(engine)).is_some();
+    let is_free = is_needed
         && !engine.has_carrier(CREEP_M_S)
         // A player's own avatar or vehicle must keep its pace.
         && !surroundings.objects_of(sender).any(|object| engine.contains(object));
@@ -238,6 +252,36 @@ fn begin(sender: PlayerId, state: &BodyState, step: &Step<'_>) -> Option<Box<Fly
             filter,
             caught_at: None,
             passes_until: Micros::ZERO,
+            passed: None,
+            deflection: Deflection::None,
         })
     })
+}
+
+/// Lets the body pass through a player's colliders around a touch.
+pub(super) fn pass_through(
+    flying: &mut Flying,
+    player: PlayerId,
+    center: Vec3,
+    step: &mut Step<'_>,
+) {
+    if flying.passed.replace(player) != Some(player) || !step.engine.passes_through() {
+        flying.passes_until = step.tick.now + PASS_THROUGH_TIME;
+        for root in step.surroundings.objects_of(player) {
+            step.engine.execute(Command::PassThrough {
+                root,
+                center,
+                radius_m: PASS_THROUGH_M,
+            });
+        }
+    }
+}
+
+fn restore_collisions(flying: Option<&mut Flying>, step: &mut Step<'_>) {
+    match flying {
+        Some(flying) if step.tick.now <= flying.passes_until => return,
+        Some(flying) => flying.passed = None,
+        None => {}
+    }
+    step.engine.execute(Command::RestoreCollisions);
 }

@@ -4,6 +4,7 @@
 //! and then takes one step: it simulates, follows or rests.
 
 mod claims;
+mod deflections;
 mod flying;
 mod following;
 mod notices;
@@ -34,7 +35,7 @@ use crate::{
     received_motion::{BodyMotion, ReceivedMotion},
     rest_detector::RestDetector,
     send_queue::SendPriority,
-    thresholds::FAST_M_S,
+    thresholds::{EXTRAPOLATION_MAX, FAST_M_S},
     tick::Step,
 };
 
@@ -333,6 +334,14 @@ impl Body {
             _ if self.holder == Some(Holder::Seat) => None,
             Mover::Me => self.simulate(step),
             Mover::Owner(_) | Mover::Simulator(_) if self.follow(step) => None,
+            // A projectile keeps the velocity of its spawn until its stream begins.
+            Mover::Owner(_)
+                if self.motion.is_misplaced()
+                    && self.is_fast()
+                    && step.tick.now.since(self.mover_changed_at) < EXTRAPOLATION_MAX =>
+            {
+                None
+            }
             Mover::Owner(_) if self.is_dynamic() => {
                 // The owner holds the body still, possibly in the air, and streams nothing.
                 self.freeze(step.engine);

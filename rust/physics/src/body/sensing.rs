@@ -56,7 +56,7 @@ impl Body {
         let is_decisive = match self.mover {
             Mover::Nobody | Mover::Simulator(_) => true,
             Mover::Me => impact == Some(Impact::Hard) || self.motion.flight().is_some(),
-            Mover::Owner(_) => false,
+            Mover::Owner(_) => impact.is_some() && self.motion.flight().is_some(),
         };
         let (is_awake, is_reported) = (self.is_awake(), self.config.confirms_contacts);
         let is_listed = (is_awake && (is_decisive || is_reported)) || (was_awake && is_reported);

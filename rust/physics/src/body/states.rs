@@ -1,7 +1,7 @@
 //! The states of a body. `rust/godot/DESIGN.md` has their diagram.
 
 use glam::Vec3;
-use synced_protocol::{time::Micros, value::BodyState};
+use synced_protocol::{id::PlayerId, time::Micros, value::BodyState};
 
 use crate::{flight::Flight, ownership::Mover};
 
@@ -110,6 +110,27 @@ pub(super) struct Flying {
     pub(super) caught_at: Option<Vec3>,
     /// The time until which the body passes through the colliders of the last toucher.
     pub(super) passes_until: Micros,
+    /// That player.
+    pub(super) passed: Option<PlayerId>,
+    pub(super) deflection: Deflection,
+}
+
+/// The last bounce of an owned body off another player's collider. Times are session times.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Deflection {
+    None,
+    /// The copy has yet to take the course that a player has reported.
+    Received(PlayerId, Micros, BodyState),
+    Applied(Micros),
+}
+
+impl Deflection {
+    pub(super) const fn time(self) -> Micros {
+        match self {
+            Self::None => Micros::ZERO,
+            Self::Received(_, at, _) | Self::Applied(at) => at,
+        }
+    }
 }
 
 /// What keeps a body out of the local simulation.

@@ -12,6 +12,7 @@ pub(crate) struct ImpactMeter {
     /// The last change that repeated the one before it.
     steady: Vec3,
     impact: Option<Impact>,
+    has_measured: bool,
 }
 
 impl ImpactMeter {
@@ -19,6 +20,7 @@ impl ImpactMeter {
         if change.distance(std::mem::replace(&mut self.last, change)) < CREEP_M_S {
             self.steady = change;
         }
+        self.has_measured = true;
         let excess = change.distance(self.steady);
         self.impact = if excess > HARD_IMPACT_M_S && self.impact != Some(Impact::Hard) {
             Some(Impact::Hard)
@@ -26,6 +28,11 @@ impl ImpactMeter {
             (excess > IMPACT_M_S).then_some(Impact::Soft)
         };
         self.impact
+    }
+
+    /// Like [`Self::steady_change`], but `None` before the first step.
+    pub(crate) fn measured_change(&self) -> Option<Vec3> {
+        self.steady_change().filter(|_| self.has_measured)
     }
 
     /// The change in the last step, if steady forces explain it.

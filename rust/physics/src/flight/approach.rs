@@ -7,7 +7,7 @@ use crate::{
     engine::ObjectId,
     thresholds::{
         BEHIND_M, ESCORT_SPEED_SHARE, FAST_M_S, HEIGHT_SHARE, HORIZON_S, LIKELY_SHARE,
-        LONG_REACH_M, REACH_DISTANCE_SHARE, REACH_M, VEHICLE_M,
+        LONG_REACH_M, MEETING_M, REACH_DISTANCE_SHARE, REACH_M, VEHICLE_M,
     },
 };
 
@@ -83,6 +83,14 @@ impl Course {
     /// Returns the seconds until the body passes a point at its present velocity.
     pub(crate) fn seconds_to(self, point: Vec3) -> f32 {
         (point - self.position).dot(self.velocity) / self.velocity.length_squared().max(1e-4)
+    }
+
+    /// Returns the seconds until the curved course is nearest to a point, if it gets near it.
+    pub(crate) fn seconds_to_reach(self, point: Vec3) -> Option<f32> {
+        let seconds = (0..5).fold(0.0, |seconds, _| {
+            seconds + self.after(seconds).seconds_to(point)
+        });
+        (self.after(seconds).position.distance(point) < MEETING_M).then_some(seconds)
     }
 
     /// Returns the seconds after which the acceleration would turn the body back. Friction does not

@@ -18,7 +18,8 @@ use crate::{
     thresholds::{
         ANSWER_TICKS, CORRECTED_SHARE, DEVIATION_MIN_M, FOLLOW_THROUGH_S, GAIN_MAX_SHARE,
         IDLE_SHIFT_SHARE, JOIN_MAX_M, LAG_MAX_S, LEAD_MAX_S, LINGER_S, LOSS_MAX_SHARE, NEAR_M,
-        NEAR_TICKS, REWIND_MAX_S, SHIFT_MAX_M, STRAYS_MAX, SWING_S,
+        NEAR_TICKS, REACTION_LOSS_MAX_S, REWIND_MAX_S, SHIFT_MAX_M, STRAYS_MAX, SWING_S,
+        THREAT_SHIFT_MAX_M,
     },
 };
 
@@ -40,6 +41,28 @@ pub(crate) struct FlightStep {
     pub(crate) state: BodyState,
     /// Whether the change is too large to be drawn as a movement.
     pub(crate) is_jump: bool,
+}
+
+/// How another player's touch changes the course of a copy.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Answer {
+    /// That player takes the body over, and may catch it.
+    #[default]
+    Takeover,
+    /// That player tells this one, who owns the body, how it has bounced.
+    Deflection,
+    /// The copy collides with that player's colliders, so it must have exactly their time.
+    None,
+}
+
+/// What lies ahead of a copy.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Prospect {
+    pub(crate) answer: Answer,
+    /// Whether the body can hit players, who then keep most of their time to react.
+    pub(crate) is_threat: bool,
+    /// The place at which the copy meets another body, and the seconds until it must be there.
+    pub(crate) meeting: Option<(Vec3, f32)>,
 }
 
 /// One machine's copy of a flying body. All times are in seconds.
@@ -67,6 +90,7 @@ pub(crate) struct Flight {
     strays: u8,
     /// Whether the local player is about to touch the copy, which is then not corrected.
     is_aimed_at: bool,
+    prospect: Prospect,
 }
 
 impl Flight {
@@ -98,6 +122,24 @@ impl Flight {
     /// Sets the state of a copy that has yet to [join](Self::join) its sender's course.
     pub(crate) const fn start_from(&mut self, state: BodyState) {
         self.state = state;
+    }
+
+    /// Sets what lies ahead in this tick.
+    pub(crate) const fn expect(&mut self, prospect: Prospect) {
+        self.prospect = prospect;
+    }
+
+    /// Returns the time to gain in this tick, if the copy is on its way to a meeting.
+    pub(crate) fn shift_to_meeting(&self) -> Option<f32> {
+        let (place, due_s) = self.prospect.meeting?;
+        let seconds = self
+            .course()
+            .seconds_to_reach(place)
+            .filter(|seconds| *seconds > 0.0)?;
+        let gain_s = (seconds - due_s)
+            .max(self.lag_s - LAG_MAX_S)
+            .min(self.lag_s);
+        Some(gain_s * self.tick_s / (due_s - self.near_s()).max(self.tick_s))
     }
 
     /// Leaves the copy its natural speed in this tick.
@@ -232,10 +274,18 @@ impl Flight {
 
     /// Returns the next possible touch.
     pub(crate) fn approach(&self, space: &impl Airspace) -> Option<Approach> {
+        let sender_delay_s = space
+            .anchors()
+            .iter()
+            .find(|anchor| anchor.player == self.sender)
+            .and_then(|anchor| anchor.delay_s);
         let lag_at = |anchor: &Anchor, seconds: f32| {
-            let answer_s = anchor
-                .delay_s
-                .map_or(0.0, |it| it + ANSWER_TICKS * self.tick_s);
+            let ticks = if self.prospect.answer == Answer::None {
+                0.0
+            } else {
+                ANSWER_TICKS
+            };
+            let answer_s = anchor.delay_s.map_or(0.0, |it| it + ticks * self.tick_s);
             if anchor.player == self.sender {
                 return (self.flown_s > FOLLOW_THROUGH_S && seconds > 0.0).then_some(answer_s);
             }
@@ -243,7 +293,11 @@ impl Flight {
             // flight. The answer is then later by the rest.
             let way_s = (self.flown_s + seconds - self.near_s()).max(0.0);
             let gained_s = way_s * self.gain_max() / (1.0 + self.gain_max());
-            Some((answer_s + (answer_s - gained_s).max(0.0)).min(LAG_MAX_S))
+            let kept_s = sender_delay_s
+                .or(anchor.delay_s)
+                .filter(|_| self.prospect.is_threat)
+                .map_or(0.0, |delay_s| delay_s - REACTION_LOSS_MAX_S);
+            Some((answer_s + (answer_s - gained_s).max(kept_s).max(0.0)).min(LAG_MAX_S))
         };
         let approach = self.course().approach(space.anchors(), lag_at);
         approach.filter(|it| !space.meets_body(self.course(), it.seconds))
@@ -258,7 +312,9 @@ impl Flight {
         }
 
         let approach = self.approach(space);
-        self.is_aimed_at = approach.is_some_and(|it| !it.is_remote && it.seconds < SWING_S);
+        self.is_aimed_at = self.prospect.meeting.is_none()
+            && approach.is_some_and(|it| !it.is_remote && it.seconds < SWING_S);
+        self.fixed_gain_s = self.fixed_gain_s.or_else(|| self.shift_to_meeting());
         let wanted_s = match approach {
             _ if self.fixed_gain_s.is_some() => self.fixed_gain_s.unwrap_or_default(),
             // A body that its mover carries or pushes along must stay with that player.
@@ -301,8 +357,10 @@ impl Flight {
 
     /// Returns the time to gain in this tick, so that the lag changes evenly until the touch.
     fn shift_toward(&self, approach: Approach) -> f32 {
-        let is_at_hand =
-            approach.is_remote && approach.seconds < self.tick_s && approach.miss_m < NEAR_M;
+        let is_at_hand = self.prospect.answer != Answer::None
+            && approach.is_remote
+            && approach.seconds < self.tick_s
+            && approach.miss_m < NEAR_M;
         let excess_s = self.lag_s - approach.lag_s - if is_at_hand { LINGER_S } else { 0.0 };
         let way_s = approach.seconds - self.near_s();
         if way_s > 0.0 {
@@ -340,7 +398,12 @@ impl Flight {
     }
 
     fn gain_max(&self) -> f32 {
-        GAIN_MAX_SHARE.min(SHIFT_MAX_M / (self.course().velocity.length() * self.tick_s))
+        let shift_m = if self.prospect.is_threat {
+            THREAT_SHIFT_MAX_M
+        } else {
+            SHIFT_MAX_M
+        };
+        GAIN_MAX_SHARE.min(shift_m / (self.course().velocity.length() * self.tick_s))
     }
 
     fn near_s(&self) -> f32 {

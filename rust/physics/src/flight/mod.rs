@@ -2,9 +2,11 @@
 
 mod approach;
 mod filter;
+mod meetings;
 mod path;
 mod surroundings;
 
-pub(crate) use approach::Anchor;
-pub(crate) use filter::{Flight, FlightStep};
+pub(crate) use approach::{Anchor, Course};
+pub(crate) use filter::{Answer, Flight, FlightStep, Prospect};
+pub(crate) use meetings::{Appointment, Meetings, Projectile};
 pub(crate) use surroundings::Surroundings;

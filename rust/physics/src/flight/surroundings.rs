@@ -51,6 +51,12 @@ impl Surroundings {
             .any(|anchor| anchor.delay_s.is_some())
     }
 
+    /// Whether a certain player could touch a body at a position.
+    pub(crate) fn is_near_player(&self, player: PlayerId, position: Vec3) -> bool {
+        self.near(position, LONG_REACH_M)
+            .any(|anchor| anchor.player == player)
+    }
+
     /// Whether any player keeps up with a body, and may thus be carrying or pushing it.
     pub(crate) fn has_escort(&self, state: &BodyState) -> bool {
         self.anchors.iter().any(|anchor| anchor.escorts(state))

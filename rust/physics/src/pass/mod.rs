@@ -5,6 +5,7 @@
 //! ```
 
 mod anchors;
+mod encounters;
 mod notices;
 mod parties;
 mod takeovers;
@@ -14,6 +15,7 @@ use std::{collections::BTreeMap, mem, ops::Range};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
+    services::TouchNotice,
     simulation::SimulationClaim,
     time::Micros,
     value::{BodyState, Value},
@@ -25,8 +27,8 @@ use crate::{
     body::{BodyEvent, Need},
     contacts::{Contact, Contacts, PushContext},
     correction::BodyOffset,
-    engine::{AreaEntry, speed},
-    flight::Surroundings,
+    engine::{AreaEntry, ObjectId, speed},
+    flight::{Projectile, Surroundings},
     outcomes::{Onset, Onsets, ReportedContact},
     ownership::Mover,
     scene::{BodyMut, Request, Scene},
@@ -72,6 +74,8 @@ pub struct PhysicsPass {
     anchors: Anchors,
     surroundings: Surroundings,
     interaction: Interaction,
+    projectiles: Vec<Projectile>,
+    defenders: Vec<ObjectId>,
     onsets: BTreeMap<NodeId, Onsets>,
     outbox: Outbox,
 }
@@ -80,6 +84,7 @@ pub struct PhysicsPass {
 struct SensedBody {
     id: NodeId,
     mover: Mover,
+    is_fast: bool,
     /// The body's part of the list of contacts.
     contacts: Range<usize>,
 }
@@ -93,6 +98,7 @@ struct Outbox {
     claims: Vec<(SimulationClaim, NodeId)>,
     notices: Vec<(NodeId, PlayerId, Value)>,
     onsets: Vec<(NodeId, Onset)>,
+    deflections: Vec<TouchNotice>,
 }
 
 impl PhysicsPass {
@@ -143,6 +149,7 @@ impl PhysicsPass {
             }));
         }
         self.sense(scene, &tick, areas, deferred);
+        self.plan_meetings(scene, &tick);
         let is_behind = scene.is_behind();
         for index in 0..self.sensed.len() {
             self.step(scene, &tick, index, is_behind, deferred);
@@ -158,6 +165,7 @@ impl PhysicsPass {
         for (id, former, motion) in self.outbox.notices.drain(..) {
             notices::send(scene, &tick, id, former, motion);
         }
+        self.refer_contacts(scene);
         // A report must follow the claim that entitles this player to it.
         self.report(scene, &tick);
     }
@@ -276,6 +284,7 @@ impl PhysicsPass {
             self.sensed.push(SensedBody {
                 id,
                 mover: ownership.mover(me),
+                is_fast,
                 contacts: first..self.contacts.len(),
             });
         }
@@ -299,6 +308,7 @@ impl PhysicsPass {
         deferred: &mut Deferred,
     ) -> Option<()> {
         let SensedBody { id, mover, .. } = self.sensed[index];
+        let outlook = self.look_ahead(scene, tick, index);
         let shown_at = self.shown_at(scene, mover.sender(), tick.now);
         let BodyMut {
             body,
@@ -316,7 +326,11 @@ impl PhysicsPass {
             contacts,
             surroundings: &self.surroundings,
             shown_at,
+            outlook,
         };
+        outbox
+            .deflections
+            .extend(body.take_deflection(id, step).filter(|_| !is_behind));
 
         let touch = body
             .claim_by_touch(step, &mut self.interaction)
@@ -331,6 +345,7 @@ impl PhysicsPass {
         } else {
             body.step(step)
         };
+        body.leave_to_others(&self.defenders, step);
         let push = body
             .decide_push(tick.now)
             .map(|since| SimulationClaim::Contact { since });
@@ -424,6 +439,7 @@ impl PhysicsPass {
                 .body(id)
                 .map(|shared| (shared.ownership.mover(tick.me), shared.body.is_on_course()));
             if let Some((mover, is_on_course)) = course
+                && !(mover == Mover::Me && scene.arbiter().is_undecided(id, tick.me))
                 && let Some(report) = scene.records().end_tick(id, tick, mover, is_on_course)
             {
                 scene.send(Request::Report(report.into_call(id)));

@@ -4,6 +4,7 @@
 
 use synced_client::{OutgoingMessage, teleport::TeleportMark};
 use synced_protocol::{
+    contact::ContactMessage,
     control,
     id::{NodeId, PlayerId},
     messaging::{Channel, Delivery, Recipients, Service},
@@ -14,6 +15,7 @@ use synced_protocol::{
 };
 
 use crate::{
+    arbitration,
     body::BodyEvent,
     received_motion::BodyMotion,
     scene::{BodyMut, Request, Scene},
@@ -55,14 +57,23 @@ pub(super) fn send(
     }));
 }
 
-/// Applies a message of [`Service::Touch`] at the local time `now`. Returns `None` if the message
-/// is malformed or implausible, and has changed nothing.
+/// Applies a message on a `channel` of [`Service::Touch`] at the local time `now`. A malformed or
+/// implausible one changes nothing.
 pub fn receive_notice(
     scene: &mut impl Scene,
     from: PlayerId,
+    channel: u8,
     bytes: &[u8],
     now: Micros,
-) -> Option<()> {
+) {
+    if channel == ContactMessage::CHANNEL {
+        arbitration::messages::receive(scene, from, bytes, scene.session_time(now));
+    } else {
+        follow_notice(scene, from, bytes, now);
+    }
+}
+
+fn follow_notice(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now: Micros) -> Option<()> {
     let notice: TouchNotice =
         control::decode(Some(bytes).filter(|bytes| bytes.len() <= NOTICE_BYTES_MAX)?).ok()?;
     let (motion, position) = match notice.motion {

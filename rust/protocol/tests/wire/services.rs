@@ -1,7 +1,10 @@
 //! The content of the messages of the addon's own services.
 
 use synced_protocol::{
+    contact::{ColliderKind, ContactClaim, ContactMessage, Meeting, Sighting, Verdict},
     id::{NodeId, PlayerId},
+    input::Pose,
+    mutation::ParentRef,
     services::{PeerControl, TouchNotice, UnreliableCall},
     time::Micros,
     value::Value,
@@ -44,4 +47,52 @@ fn a_touch_notice_names_the_body_its_former_mover_the_time_and_the_motion() {
         motion: Value::Vector3([0.5, -1.0, 0.0]),
     };
     assert_frame(&notice, "07 02 09  0d 09 0000003f 000080bf 00000000");
+}
+
+#[test]
+fn messages_about_contacts_name_both_colliders() {
+    let seen = Sighting {
+        collider: ParentRef::at(NodeId(7)),
+        kind: ColliderKind::Held,
+        player: PlayerId(2),
+        at: Micros(9),
+        pose: Pose::default().into(),
+    };
+    let side = "07 00 01 02 09  00000000 00000000 00000000  00000000 00000000 00000000 0000803f";
+    let bytes = [side, side, "0000003f 00000000 00000000"].join(" ");
+    let claim = ContactClaim {
+        striker: seen.clone(),
+        target: seen,
+        position: [0.5, 0.0, 0.0],
+    };
+    assert_frame(
+        &ContactMessage::Claim(claim.clone()),
+        &format!("00 {bytes}"),
+    );
+    assert_frame(
+        &ContactMessage::Question(claim.clone()),
+        &format!("01 {bytes}"),
+    );
+    assert_frame(
+        &ContactMessage::Miss(claim.clone(), Micros(5)),
+        &format!("02 {bytes} 05"),
+    );
+    assert_frame(
+        &Verdict {
+            claim,
+            is_repetition: true,
+        },
+        &format!("{bytes} 01"),
+    );
+    let meeting = Meeting {
+        bodies: [NodeId(7), NodeId(8)],
+        places: [[0.0; 3]; 2],
+        at: Micros(9),
+        launched_at: Micros(5),
+    };
+    assert_frame(
+        &ContactMessage::Meeting(meeting),
+        "03 07 08  00000000 00000000 00000000  00000000 00000000 00000000  09 05",
+    );
+    assert_no_tag::<ContactMessage>("05");
 }

@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
 /// The protocol version, and the digest of all golden bytes in these tests at that version.
-const RECORDED: (u16, u64) = (20, 6_972_175_879_555_262_050);
+const RECORDED: (u16, u64) = (20, 11_977_962_648_052_671_218);
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.

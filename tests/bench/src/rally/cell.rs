@@ -15,7 +15,10 @@ use synced_harness::{
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
-use super::points::{self, ShownPoint};
+use super::{
+    points::{self, ShownPoint},
+    strikes::{self, ShownStrike},
+};
 use crate::{
     report::samples::{RunSettings, Sample},
     synchronizer::Replication,
@@ -97,7 +100,11 @@ impl RallyCell {
             player.until_within(ROUND_TIME_MAX * rounds, "world.is_done")?;
             player.get::<Vec<ShownPoint>>("world.points")
         });
-        let samples = points::figures(&first?, &second?);
+        let mut samples = points::figures(&first?, &second?);
+        let [host, guest] = players
+            .each_mut()
+            .map(|player| player.get::<Vec<ShownStrike>>("world.strikes"));
+        samples.extend(strikes::figures(&host?, &guest?));
         players.into_iter().rev().try_for_each(Player::quit)?;
         server.map_or(Ok(()), SyncedServer::stop)?;
         Ok(samples)

@@ -1,8 +1,9 @@
-//! Table tennis and catch between two bots: offline, with `SyncedNode`, and with
+//! Table tennis, catch and a duel between two bots: offline, with `SyncedNode`, and with
 //! `MultiplayerSynchronizer`.
 
 mod cell;
 mod points;
+mod strikes;
 
 use clap::{Args, builder::PossibleValuesParser};
 use synced_harness::Outcome;
@@ -23,19 +24,22 @@ use crate::{
 
 pub(crate) const SECTION: Section = Section {
     name: "rally",
-    seconds: 270,
+    seconds: 530,
     measure: measure_all,
     chapter,
 };
 
 const OURS: &str = Replication::SyncedNode.name();
-pub(crate) const TARGETS: [Limit; 6] = [
+pub(crate) const TARGETS: [Limit; 9] = [
     Limit::new(OURS, RETURNS_LOST, "%", 3.0),
     Limit::new(OURS, CATCHES_LOST, "%", 3.0),
     Limit::new(OURS, SCORED, "%", 2.0),
     Limit::new(OURS, CONFIRMED, "%", 2.0),
     Limit::new(OURS, JUMP, "mm", 100.0),
     Limit::new(OURS, PAST_HAND, "mm", 300.0),
+    Limit::new(OURS, strikes::MISJUDGED, "%", 5.0),
+    Limit::new(OURS, strikes::DISPUTED, "%", 0.0),
+    Limit::new(OURS, strikes::BIAS, "%", 5.0),
 ];
 
 const ABOUT: &str = "\
@@ -51,14 +55,18 @@ missing, so a miss also loses the rest of its point. Offline, it is the share of
 possible. A point is *scored differently* if the two screens show its first fault in different \
 flights, and *confirmed wrongly* if `hit_confirmed` differs between the players or matches neither \
 screen. A *jump* is the part of a tick's movement that the ball's speed does not explain. *past \
-the hand* is the farthest that a thrower sees a caught ball behind the catcher.";
+the hand* is the farthest that a thrower sees a caught ball behind the catcher.\n\n\
+    In the duel, the bots take turns to strike with a blade of 2 cm. The defender stands, or \
+    parries or dodges some 100 ms before the blade arrives on its screen. A strike is *misjudged* \
+    if its result for the attacker is another one, and *disputed* if the players' results differ. \
+    The *host's bias* is the difference between the misjudged strikes of the two players.";
 
 #[derive(Debug, Args)]
 pub(crate) struct RallyOptions {
     /// The network, frame rate and physics engine, named after the round trip or the server
     #[arg(value_parser = PossibleValuesParser::new(CELLS.map(|cell| cell.name)))]
     cell: String,
-    /// The number of points of each game at each speed; a round takes 12 s
+    /// The number of points of each game at each speed; a round takes 25 s
     #[arg(long, value_name = "NUMBER", default_value_t = 2)]
     rounds: u32,
     /// The seed of the simulated network

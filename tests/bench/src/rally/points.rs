@@ -91,7 +91,7 @@ fn is_confirmed_wrongly([a, b]: &Screens<'_>) -> Option<bool> {
 }
 
 /// The share of true values, which is not a number if there are no values.
-fn percent(values: impl Iterator<Item = bool> + Clone) -> f64 {
+pub(super) fn percent(values: impl Iterator<Item = bool> + Clone) -> f64 {
     100.0 * values.clone().filter(|it| *it).count() as f64 / values.count() as f64
 }
 

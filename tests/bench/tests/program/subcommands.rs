@@ -79,7 +79,7 @@ fn a_return_costs_the_difference_and_misses_as_often_as_epsilon_says() {
 #[test]
 fn bots_return_and_catch_balls_at_150_ms_with_loss() {
     let printed = measure("rally", "dedicated --rounds=1");
-    for figure in ["returns lost", "catches lost"] {
+    for figure in ["returns lost", "catches lost", "strikes misjudged"] {
         assert!(printed.value("SyncedNode", figure) < 70.0, "{printed:?}");
     }
 }

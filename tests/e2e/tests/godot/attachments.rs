@@ -1,14 +1,18 @@
 //! Attachments, in the games of a host and two guests. The steps are in `tests/godot/attachments`.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use synced_harness::{Failure, Outcome, folder};
 
 use crate::testing::{empty_project, run};
 
 fn play(script: &str) -> Outcome {
-    let project = empty_project(script)?;
-    let source = folder::repository().join("tests/godot/attachments");
+    play_in(&empty_project(script)?, "tests/godot/attachments", script)
+}
+
+/// Copies the files of `source` into a project, and runs one of them as a test of three players.
+pub(crate) fn play_in(project: &Path, source: &str, script: &str) -> Outcome {
+    let source = folder::repository().join(source);
     for file in fs::read_dir(source)
         .map_err(Failure::of("the project"))?
         .flatten()
@@ -17,7 +21,7 @@ fn play(script: &str) -> Outcome {
     }
     let test = format!("res://{script}.gd");
     run(
-        &project,
+        project,
         &[
             "--players=3",
             "--fps=72",

@@ -9,7 +9,6 @@ use synced_harness::{
     game_session::{GameSession, game_server},
     godot::Godot,
     player::Player,
-    print_uncaptured,
 };
 
 use crate::game_servers;
@@ -50,7 +49,7 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
         .set("host_rights", true)
         .set("game_server", game_servers::setting(&command));
     let session = GameSession::begin_with("game-logic", &options)?;
-    let script = CodeBlock::find(PAGE, "func claim_hit")?
+    let script = CodeBlock::find(PAGE, "func fire")?
         .code
         .replace("synced://127.0.0.1:4870", &session.server().url())
         .replace("res://avatar.tscn", "res://things/duelist.tscn");
@@ -74,31 +73,8 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
         "{DUELIST}.is_ready() and {DUELIST}.other().position.length() > 2"
     ))?;
 
-    let honest = shoot_until(&mut ann, "get_parent().fire()", "hit", 3)?;
-    let behind: f64 = ann.get(&format!("{DUELIST}.now_usec() - {DUELIST}.seen_usec()"))?;
-    print_uncaptured(&format!(
-        "the target was shown {:.0} ms late: {honest:?}",
-        behind / 1e3
-    ))?;
-    // The same aim, without rewinding the target.
-    shoot_until(&mut ann, "claim(other(), now_usec())", "missed", 3)?;
-
-    // This shot would hit if the server rewound as far as it is told to.
-    ann.run(&format!("{DUELIST}.aim_back_usec = 700_000"))?;
-    let forged = "claim(other(), seen_usec() - aim_back_usec)";
-    assert_refused(&mut ann, forged, "too late")?;
-    ann.run(&format!("{DUELIST}.aim_back_usec = 0"))?;
-
-    let at_herself = "claim(own(\"heads\"), now_usec())";
-    assert_refused(&mut ann, at_herself, "not a target")?;
-    // First the hand rises above the roof, and then the head follows it.
-    for (part, verdict) in [("hands", "out of reach"), ("heads", "missed")] {
-        ann.run(&format!(
-            "await player.create_tween().tween_property({DUELIST}.own({part:?}), \"position:y\", \
-             2.0, 0.2).finished"
-        ))?;
-        assert_refused(&mut ann, "claim(other(), seen_usec())", verdict)?;
-    }
+    ann.run(&format!("await {DUELIST}.hit(3); await seconds(1)"))?;
+    assert_forged_shots_fail(&mut ann)?;
 
     let id: u32 = ann.get("me")?;
     let hits: u32 = ann.get(&format!("{DUELIST}.hits"))?;
@@ -117,29 +93,45 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
     session.end([ann, ben])
 }
 
-/// Repeats an expression of the duelist until it gets a verdict several times in a
-/// row. Returns all of its verdicts.
-fn shoot_until(
-    player: &mut Player,
-    shot: &str,
-    verdict: &str,
-    times: usize,
-) -> Outcome<Vec<String>> {
-    player.run(&format!(
-        "{DUELIST}.shoot_until({shot:?}, {verdict:?}, {times})"
-    ))?;
-    player.until(&format!("not {DUELIST}.is_shooting"))?;
-    let verdicts: Vec<String> = player.get(&format!("{DUELIST}.verdicts"))?;
-    let streak = verdicts.iter().rev().take_while(|it| *it == verdict);
-    assert!(streak.count() >= times, "{shot}: {verdicts:?}");
-    Ok(verdicts)
-}
-
-fn assert_refused(player: &mut Player, shot: &str, verdict: &str) -> Outcome {
-    let verdicts = shoot_until(player, shot, verdict, 1)?;
-    assert!(
-        verdicts.iter().all(|it| it != "hit"),
-        "{shot}: {verdicts:?}"
+fn assert_forged_shots_fail(player: &mut Player) -> Outcome {
+    let (hand, target) = (
+        format!("{DUELIST}.own('hands')"),
+        format!("{DUELIST}.other()"),
     );
+    let hits: u32 = player.get(&format!("{DUELIST}.hits"))?;
+    let aims_low = format!("{DUELIST}.aim_above = -1.5");
+    let climbs = format!(
+        "{DUELIST}.aim_above = 0; await player.create_tween().tween_property({hand}, \
+         'position:y', 2.0, 0.2).finished"
+    );
+    let aimed = format!("{hand}.basis = Basis.looking_at({target}.position - {hand}.position)");
+    // The shooter's game has another aim than its stream, moves the target, or lacks the roof.
+    for (before, at_once, forgery) in [
+        (
+            &aims_low,
+            "pass",
+            format!("{hand}, 'basis', Basis.looking_at({target}.position)"),
+        ),
+        (
+            &aims_low,
+            "pass",
+            format!("{target}, 'position', -3 * {hand}.basis.z"),
+        ),
+        (
+            &climbs,
+            &aimed,
+            format!("{ARENA}.get_node('Roof'), 'collision_layer', 0"),
+        ),
+    ] {
+        player.run(&format!(
+            "{before}; await seconds(1); await player.get_tree().process_frame; {at_once}; \
+             assert(await {DUELIST}.forge({forgery}))"
+        ))?;
+        assert_eq!(
+            player.get::<u32>(&format!("{DUELIST}.hits"))?,
+            hits,
+            "{forgery}"
+        );
+    }
     Ok(())
 }

@@ -13,6 +13,7 @@ mod bodies;
 mod cache;
 mod calls;
 mod carrying;
+mod combat;
 mod debugger;
 mod default_model;
 mod demo_portal;

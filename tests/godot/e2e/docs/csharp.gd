@@ -13,7 +13,7 @@ using Array = Godot.Collections.Array;
 const INTERNAL: Array[String] = ["SyncedDebugSource", "SyncedDriver", "SyncedOpenXrExtension", "SyncedPeerHost", "SyncedPoser", "SyncedSnapZone"]
 ## The C# name of each script that games use.
 const SCRIPTS := {
-	"SyncedAvatarHumanoid": "avatar/humanoid/humanoid.gd",
+	"SyncedAvatarHumanoid": "avatar/humanoid/humanoid.gd", "SyncedAvatarHitShape": "avatar/hit_shape.gd",
 	"SyncedAvatar": "avatar/synced_avatar.gd", "SyncedAvatarBody": "avatar/body.gd", "SyncedLobby": "lobby/lobby.gd",
 	"SyncedLobby3D": "lobby/lobby_3d.gd", "SyncedPortMapping": "port_mapping/port_mapping.gd",
 }
@@ -26,7 +26,7 @@ const INTERNAL_SCRIPTS: Array[String] = [
 ## The scripts that need no scene and no factory method.
 const CONSTRUCTED: Array[String] = ["SyncedAvatar", "SyncedAvatarHumanoid"]
 ## The members whose type is a script without a class name, which Godot reports as its base class.
-const SCRIPT_TYPES := {"get_avatar": "SyncedAvatarBody", "get_avatars": "SyncedAvatarBody", "humanoid": "SyncedAvatarHumanoid", "lobby": "SyncedLobby"}
+const SCRIPT_TYPES := {"get_avatar": "SyncedAvatarBody", "get_avatars": "SyncedAvatarBody", "get_nearest_avatar": "SyncedAvatarBody", "humanoid": "SyncedAvatarHumanoid", "lobby": "SyncedLobby"}
 ## The types whose C# name differs from Godot's.
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",

@@ -30,9 +30,9 @@ func sides() -> Array:
 
 func share() -> void:
 	ball.freeze = true
-	_synchronize(self, [^"Ball:position", ^".:ball_velocity"])
+	synchronize(self, [^"Ball:position", ^".:ball_velocity"])
 	for side in hands:
-		_synchronize(hands[side], [^".:position", ^".:rotation"])
+		synchronize(hands[side], [^".:position", ^".:rotation"])
 	hands[1].set_multiplayer_authority(NOBODY)
 
 
@@ -59,7 +59,7 @@ func _strike(from: Vector3, velocity: Vector3, spin: Vector3) -> void:
 	super.strike(velocity, spin)
 
 
-func _synchronize(root: Node, properties: Array[NodePath]) -> void:
+static func synchronize(root: Node, properties: Array[NodePath]) -> void:
 	var node := MultiplayerSynchronizer.new()
 	node.replication_config = SceneReplicationConfig.new()
 	for property in properties:

@@ -12,9 +12,12 @@ const ALLOWANCE_SEC := 0.22
 
 ## What this screen has shown of each point on each court.
 var points: Array[Dictionary] = []
+## The same of each strike in each [Duel].
+var strikes: Array[Dictionary] = []
 var is_done := false
 
 var _courts: Array[Court] = []
+var _duels: Array[Duel] = []
 
 
 ## [param side] is this player's end of the courts, as the sign of X.
@@ -30,6 +33,9 @@ func build(side: int) -> void:
 			court.build(game, side, 1 << _courts.size())
 			_courts.append(court)
 			add_child(court)
+	for system in Duel.SYSTEMS:
+		_duels.append(Duel.new(system, side, 1 << _courts.size() + _duels.size()))
+		add_child(_duels[-1])
 
 
 func host(port: int, clients: int) -> void:
@@ -68,9 +74,25 @@ func play(at: float, rounds: int) -> void:
 		for court in _courts:
 			points.append(court.finish())
 			print(points[-1])
+	await _fence(at, rounds)
 	# ENet would report errors for packets to a player who has quit.
 	get_tree().multiplayer_poll = false
 	is_done = true
+
+
+func _fence(at: float, rounds: int) -> void:
+	for number in rounds * 2 * Duel.OUTCOMES.size():
+		for duel in _duels:
+			duel.prepare(number)
+		at += PREPARATION_SEC
+		await _until(at)
+		for duel in _duels:
+			duel.strike()
+		at += Duel.STRIKE_SEC + 4.0 * ALLOWANCE_SEC
+		await _until(at)
+		for duel in _duels:
+			strikes.append(duel.finish())
+			print(strikes[-1])
 
 
 func _until(unix_time: float) -> void:

@@ -50,6 +50,8 @@ pub enum Invariant {
     SameRest,
     /// All players get the same confirmed contacts, in the same order.
     SameContacts,
+    /// An attack ends as it does offline, whoever hosts and whatever a player falsely claims.
+    FairContacts,
     /// No spawn of a current round is lost, and no node of an ended round remains.
     WholeRounds,
     /// Each level with players has exactly one authority, who is in it.
@@ -88,6 +90,7 @@ impl fmt::Display for Invariant {
             Self::SmoothMotion => "smooth motion",
             Self::SameRest => "same rest",
             Self::SameContacts => "same contacts",
+            Self::FairContacts => "fair contacts",
             Self::WholeRounds => "whole rounds",
             Self::OneAuthority => "one authority",
             Self::SoundAttachments => "sound attachments",

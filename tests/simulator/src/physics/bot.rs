@@ -140,7 +140,7 @@ impl Bot {
                 self.intend(Watch, now, 400);
                 return Some((id, "throws"));
             }
-            (None, PhysicsGame::Rally) => self.intend(Strike, now, 3_600_000),
+            (None, PhysicsGame::Rally | PhysicsGame::Duel) => self.intend(Strike, now, 3_600_000),
             (None, PhysicsGame::Scramble) => self.intend(
                 random.pick(&[Watch, Watch, Strike, Push, Grab]),
                 now,

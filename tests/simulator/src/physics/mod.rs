@@ -4,9 +4,11 @@
 //! - a body has one mover, and every screen soon shows its holder;
 //! - no screen shows a step above the bound, except for jumps after late news;
 //! - all copies come to rest at the confirmed pose;
-//! - all players get the same confirmed contacts.
+//! - all players get the same confirmed contacts;
+//! - each attack of a duel ends as it does offline, also with the seats exchanged.
 
 mod bot;
+mod duel;
 mod engine;
 mod game;
 mod referee;
@@ -26,13 +28,14 @@ use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, in
 
 use self::{
     bot::Bot,
+    duel::Duel,
     engine::RADIUS_M,
     game::Game,
     referee::{Referee, check_contacts, check_rest},
 };
 use crate::{
     checker::{Invariant, Violation},
-    plan::PhysicsPlan,
+    plan::{PhysicsGame, PhysicsPlan},
     report::RunReport,
     simulation::environment::SimulationConfig,
 };
@@ -66,6 +69,8 @@ struct Match<'a> {
     /// The games of the players who have left.
     former: Vec<Game>,
     referee: Referee,
+    /// Replaces the bots.
+    duel: Option<Duel>,
 }
 
 /// Plays one seed, and adds its counts to `report`.
@@ -74,7 +79,11 @@ pub(crate) fn run(
     plan: PhysicsPlan,
     report: &mut RunReport,
 ) -> Result<(), Violation> {
-    let mut play = Match::start(config, plan)?;
+    let seatings = if plan.game == PhysicsGame::Duel { 2 } else { 1 };
+    (0..seatings).try_for_each(|seating| run_match(Match::start(config, plan, seating)?, report))
+}
+
+fn run_match(mut play: Match<'_>, report: &mut RunReport) -> Result<(), Violation> {
     let result = play.play(report).and_then(|()| play.finish(report));
     report.time = play.net.now();
     result.map_err(|violation| Violation {
@@ -84,7 +93,11 @@ pub(crate) fn run(
 }
 
 impl<'a> Match<'a> {
-    fn start(config: &'a SimulationConfig, plan: PhysicsPlan) -> Result<Self, Violation> {
+    fn start(
+        config: &'a SimulationConfig,
+        plan: PhysicsPlan,
+        seating: usize,
+    ) -> Result<Self, Violation> {
         let mut random = Random::new(config.seed, Purpose::Players);
         let round_trip = Micros::from_millis(random.between(plan.round_trip_ms));
         let conditions = NetworkConditions {
@@ -127,9 +140,40 @@ impl<'a> Match<'a> {
             players: Vec::new(),
             former: Vec::new(),
             referee: Referee::default(),
+            duel: None,
         };
-        play.players = (0..play.seats).map(|seat| play.join(seat)).collect();
+        if plan.game == PhysicsGame::Duel {
+            play.seat_duel(seating, round_trip);
+        } else {
+            play.players = (0..play.seats).map(|seat| play.join(seat)).collect();
+        }
         Ok(play)
+    }
+
+    /// The first seat is the referee. In half of the seeds, the server is in its game.
+    fn seat_duel(&mut self, seating: usize, round_trip: Micros) {
+        let is_hosted = self.random.below(2) == 0;
+        self.net.client_conditions_mut().delay = Micros::ZERO;
+        for seat in 0..self.seats {
+            let quarters = match (is_hosted, seat, self.seats) {
+                (true, 0, _) => 0,
+                (true, _, 2) => 2,
+                _ => 1,
+            };
+            self.net
+                .set_delay_of_new_clients(Micros(round_trip.0 * quarters / 4));
+            let player = self.join(seat);
+            self.players.push(player);
+            self.wake(seat);
+            self.net.run(Micros::from_secs(1));
+        }
+        let (starts_at, rounds) = (self.net.now() + WARM_UP, self.config.time.0 / duel::ROUND.0);
+        for player in &mut self.players {
+            player.frame_at = self.net.now() + Micros(self.random.below(self.tick.0));
+        }
+        let seats = [seating, 1 - seating].map(|role| self.seats - 2 + role);
+        self.duel = Some(Duel::new(&mut self.random, starts_at, rounds, seats));
+        (self.ends_at, self.balls) = (starts_at + Micros(rounds * duel::ROUND.0), 0);
     }
 
     fn join(&mut self, seat: usize) -> Player {
@@ -277,6 +321,11 @@ impl<'a> Match<'a> {
         let (now, mut result) = (self.net.now(), Ok(()));
         *frame_at = now + self.tick;
         game.frame(pass, self.net.client_time(*client), |game| {
+            if let Some(duel) = &mut self.duel {
+                game.trace(now);
+                result = duel.play(seat, game, now, |outcome| report.count(outcome));
+                return;
+            }
             let since = *running_since.get_or_insert_with(|| {
                 game.spawn_paddle(bot.paddle());
                 for number in (0..self.balls as u32).filter(|_| *client == 0) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use glam::Vec3;
-use synced_physics::{Mode, Mover, Scene};
+use synced_physics::{Jurisdiction, Mode, Mover, Scene};
 use synced_protocol::{
     id::{NodeId, PlayerId},
     time::Micros,

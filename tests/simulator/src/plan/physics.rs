@@ -30,6 +30,8 @@ pub enum PhysicsGame {
     Rally,
     /// The players run after the balls, and strike, push, catch and throw them.
     Scramble,
+    /// Two players attack, defend and cheat, and then exchange their seats. A third one hosts.
+    Duel,
 }
 
 impl PhysicsPlan {

@@ -106,6 +106,15 @@ fn contacts_that_are_admitted_by_prediction_differ_between_players() {
 }
 
 #[test]
+fn a_hit_that_ignores_the_defender_is_unfair() {
+    assert_found(
+        "duel",
+        InjectedBug::IgnoredDefense,
+        &[Invariant::FairContacts],
+    );
+}
+
+#[test]
 fn a_spawn_below_a_node_of_the_previous_round_is_lost() {
     assert_found(
         "levels",

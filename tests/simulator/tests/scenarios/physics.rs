@@ -63,6 +63,24 @@ fn a_rally_at_150_ms_with_loss_has_no_miss_and_no_jump() {
 }
 
 #[test]
+fn duels_end_as_they_do_offline_whoever_hosts() {
+    let counts = play(
+        "duel",
+        30,
+        [
+            "hits",
+            "blocks",
+            "dodges",
+            "flying targets",
+            "refused hits",
+            "refused defenses",
+            "unanswered hits",
+        ],
+    );
+    assert!(!counts.contains(&0), "{counts:?}");
+}
+
+#[test]
 fn the_same_seed_replays_the_same_game() {
     let [first, again, other] = [1, 1, 2].map(|seed| run_with("bodies", seed, 5, None));
     assert_eq!(first, again);

@@ -109,6 +109,11 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
         &mut self.transport.network_mut().config_mut().players.conditions
     }
 
+    /// Gives the clients that are added from now on this additional delay in each direction.
+    pub const fn set_delay_of_new_clients(&mut self, delay: Micros) {
+        self.transport.network_mut().config_mut().players.delay_us = [delay.0; 2];
+    }
+
     /// Makes packet loss delay the frames between clients and servers by `timeout` per loss.
     pub const fn set_client_retransmission(&mut self, timeout: Micros) {
         let config = self.transport.network_mut().config_mut();

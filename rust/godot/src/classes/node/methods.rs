@@ -7,6 +7,7 @@ use super::SyncedNode;
 use crate::{
     classes::{context, handles, optional::OptionalArray},
     engine::property_path::PropertyPath,
+    features::contacts,
     scene::report,
     send::{call, propose, teleport},
     state::{Proposal, SessionState},
@@ -30,6 +31,31 @@ impl SyncedNode {
         context::session()
             .with(find)
             .map_or(0, |player| player.0.into())
+    }
+
+    /// Fires an instant shot along `ray`, a [RayCast3D] below the root, against players and bodies
+    /// as this player sees them. The ray's target position and filters apply, and it need not be
+    /// enabled. Returns the argument of [signal contact_predicted], or an empty dictionary for a
+    /// miss. If the hit counts, [signal contact_confirmed] follows.
+    ///
+    /// Prints an error unless the node has [member confirm_contacts], and this player holds or owns
+    /// it. The ray must have the same pose and length in every game.
+    #[func(gd_self)]
+    fn shoot(this: Gd<Self>, ray: Option<Gd<Node3D>>) -> VarDictionary {
+        let id = this.bind().id().unwrap_or_default();
+        ray.ok_or("the ray is null. Check its path")
+            .and_then(|ray| {
+                contacts::shoot(
+                    &context::session(),
+                    &context::features().colliders,
+                    id,
+                    &ray,
+                )
+            })
+            .unwrap_or_else(|fault| {
+                report::error(&this, &format!("shoot: {fault}"));
+                VarDictionary::new()
+            })
     }
 
     /// Releases ownership, leaving the node unowned. Returns the proposal's sequence number.

@@ -82,10 +82,16 @@ pub(crate) struct SyncedNode {
 
     /// If `true`, a rigid body with a live position emits [signal touch_confirmed],
     /// [signal hit_confirmed] and [signal area_entry_confirmed], once and in the same order for
-    /// every player. Each contact costs a confirmed call. Set it to the same value for all players,
-    /// before the node enters the tree.
+    /// every player. Any 3D node that moves emits [signal contact_confirmed], and can
+    /// [method shoot]. Each contact costs a confirmed call. Set it to the same value for all
+    /// players, before the node enters the tree.
     #[export]
     confirm_contacts: bool,
+
+    /// If `true`, this node hits a player whenever its own player sees a hit. By default, a block
+    /// or a dodge wins if the defender saw it in time. Set it like [member confirm_contacts].
+    #[export]
+    favor_attacker: bool,
 
     /// If `true`, this player receives the controller samples and live properties that the node's
     /// owner streams. If `false`, they are not sent to this player, and the node is updated only
@@ -313,6 +319,21 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn area_entry_confirmed(area: Option<Gd<Node>>, last_toucher: i64);
 
+    /// Emitted for every player, once and in the same order, when this node and a thing or the body
+    /// of another player have met, or a shot has hit. The striking node needs
+    /// [member confirm_contacts], and both nodes emit the signal. See `docs/combat.md`.
+    ///
+    /// `contact` has this node's `collider` and `player_id`, the `other_collider` and
+    /// `other_player_id`, the global `position`, and the session time `time_usec`. A collider is
+    /// `null` if this game lacks it, and a player is `0` for something that no player moves.
+    #[signal]
+    pub(crate) fn contact_confirmed(contact: VarDictionary);
+
+    /// Like [signal contact_confirmed], but emitted as soon as one of the two players sees the
+    /// contact, and only in that game. It may never be confirmed. Use it for sound and haptics.
+    #[signal]
+    pub(crate) fn contact_predicted(contact: VarDictionary);
+
     /// Emitted when the session despawns the node, before its root is freed. Its values and its
     /// owner can still be read. A scene node that was despawned before this player joined or opened
     /// the scene is freed without it. Use [signal Node.tree_exiting] to clean up in both cases.
@@ -486,6 +507,7 @@ impl SyncedNode {
             rest_time: Micros((self.rest_time_msec.clamp(0.0, 60_000.0) * 1e3) as u64),
             hides_latency: self.hide_latency,
             confirms_contacts: self.confirm_contacts,
+            favors_attacker: self.favor_attacker,
             is_grabbable: self.is_grabbable(),
         }
     }

@@ -4,10 +4,7 @@ use godot::{
     classes::{Node, notify::NodeNotification},
     prelude::*,
 };
-use synced_protocol::{
-    id::NodeId,
-    mutation::{Access, Lane},
-};
+use synced_protocol::{id::NodeId, mutation::Access};
 
 use super::SyncedNode;
 use crate::{
@@ -124,7 +121,7 @@ impl SyncedNode {
         if let Some(fault) = self.role_fault() {
             report::error(&self.to_gd(), &fault);
         }
-        if let Some(fault) = contacts_fault(&config) {
+        if let Some(fault) = contacts_fault(&config, !self.tracker.is_empty()) {
             report::error(&self.to_gd(), fault);
         }
         if config.confirms_contacts {
@@ -237,7 +234,8 @@ impl SyncedNode {
             )
         }));
         warnings.extend(self.role_fault());
-        warnings.extend(contacts_fault(&self.config()).map(str::to_owned));
+        warnings
+            .extend(contacts_fault(&self.config(), !self.tracker.is_empty()).map(str::to_owned));
         warnings.extend(self.visibility_warning());
         warnings.extend(
             self.visibility_faults(&root, &properties)
@@ -276,18 +274,11 @@ fn is_useful_without_properties(root: &Gd<Node>) -> bool {
 }
 
 /// Returns an error message if `confirm_contacts` cannot work with the other settings.
-fn contacts_fault(config: &ReplicationConfig) -> Option<&'static str> {
+fn contacts_fault(config: &ReplicationConfig, is_tracker: bool) -> Option<&'static str> {
     if !config.confirms_contacts {
         None
-    } else if config
-        .properties
-        .iter()
-        .all(|(_, lane)| *lane != Lane::Body)
-    {
-        Some(
-            "confirm_contacts needs a rigid body as the root, with its transform as a live \
-             property.",
-        )
+    } else if !is_tracker && !config.has_live_position() {
+        Some("confirm_contacts needs a tracker, or the transform as a live property.")
     } else if config.policy.call != Access::Anyone {
         Some("confirm_contacts sends calls from every player. Set call_access to Anyone.")
     } else {

@@ -112,7 +112,7 @@ fn ask_for_last_touchers(state: &mut SessionState, seen: Option<LogIndex>) {
             && state
                 .scene
                 .alive(id)
-                .is_some_and(|node| node.binding().is_some())
+                .is_some_and(|node| node.binding().is_some() && node.body().is_some())
             && state.replicated.get(id).is_some_and(|node| {
                 let is_own_spawn = !node.is_confirmed() && !id.is_derived();
                 !is_own_spawn && node.versions().iter().any(is_old)

@@ -38,6 +38,7 @@ pub(crate) struct ReplicationConfig {
     pub rest_time: Micros,
     pub hides_latency: bool,
     pub confirms_contacts: bool,
+    pub favors_attacker: bool,
     /// Whether players pick the root up, and own it only while they hold it.
     pub is_grabbable: bool,
 }

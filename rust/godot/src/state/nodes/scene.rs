@@ -123,7 +123,7 @@ impl SceneNodes {
 
     pub(crate) fn insert(&mut self, id: NodeId, node: SceneNode) {
         self.remove(id);
-        if node.config().confirms_contacts && node.body().is_some() {
+        if node.config().confirms_contacts {
             self.confirming.insert(id);
         }
         self.bodies.extend(node.body().is_some().then_some(id));

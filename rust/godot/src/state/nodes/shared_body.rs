@@ -36,7 +36,8 @@ impl SharedBody {
         let config = BodyConfig {
             property: PropertyId(u8::try_from(property?).ok()?),
             is_vehicle: root.is_class("VehicleBody3D"),
-            hides_latency: config.hides_latency,
+            // A flight would wait for the defender's answer.
+            hides_latency: config.hides_latency && !config.favors_attacker,
             confirms_contacts: config.confirms_contacts,
         };
         let mode = if body.is_frozen() {

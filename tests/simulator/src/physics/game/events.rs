@@ -9,6 +9,7 @@ use synced_physics::{
     receive_notice,
 };
 use synced_protocol::{
+    contact::Verdict,
     id::{ClientSeq, NodeId, PlayerId},
     mutation::Lane,
     simulation::Simulator,
@@ -33,7 +34,13 @@ impl Game {
         }
         self.activity.applied(self.now);
         while let Some(message) = self.channel.next_message() {
-            receive_notice(self, message.from, &message.bytes, self.now);
+            receive_notice(
+                self,
+                message.from,
+                message.channel.number,
+                &message.bytes,
+                self.now,
+            );
         }
     }
 
@@ -62,6 +69,7 @@ impl Game {
             SessionEvent::Spawned(node) => self.add(&node)?,
             SessionEvent::Despawned { node } => {
                 self.paddles.remove(&node);
+                self.balls.remove(&node);
             }
             SessionEvent::PropertySet { node, value, .. } => self.set_confirmed(node, &value)?,
             SessionEvent::OwnerChanged { node, to, .. } => {
@@ -83,6 +91,9 @@ impl Game {
             SessionEvent::LiveValue {
                 node, stamp, value, ..
             } => self.set_live(node, stamp, value)?,
+            SessionEvent::Called(call) if call.method == Verdict::METHOD => {
+                self.confirm_verdict(&call)
+            }
             SessionEvent::Called(call) => self.confirm_contacts(&call)?,
             SessionEvent::CommitEnd(end) => {
                 self.log_index = end.log_index;

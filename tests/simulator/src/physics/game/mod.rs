@@ -1,6 +1,7 @@
 //! One player's game, which takes the place of Godot and the extension around the shipped logic.
 
 mod actions;
+mod colliders;
 mod events;
 mod holding;
 mod scene;
@@ -9,12 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use glam::Vec3;
 use synced_client::{
-    SessionChannel,
+    OutgoingMessage, SessionChannel,
     playout::{DelaySlew, ValueStream},
 };
 use synced_physics::{
-    AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, Mode, Mover, NodeOwnership,
-    ObjectId, PhysicsPass, Placement, ReportedContact, Role, Scene, SimulatorActivity,
+    Arbiter, AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, Mode, Mover,
+    NodeOwnership, ObjectId, PhysicsPass, Placement, ReportedContact, Role, Scene,
+    SimulatorActivity,
 };
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -28,6 +30,9 @@ use crate::bug::InjectedBug;
 
 /// Where a ball is held, relative to the paddle. A dropped ball rolls off the paddle.
 pub(super) const GRIP: Vec3 = Vec3::new(0.1, 0.3, 0.0);
+/// The counters in the ids of a player's paddle, and of the second one that is its head in a duel.
+pub(super) const HAND: u32 = 1;
+pub(super) const HEAD: u32 = 2;
 /// The only property of balls and paddles.
 const POSITION: PropertyId = PropertyId(0);
 
@@ -50,6 +55,9 @@ pub(super) struct Game {
     paddles: BTreeMap<NodeId, Paddle>,
     activity: SimulatorActivity,
     records: ContactRecords,
+    arbiter: Arbiter,
+    /// `Some` while a cheater delays its messages.
+    held_back: Option<Vec<OutgoingMessage>>,
     confirmed: Vec<ConfirmedContact>,
 }
 
@@ -127,6 +135,8 @@ impl Game {
 
             activity: SimulatorActivity::default(),
             records: ContactRecords::default(),
+            arbiter: Arbiter::default(),
+            held_back: None,
             confirmed: Vec::new(),
         }
     }
@@ -148,6 +158,7 @@ impl Game {
             self.execute(&deferred);
             PhysicsPass::before_scripts(self);
             script(self);
+            self.arbitrate();
             PhysicsPass::after_scripts(self, now);
             self.step();
             PhysicsPass::after_steps(self);
@@ -168,6 +179,11 @@ impl Game {
 
     pub(super) fn confirmed(&self) -> &[ConfirmedContact] {
         &self.confirmed
+    }
+
+    pub(super) fn rival(&self, counter: u32) -> Option<Vec3> {
+        let mut others = self.players.iter().filter(|player| **player != self.me);
+        others.find_map(|player| self.position(NodeId::spawned(*player, counter)))
     }
 
     /// The paddles of the other players.

@@ -2,8 +2,8 @@
 
 use glam::Vec3;
 use synced_physics::{
-    AnchorKind, AnchorNode, BodyMut, Collider, ContactRecords, NodeOwnership, ObjectId, Request,
-    Scene, SimulatorActivity,
+    AnchorKind, AnchorNode, Arbiter, BodyMut, Collider, ContactRecords, Jurisdiction,
+    NodeOwnership, ObjectId, Request, Scene, SimulatorActivity,
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
@@ -23,11 +23,25 @@ fn parts(ball: &mut Ball) -> BodyMut<'_> {
     }
 }
 
-impl Scene for Game {
+impl Jurisdiction for Game {
     fn me(&self) -> PlayerId {
         self.me
     }
 
+    fn referee(&self, _: NodeId) -> PlayerId {
+        self.players().next().unwrap_or_default()
+    }
+
+    fn is_alias(&self, _: &ParentRef) -> bool {
+        false
+    }
+
+    fn has_wall(&self, _: ObjectId, _: Vec3, _: Vec3) -> bool {
+        false
+    }
+}
+
+impl Scene for Game {
     fn players(&self) -> impl Iterator<Item = PlayerId> {
         self.players.iter().copied()
     }
@@ -51,7 +65,7 @@ impl Scene for Game {
     }
 
     fn generation(&self) -> u64 {
-        self.balls.len() as u64
+        self.balls.keys().map(|id| id.0).fold(0, u64::wrapping_add)
     }
 
     fn bodies(&self) -> impl Iterator<Item = NodeId> {
@@ -128,6 +142,10 @@ impl Scene for Game {
         &mut self.records
     }
 
+    fn arbiter(&mut self) -> &mut Arbiter {
+        &mut self.arbiter
+    }
+
     fn send(&mut self, request: Request) {
         match request {
             Request::Claim(nodes, claim) => {
@@ -148,7 +166,10 @@ impl Scene for Game {
             Request::Report(call) => {
                 self.channel.propose(call);
             }
-            Request::Notice(message) => self.channel.send_message(message),
+            Request::Notice(message) => match &mut self.held_back {
+                Some(messages) => messages.push(message),
+                None => self.channel.send_message(message),
+            },
             Request::Stream {
                 node,
                 property,

@@ -1,0 +1,59 @@
+//! Tells scripts of the contacts between two players' things.
+
+use godot::prelude::*;
+use synced_protocol::{
+    contact::{ContactClaim, Sighting},
+    mutation::ParentRef,
+};
+
+use super::tree;
+use crate::{
+    engine::{hierarchy, math, space},
+    state::{SessionHandle, SessionState},
+};
+
+/// Emits a signal of both `SyncedNode`s. Runs scripts.
+pub(crate) fn announce(session: &SessionHandle, signal: &str, claim: &ContactClaim) {
+    for sides @ [own, _] in [
+        [&claim.striker, &claim.target],
+        [&claim.target, &claim.striker],
+    ] {
+        if let Some((node, contact)) = session.with(|state| {
+            Some((
+                state.synced_node(own.collider.anchor)?,
+                describe(state, claim, sides),
+            ))
+        }) {
+            node.emit(signal, vslice![contact]);
+        }
+    }
+}
+
+/// Returns the signal's argument for the first of the two sides.
+pub(crate) fn describe(
+    state: &SessionState,
+    claim: &ContactClaim,
+    [own, other]: [&Sighting; 2],
+) -> VarDictionary {
+    let mut contact = VarDictionary::new();
+    for (key, value) in [
+        ("collider", find(state, &own.collider).to_variant()),
+        ("player_id", i64::from(own.player.0).to_variant()),
+        ("other_collider", find(state, &other.collider).to_variant()),
+        ("other_player_id", i64::from(other.player.0).to_variant()),
+        (
+            "position",
+            math::vector3(space::root::pose().spatial.point(claim.position.into())).to_variant(),
+        ),
+        ("time_usec", claim.time().0.cast_signed().to_variant()),
+    ] {
+        contact.set(key, &value);
+    }
+    contact
+}
+
+/// Returns a collider that another game has named, if this one has it.
+pub(crate) fn find(state: &SessionState, name: &ParentRef) -> Option<Gd<Node>> {
+    tree::resolve_parent(state, name, &hierarchy::tree_root()?)
+        .filter(|node| node.is_class("Node3D") || node.is_class("Node2D"))
+}

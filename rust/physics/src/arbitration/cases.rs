@@ -1,0 +1,365 @@
+//! The state machine of each reported contact. Its two players and its referee each keep a copy.
+
+use synced_protocol::{
+    contact::{ColliderKind, ContactClaim, Verdict},
+    id::{NodeId, PlayerId},
+    time::Micros,
+};
+
+use super::{
+    evidence::{self, Jurisdiction},
+    track::{Favored, Tracks},
+};
+use crate::thresholds::{
+    CASE_LIFETIME, CASES_PER_PLAYER_MAX, CLAIM_TIME_ERROR, CLAIM_WAY_MAX, CONTACT_PAUSE,
+    DEFENSE_WAIT_MAX, DODGE_TIME, REWIND_MAX, SAME_CONTACT, VIEW_MARGIN,
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// One player has reported the contact.
+    Reported,
+    /// Both have.
+    Agreed,
+    /// The defender has seen a miss at this time.
+    Denied(Micros),
+    /// The contact does not count, unless the other player still reports it.
+    Dismissed,
+    Blocked,
+    Confirmed,
+}
+
+#[derive(Debug)]
+struct Case {
+    claim: ContactClaim,
+    reporter: PlayerId,
+    /// The same contact as the other player has seen it.
+    second: Option<(PlayerId, ContactClaim)>,
+    stage: Stage,
+    opened_at: Micros,
+    /// The referee waits no longer for a view or for a trajectory.
+    deadline: Micros,
+}
+
+/// The recent cases, in the order of their contacts. All times are session times.
+#[derive(Debug, Default)]
+pub(super) struct Cases(Vec<Case>);
+
+/// The shorter time between two claims, by the clock of either collider. Each player sees the
+/// other's thing late, so only the time of the faster thing agrees.
+fn time_between(one: &ContactClaim, other: &ContactClaim) -> Micros {
+    Micros(
+        one.striker
+            .at
+            .0
+            .abs_diff(other.striker.at.0)
+            .min(one.target.at.0.abs_diff(other.target.at.0)),
+    )
+}
+
+impl Case {
+    fn is_about(&self, claim: &ContactClaim, reporter: PlayerId) -> bool {
+        let is_alike = self
+            .claim
+            .sides()
+            .into_iter()
+            .zip(claim.sides())
+            .all(|(one, other)| {
+                (&one.collider, one.kind, one.player) == (&other.collider, other.kind, other.player)
+            });
+        is_alike
+            && match claim.striker.kind {
+                ColliderKind::Ray => self.claim.striker.at == claim.striker.at,
+                // Neither copy of two free bodies has an exact time, and corrections can repeat a
+                // bounce.
+                _ if claim.target.kind == ColliderKind::Free => {
+                    time_between(&self.claim, claim) < REWIND_MAX
+                }
+                _ if reporter == self.reporter => time_between(&self.claim, claim) < CONTACT_PAUSE,
+                _ => time_between(&self.claim, claim) < SAME_CONTACT,
+            }
+    }
+
+    const fn is_open(&self) -> bool {
+        matches!(self.stage, Stage::Reported | Stage::Agreed)
+    }
+
+    fn nodes(&self) -> [NodeId; 2] {
+        self.claim.sides().map(|side| side.collider.anchor)
+    }
+
+    fn shares_player(&self, other: &Self) -> bool {
+        self.claim.sides().iter().any(|one| {
+            other
+                .claim
+                .sides()
+                .iter()
+                .any(|other| one.player == other.player)
+        })
+    }
+
+    /// Returns whether the contact counts by itself, or `None` while that is unknown.
+    fn judge(&self, tracks: &Tracks, scene: &impl Jurisdiction, now: Micros) -> Option<bool> {
+        let (claim, is_due) = (&self.claim, now >= self.deadline);
+        let is_shown = |player, at| {
+            player == scene.me()
+                || tracks
+                    .present(now)
+                    .find(|track| track.latest().player == player)
+                    .is_none_or(|track| track.latest().at >= at)
+        };
+        // An earlier report of the other player may be on its way until then.
+        if !is_due
+            && !claim
+                .sides()
+                .iter()
+                .all(|side| is_shown(side.player, claim.time()))
+        {
+            return None;
+        }
+        let is_supported = || {
+            self.is_timely()
+                && (self.reporter == scene.me() || evidence::supports(tracks, scene, claim))
+        };
+        let judge = claim.defender().map(|defender| {
+            if self.favors_attacker(tracks) {
+                claim.striker.player
+            } else {
+                defender
+            }
+        });
+        let admits_hit =
+            claim.target.kind == ColliderKind::Body && claim.target.player == self.reporter;
+        match self.stage {
+            Stage::Agreed => Some(true),
+            _ if admits_hit || judge.is_none_or(|judge| judge == self.reporter) => {
+                if is_supported() {
+                    Some(true)
+                } else {
+                    is_due.then_some(false)
+                }
+            }
+            _ if judge != claim.defender() => Some(false),
+            Stage::Denied(at) => (is_shown(claim.target.player, at + DODGE_TIME + VIEW_MARGIN)
+                || now >= self.deadline + DEFENSE_WAIT_MAX)
+                .then(|| is_supported() && evidence::refutes_miss(tracks, claim, at)),
+            _ => is_due.then(is_supported),
+        }
+    }
+
+    /// Replaces a first report whose time or place may be forged. A forger gains by an early time.
+    fn choose_view(&mut self, tracks: &Tracks, scene: &impl Jurisdiction) {
+        if let Some((reporter, second)) = &mut self.second
+            && !evidence::supports(tracks, scene, &self.claim)
+            && (second.time() > self.claim.time() || evidence::supports(tracks, scene, second))
+        {
+            std::mem::swap(&mut self.claim, second);
+            std::mem::swap(&mut self.reporter, reporter);
+        }
+    }
+
+    fn blocks(&self, hit: &Self, tracks: &Tracks, scene: &impl Jurisdiction) -> bool {
+        let counts = |reporter, block| {
+            (reporter == hit.claim.striker.player || !hit.favors_attacker(tracks))
+                && evidence::is_blocked(tracks, &hit.claim, block)
+        };
+        counts(self.reporter, &self.claim)
+            || self.second.as_ref().is_some_and(|(reporter, block)| {
+                counts(*reporter, block) && evidence::supports(tracks, scene, block)
+            })
+    }
+
+    fn favors_attacker(&self, tracks: &Tracks) -> bool {
+        let striker = &self.claim.striker;
+        striker.player != PlayerId::SERVER
+            && tracks
+                .find(&striker.collider)
+                .is_some_and(|track| track.spec.favors == Some(Favored::Attacker))
+    }
+
+    fn is_timely(&self) -> bool {
+        self.claim
+            .sides()
+            .iter()
+            .all(|side| side.player != self.reporter || self.opened_at.since(side.at) < REWIND_MAX)
+    }
+}
+
+impl Cases {
+    /// Records a player's report. Returns whether it opens a case.
+    pub(super) fn report(&mut self, claim: &ContactClaim, reporter: PlayerId, now: Micros) -> bool {
+        if let Some(case) = self.find(claim, reporter) {
+            if reporter != case.reporter && case.second.is_none() {
+                case.second = Some((reporter, claim.clone()));
+                if !matches!(case.stage, Stage::Confirmed | Stage::Blocked) {
+                    case.stage = Stage::Agreed;
+                }
+            }
+            return false;
+        }
+        if self
+            .0
+            .iter()
+            .filter(|case| case.reporter == reporter)
+            .count()
+            >= CASES_PER_PLAYER_MAX
+        {
+            return false;
+        }
+        // The wait begins when the report can have reached the defender, wherever the referee is.
+        let sent_at = claim.striker.at.max(claim.target.at).min(now);
+        let deadline = now.max(sent_at + CLAIM_WAY_MAX) + DEFENSE_WAIT_MAX;
+        let index = self
+            .0
+            .partition_point(|case| case.claim.time() <= claim.time());
+        self.0.insert(
+            index,
+            Case {
+                claim: claim.clone(),
+                reporter,
+                second: None,
+                stage: Stage::Reported,
+                opened_at: now,
+                deadline,
+            },
+        );
+        true
+    }
+
+    /// Records that the defender has seen a miss. It cannot choose a time beyond the bounds.
+    pub(super) fn deny(&mut self, claim: &ContactClaim, seen_at: Micros) {
+        if let Some(case) = self
+            .find(claim, claim.striker.player)
+            .filter(|case| case.stage == Stage::Reported && case.reporter == claim.striker.player)
+        {
+            let at = case.claim.time();
+            case.stage =
+                Stage::Denied(seen_at.clamp(at.since(CLAIM_WAY_MAX), at + DEFENSE_WAIT_MAX));
+        }
+    }
+
+    /// Records a verdict of the log.
+    pub(super) fn close(&mut self, claim: &ContactClaim) {
+        if let Some(case) = self.find(claim, PlayerId::SERVER) {
+            case.stage = Stage::Confirmed;
+        }
+    }
+
+    /// Whether a verdict on a node's contact with a collider that `matters` is still expected.
+    pub(super) fn is_undecided(
+        &self,
+        node: NodeId,
+        now: Micros,
+        matters: impl Fn(&ContactClaim) -> bool,
+    ) -> bool {
+        self.0.iter().any(|case| {
+            case.is_open()
+                && case.nodes().contains(&node)
+                && now < case.deadline + CLAIM_WAY_MAX
+                && matters(&case.claim)
+        })
+    }
+
+    /// Whether this game knows of a block that makes a hit void.
+    pub(super) fn expects_block(&self, tracks: &Tracks, hit: &ContactClaim) -> bool {
+        self.0.iter().any(|case| {
+            (case.is_open() || case.stage == Stage::Confirmed)
+                && evidence::is_blocked(tracks, hit, &case.claim)
+        })
+    }
+
+    pub(super) fn expire(&mut self, now: Micros) {
+        self.0
+            .retain(|case| now.since(case.opened_at) < CASE_LIFETIME);
+    }
+
+    /// Denies the reported hits on this player whose moment its screen has shown without a contact.
+    /// Returns them, each with the time at which it did.
+    pub(super) fn take_misses(
+        &mut self,
+        tracks: &Tracks,
+        me: PlayerId,
+        now: Micros,
+    ) -> Vec<(ContactClaim, Micros)> {
+        let asked = self.0.iter_mut().filter(|case| {
+            case.stage == Stage::Reported
+                && case.reporter != me
+                && case.claim.defender() == Some(me)
+        });
+        asked
+            .filter_map(|Case { claim, stage, .. }| {
+                let [striker, target] = tracks.of(claim.sides())?;
+                let can_see = (target.latest().layer, target.latest().mask) != (0, 0);
+                let seen_at = striker.locate(&claim.striker, CLAIM_TIME_ERROR)?.tick_at;
+                let has_passed = if claim.striker.kind == ColliderKind::Free {
+                    now >= seen_at + VIEW_MARGIN
+                } else {
+                    striker.latest().at >= claim.striker.at + VIEW_MARGIN
+                };
+                (can_see && has_passed).then(|| {
+                    *stage = Stage::Denied(seen_at);
+                    (claim.clone(), seen_at)
+                })
+            })
+            .collect()
+    }
+
+    /// Decides the cases of which this player is the referee, and returns the contacts that count.
+    pub(super) fn decide(
+        &mut self,
+        tracks: &Tracks,
+        scene: &impl Jurisdiction,
+        now: Micros,
+    ) -> Vec<Verdict> {
+        let mut verdicts = Vec::new();
+        for index in 0..self.0.len() {
+            let case = &self.0[index];
+            let is_own = (case.is_open() || matches!(case.stage, Stage::Denied(_)))
+                && scene.referee(case.nodes()[0]) == scene.me();
+            let is_next = || {
+                now >= case.deadline
+                    || !self.0[..index]
+                        .iter()
+                        .any(|earlier| earlier.is_open() && earlier.shares_player(case))
+            };
+            let Some(counts) = (is_own && is_next())
+                .then(|| case.judge(tracks, scene, now))
+                .flatten()
+            else {
+                continue;
+            };
+            self.0[index].choose_view(tracks, scene);
+            let case = &self.0[index];
+            let confirmed = || {
+                self.0
+                    .iter()
+                    .filter(|other| other.stage == Stage::Confirmed)
+            };
+            let stage = if !counts {
+                Stage::Dismissed
+            } else if confirmed().any(|other| other.blocks(case, tracks, scene)) {
+                Stage::Blocked
+            } else {
+                let is_repetition = case.claim.striker.kind != ColliderKind::Ray
+                    && confirmed().any(|other| {
+                        other.nodes() == case.nodes()
+                            && time_between(&other.claim, &case.claim) < SAME_CONTACT
+                    });
+                verdicts.push(Verdict {
+                    claim: case.claim.clone(),
+                    is_repetition,
+                });
+                Stage::Confirmed
+            };
+            self.0[index].stage = stage;
+        }
+        verdicts
+    }
+
+    fn find(&mut self, claim: &ContactClaim, reporter: PlayerId) -> Option<&mut Case> {
+        self.0
+            .iter_mut()
+            .filter(|case| case.is_about(claim, reporter))
+            .min_by_key(|case| time_between(&case.claim, claim))
+    }
+}

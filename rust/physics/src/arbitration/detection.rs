@@ -1,0 +1,138 @@
+//! Finds the contacts that begin in a tick, between the colliders of different players.
+
+use std::collections::BTreeMap;
+
+use glam::Vec3;
+use synced_protocol::{
+    contact::{ColliderKind, ContactClaim},
+    id::PlayerId,
+    time::Micros,
+};
+
+use super::track::{ColliderState, Track, Tracks};
+use crate::{
+    engine::ObjectId,
+    thresholds::{CONTACT_PAUSE, PARTING_M, SWEPT_PAIRS_MAX, TOUCH_M},
+};
+
+/// A striker and its target.
+pub(super) type Pair = [ObjectId; 2];
+
+#[derive(Debug, Default)]
+pub(super) struct Detection {
+    /// When each pair was last in contact.
+    touching: BTreeMap<Pair, Micros>,
+    /// What the engine has reported of free bodies. They may bounce off within one step.
+    collided: Vec<Pair>,
+}
+
+/// Whether the first collider would be the striker in a contact of the two, in a `state` of each.
+pub(super) fn strikes(
+    striker: &Track,
+    target: &Track,
+    state: fn(&Track) -> &ColliderState,
+) -> bool {
+    let (own, other) = (state(striker), state(target));
+    let rank = |track: &Track| (state(track).kind, track.spec.favors.is_some(), track.node());
+    own.player != other.player
+        && striker.spec.favors.is_some()
+        && own.kind != ColliderKind::Ray
+        && rank(striker) > rank(target)
+        && (own.mask & other.layer) | (own.layer & other.mask) != 0
+}
+
+impl Detection {
+    pub(super) fn add_collision(&mut self, pair: Pair) {
+        self.collided.push(pair);
+    }
+
+    /// The pairs that are in contact in the tick at `now`.
+    pub(super) fn touching(&self, now: Micros) -> impl Iterator<Item = Pair> {
+        self.touching
+            .iter()
+            .filter(move |(_, at)| **at == now)
+            .map(|(pair, _)| *pair)
+    }
+
+    /// Returns the new contacts, earliest first. Between other players, only held things are swept.
+    pub(super) fn run(&mut self, tracks: &Tracks, me: PlayerId, now: Micros) -> Vec<ContactClaim> {
+        let mut found = Vec::new();
+        for striker in tracks
+            .present(now)
+            .filter(|track| track.spec.favors.is_some())
+        {
+            let is_watched =
+                striker.previous().player == me || striker.latest().kind == ColliderKind::Held;
+            let targets = tracks.present(now).filter(|target| {
+                (is_watched || target.previous().player == me)
+                    && strikes(striker, target, Track::previous)
+                    && striker.sweep().is_near(target.sweep())
+            });
+            for target in targets.take(SWEPT_PAIRS_MAX) {
+                if let Some(share) = self
+                    .first_touch(striker, target)
+                    .or_else(|| self.lasts(striker, target).then_some(1.0))
+                    && self
+                        .touching
+                        .insert([striker.spec.object, target.spec.object], now)
+                        .is_none()
+                {
+                    found.push((share, claim(striker, target, share)));
+                }
+            }
+        }
+        self.collided.clear();
+        self.touching.retain(|_, at| now.since(*at) < CONTACT_PAUSE);
+        found.sort_by(|one, other| one.0.total_cmp(&other.0));
+        found.into_iter().map(|(_, claim)| claim).collect()
+    }
+
+    /// Whether a contact goes on across a small gap. Corrections make a resting body chatter.
+    fn lasts(&self, striker: &Track, target: &Track) -> bool {
+        self.touching
+            .contains_key(&[striker.spec.object, target.spec.object])
+            && striker
+                .spec
+                .shape
+                .gap(
+                    striker.latest().pose,
+                    &target.spec.shape,
+                    target.latest().pose,
+                )
+                .width_m
+                < PARTING_M
+    }
+
+    fn first_touch(&self, striker: &Track, target: &Track) -> Option<f32> {
+        // Two free bodies have met only if they react, which the engine decides.
+        let is_swept = target.previous().kind != ColliderKind::Free
+            || striker.spec.is_area
+            || target.spec.is_area;
+        let has_collided = self
+            .collided
+            .contains(&[striker.spec.object, target.spec.object]);
+        if !is_swept && !has_collided {
+            return None;
+        }
+        striker
+            .sweep()
+            .first_touch(target.sweep())
+            .or(has_collided.then_some(0.5))
+    }
+}
+
+fn claim(striker: &Track, target: &Track, share: f32) -> ContactClaim {
+    let [mut own, other] = [striker, target].map(|track| track.sighting(share));
+    let gap = striker
+        .spec
+        .shape
+        .gap(own.pose.into(), &target.spec.shape, other.pose.into());
+    // A body that has bounced within the step was at its target then.
+    own.pose.position =
+        (Vec3::from(own.pose.position) + gap.normal * (gap.width_m - TOUCH_M).max(0.0)).into();
+    ContactClaim {
+        striker: own,
+        target: other,
+        position: gap.position.into(),
+    }
+}

@@ -1,0 +1,78 @@
+//! Receives the messages about contacts.
+
+use synced_protocol::{
+    contact::{ColliderKind, ContactClaim, ContactMessage},
+    control,
+    id::PlayerId,
+    limits::MAX_COORDINATE_M,
+    messaging::Recipients,
+    time::Micros,
+};
+
+use crate::{
+    scene::Scene,
+    thresholds::{CASE_LIFETIME, CLAIM_BYTES_MAX},
+};
+
+/// Whether a claim's numbers are safe to compute with.
+pub(super) fn is_sound(claim: &ContactClaim) -> bool {
+    (claim.striker.player != claim.target.player || claim.striker.kind == ColliderKind::Ray)
+        && claim.striker.kind >= claim.target.kind
+        && claim
+            .position
+            .iter()
+            .all(|part| part.abs() <= MAX_COORDINATE_M)
+        && claim
+            .sides()
+            .iter()
+            .all(|side| side.pose.is_within(MAX_COORDINATE_M) && side.at.0 < u64::MAX / 4)
+}
+
+/// Applies a [`ContactMessage`] at the session time `now`. Any other bytes are ignored.
+pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now: Micros) {
+    let Some(Ok(message)) = (bytes.len() <= CLAIM_BYTES_MAX).then(|| control::decode(bytes)) else {
+        return;
+    };
+    let me = scene.me();
+    let is_recent = |at: Micros| at.0.abs_diff(now.0) < 2 * CASE_LIFETIME.0;
+    let is_valid = |claim: &ContactClaim| is_sound(claim) && is_recent(claim.time());
+    let referee = |claim: &ContactClaim| scene.referee(claim.striker.collider.anchor);
+    match message {
+        ContactMessage::Claim(claim)
+            if is_valid(&claim)
+                && (claim.striker.player == from
+                    || claim.target.player == from && claim.striker.kind != ColliderKind::Ray) =>
+        {
+            // The attacker may have kept its report from the defender.
+            let asked = claim
+                .defender()
+                .filter(|defender| referee(&claim) == me && ![me, from].contains(defender));
+            let arbiter = scene.arbiter();
+            if arbiter.cases.report(&claim, from, now)
+                && let Some(defender) = asked
+            {
+                arbiter
+                    .outbox
+                    .add(Recipients::One(defender), &ContactMessage::Question(claim));
+            }
+        }
+        ContactMessage::Question(claim) if is_valid(&claim) && referee(&claim) == from => {
+            scene
+                .arbiter()
+                .cases
+                .report(&claim, claim.striker.player, now);
+        }
+        ContactMessage::Miss(claim, at) if is_valid(&claim) && claim.defender() == Some(from) => {
+            scene.arbiter().cases.deny(&claim, at)
+        }
+        ContactMessage::Meeting(meeting) if is_recent(meeting.at) => {
+            scene.arbiter().meetings.announce(from, meeting)
+        }
+        ContactMessage::Deflection(notice) => {
+            if let Some(shared) = scene.body(notice.node) {
+                shared.body.accept_deflection(from, &notice, now);
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,185 @@
+//! One outcome for each contact between two players' things.
+//!
+//! ```text
+//! each game:  track the colliders -> sweep them -> claim its own contacts
+//! defender:   answers a claim with its own view
+//! referee:    orders the claims, checks them against the tracks -> verdict in the log
+//! ```
+//! All times are session times.
+
+mod cases;
+mod detection;
+mod evidence;
+mod gjk;
+pub(crate) mod messages;
+mod outbox;
+mod restraints;
+mod running;
+mod shape;
+mod track;
+
+use std::rc::Rc;
+
+use glam::Vec3;
+use synced_protocol::{
+    contact::{ColliderKind, ContactMessage, Sighting},
+    id::{NodeId, PlayerId},
+    input::Pose,
+    messaging::Recipients,
+    mutation::ParentRef,
+    time::Micros,
+};
+
+use self::{
+    cases::Cases,
+    detection::Detection,
+    outbox::Outbox,
+    restraints::Restraints,
+    track::{Track, Tracks},
+};
+pub use self::{
+    evidence::Jurisdiction,
+    shape::{Convex, Shape},
+    track::{ColliderSpec, ColliderState, Favored},
+};
+use crate::{engine::ObjectId, flight::Meetings, thresholds::REACH_M};
+
+/// One game's part in deciding contacts: as a player, and possibly as the referee.
+///
+/// After the scripts of a tick, [observe](Self::observe) each collider, and call [`Self::run`].
+#[derive(Debug, Default)]
+pub struct Arbiter {
+    /// The time of the last tick.
+    now: Micros,
+    tracks: Tracks,
+    detection: Detection,
+    cases: Cases,
+    restraints: Restraints,
+    outbox: Outbox,
+    /// When each pair of nodes was last returned as a predicted contact.
+    predicted: Vec<([NodeId; 2], Micros)>,
+    meetings: Meetings,
+}
+
+/// An instant shot of this player.
+#[derive(Debug)]
+pub struct Shot {
+    /// The ray as it is now.
+    pub ray: Sighting,
+    /// The bits of the layers that it hits.
+    pub mask: u32,
+    /// Where it ends in shared space, in meters.
+    pub end: Vec3,
+    /// What it meets there, among the colliders that are not [observed](Arbiter::observe).
+    pub scenery: Option<ParentRef>,
+}
+
+impl Arbiter {
+    /// Records a collider in the tick at `now`. A pose that is not finite is ignored.
+    pub fn observe(&mut self, now: Micros, spec: &Rc<ColliderSpec>, state: ColliderState) {
+        if state.pose.position.is_finite() {
+            self.tracks.observe(now, spec, state);
+        }
+    }
+
+    /// The held nodes that must be elsewhere in the next physics step, each with the motion in
+    /// shared space that takes it there.
+    pub fn displacements(&self) -> impl Iterator<Item = (NodeId, Pose)> {
+        self.restraints.displacements(&self.tracks)
+    }
+
+    /// Whether a collider is a part of the body of another player than `reporter`. Only a verdict
+    /// can confirm a hit on it.
+    #[must_use]
+    pub fn protects(&self, collider: ObjectId, reporter: PlayerId) -> bool {
+        self.tracks.get(collider).is_some_and(|track| {
+            track.latest().kind == ColliderKind::Body && track.latest().player != reporter
+        })
+    }
+}
+
+// What the steps of free bodies need.
+impl Arbiter {
+    /// Records a contact that the engine reports. Returns whether a referee decides it.
+    pub(crate) fn take_contact(&mut self, body: ObjectId, other: ObjectId) -> bool {
+        let [Some(one), Some(other)] = [body, other].map(|object| {
+            self.tracks
+                .get(object)
+                .filter(|track| track.observed_at() == self.now)
+        }) else {
+            return false;
+        };
+        let pair = [[one, other], [other, one]]
+            .into_iter()
+            .find(|[striker, target]| detection::strikes(striker, target, Track::latest));
+        if let Some(pair) = pair.filter(|[striker, _]| striker.latest().kind == ColliderKind::Free)
+        {
+            self.detection
+                .add_collision(pair.map(|track| track.spec.object));
+        }
+        pair.is_some()
+    }
+
+    /// Whether a body's later contacts must wait for a verdict. A stroke on an unowned body is
+    /// confirmed as a touch already.
+    pub(crate) fn is_undecided(&self, node: NodeId, me: PlayerId) -> bool {
+        self.cases.is_undecided(node, self.now, |claim| {
+            claim.striker.kind == ColliderKind::Free && claim.defender() != Some(me)
+        })
+    }
+
+    /// Whether a body can hit that of a player who may dodge.
+    pub(crate) fn is_threat(&self, body: ObjectId) -> bool {
+        let striker = self
+            .tracks
+            .get(body)
+            .filter(|track| track.spec.favors == Some(Favored::Defender));
+        striker.is_some_and(|striker| {
+            self.tracks.present(self.now).any(|target| {
+                target.latest().kind == ColliderKind::Body
+                    && detection::strikes(striker, target, Track::latest)
+            })
+        })
+    }
+
+    /// Appends the body parts near a flying body whose players' answers arrive within its `lag`.
+    pub(crate) fn find_defenders(
+        &self,
+        body: ObjectId,
+        me: PlayerId,
+        lag: Micros,
+        out: &mut Vec<ObjectId>,
+    ) {
+        let Some(striker) = self
+            .tracks
+            .get(body)
+            .filter(|track| track.spec.favors == Some(Favored::Defender))
+        else {
+            return;
+        };
+        let is_ahead = |target: &&Track| {
+            let state = target.latest();
+            state.kind == ColliderKind::Body
+                && state.player != me
+                && !target.spec.is_area
+                && state.at + lag >= self.now
+                && state.pose.position.distance(striker.latest().pose.position)
+                    < target.spec.shape.reach_m() + striker.spec.shape.reach_m() + REACH_M
+                && detection::strikes(striker, target, Track::latest)
+        };
+        out.extend(
+            self.tracks
+                .present(self.now)
+                .filter(is_ahead)
+                .map(|track| track.spec.object),
+        );
+    }
+
+    pub(crate) const fn meetings(&mut self) -> &mut Meetings {
+        &mut self.meetings
+    }
+
+    pub(crate) fn send(&mut self, to: Recipients, message: &ContactMessage) {
+        self.outbox.add(to, message);
+    }
+}

@@ -1,0 +1,65 @@
+//! Sends the messages about contacts.
+
+use synced_client::OutgoingMessage;
+use synced_protocol::{
+    contact::{ContactClaim, ContactMessage},
+    control,
+    id::PlayerId,
+    messaging::{Channel, Delivery, Recipients, Service},
+};
+
+use super::evidence::Jurisdiction;
+use crate::thresholds::NOTICE_TICKS;
+
+/// The messages that are still repeated, with their remaining ticks. A reliable message would
+/// arrive after the referee's deadline if it were lost once.
+#[derive(Debug, Default)]
+pub(super) struct Outbox(Vec<(OutgoingMessage, u8)>);
+
+impl Outbox {
+    pub(super) fn add(&mut self, to: Recipients, message: &ContactMessage) {
+        if let Ok(bytes) = control::encode(message) {
+            let channel = Channel {
+                service: Service::Touch,
+                number: ContactMessage::CHANNEL,
+            };
+            self.0.push((
+                OutgoingMessage {
+                    to,
+                    channel,
+                    delivery: Delivery::Unreliable,
+                    bytes,
+                },
+                NOTICE_TICKS,
+            ));
+        }
+    }
+
+    /// Adds a message for the referee and the players of a claim.
+    pub(super) fn add_for(
+        &mut self,
+        scene: &impl Jurisdiction,
+        claim: &ContactClaim,
+        message: &ContactMessage,
+    ) {
+        let mut players = vec![
+            scene.referee(claim.striker.collider.anchor),
+            claim.striker.player,
+            claim.target.player,
+        ];
+        players.retain(|player| ![scene.me(), PlayerId::SERVER].contains(player));
+        players.sort_unstable();
+        players.dedup();
+        if !players.is_empty() {
+            self.add(Recipients::Listed(players), message);
+        }
+    }
+
+    pub(super) fn flush(&mut self, mut send: impl FnMut(OutgoingMessage)) {
+        self.0.retain_mut(|(message, ticks)| {
+            send(message.clone());
+            *ticks -= 1;
+            *ticks > 0
+        });
+    }
+}

@@ -1,0 +1,261 @@
+//! The recent poses of the colliders that players move, as this game has shown them.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    rc::Rc,
+};
+
+use synced_protocol::{
+    contact::{ColliderKind, Sighting},
+    id::{NodeId, PlayerId},
+    input::Pose,
+    mutation::ParentRef,
+    time::Micros,
+};
+
+use super::shape::{Shape, Sweep, angle, between};
+use crate::{
+    engine::ObjectId,
+    thresholds::{
+        CASE_LIFETIME, CLAIM_ERROR_M, CLAIM_STEP_SHARE, FREE_SWEEP_MAX_M, HELD_SWEEP_MAX_M,
+        REWIND_MAX,
+    },
+};
+
+/// What rarely changes about a collider.
+#[derive(Debug, PartialEq)]
+pub struct ColliderSpec {
+    /// The path by which other games find it. The anchor is its nearest synced node.
+    pub name: ParentRef,
+    /// The collider in the engine.
+    pub object: ObjectId,
+    /// Its shape, with any scale applied.
+    pub shape: Shape,
+    /// Whether it only detects others.
+    pub is_area: bool,
+    /// `None` unless its node confirms contacts.
+    pub favors: Option<Favored>,
+}
+
+/// Whose view decides a hit on a player.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Favored {
+    /// A block or a dodge counts if the defender saw it in time.
+    Defender,
+    /// A hit counts if the attacker saw it.
+    Attacker,
+}
+
+/// A collider in one tick.
+#[derive(Debug, Clone, Copy)]
+pub struct ColliderState {
+    /// Its part in a contact.
+    pub kind: ColliderKind,
+    /// The player who moves it, or [`PlayerId::SERVER`].
+    pub player: PlayerId,
+    /// The session time that this game shows of that player.
+    pub at: Micros,
+    /// The pose in shared space.
+    pub pose: Pose,
+    /// The bits of the layers that it is on. Zero while it is disabled.
+    pub layer: u32,
+    /// The bits of the layers that it detects. Zero while it is disabled.
+    pub mask: u32,
+}
+
+#[derive(Debug)]
+pub(super) struct Track {
+    pub(super) spec: Rc<ColliderSpec>,
+    /// The states with the session times of their ticks, oldest first. There are at least two.
+    states: VecDeque<(Micros, ColliderState)>,
+}
+
+/// The point of a track that is nearest to a sighting.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Located {
+    /// The session time of the tick, and the time that it showed.
+    pub(super) tick_at: Micros,
+    pub(super) at: Micros,
+    /// How far the sighting is beyond the tolerance. It is negative within it.
+    pub(super) excess_m: f32,
+    /// The way in that tick.
+    pub(super) step_m: f32,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Tracks(BTreeMap<ObjectId, Track>);
+
+impl Tracks {
+    pub(super) fn observe(&mut self, now: Micros, spec: &Rc<ColliderSpec>, state: ColliderState) {
+        let track = self.0.entry(spec.object).or_insert_with(|| Track {
+            spec: Rc::clone(spec),
+            states: [(now, state)].into(),
+        });
+        track.spec.clone_from(spec);
+        track.states.push_back((now, state));
+        while track.states.len() > 2 && now.since(track.states[1].0) > CASE_LIFETIME {
+            track.states.pop_front();
+        }
+    }
+
+    pub(super) fn expire(&mut self, now: Micros) {
+        self.0
+            .retain(|_, track| now.since(track.observed_at()) < CASE_LIFETIME);
+    }
+
+    pub(super) fn get(&self, object: ObjectId) -> Option<&Track> {
+        self.0.get(&object)
+    }
+
+    pub(super) fn find(&self, name: &ParentRef) -> Option<&Track> {
+        self.0
+            .values()
+            .filter(|track| track.spec.name == *name)
+            .max_by_key(|track| track.observed_at())
+    }
+
+    pub(super) fn has_node(&self, node: NodeId) -> bool {
+        self.0.values().any(|track| track.node() == node)
+    }
+
+    pub(super) fn of(&self, sides: [&Sighting; 2]) -> Option<[&Track; 2]> {
+        Some([
+            self.find(&sides[0].collider)?,
+            self.find(&sides[1].collider)?,
+        ])
+    }
+
+    /// The tracks that the tick at `now` has observed.
+    pub(super) fn present(&self, now: Micros) -> impl Iterator<Item = &Track> {
+        self.0
+            .values()
+            .filter(move |track| track.observed_at() == now)
+    }
+}
+
+impl Track {
+    pub(super) fn node(&self) -> NodeId {
+        self.spec.name.anchor
+    }
+
+    pub(super) fn observed_at(&self) -> Micros {
+        self.states[self.states.len() - 1].0
+    }
+
+    pub(super) fn latest(&self) -> &ColliderState {
+        &self.states[self.states.len() - 1].1
+    }
+
+    pub(super) fn previous(&self) -> &ColliderState {
+        &self.states[self.states.len() - 2].1
+    }
+
+    /// The motion of the last tick. A grab or a teleport touches nothing on its way.
+    pub(super) fn sweep(&self) -> Sweep<'_> {
+        let (from, to) = (self.previous(), self.latest());
+        let earlier = self.states[self.states.len().saturating_sub(3)]
+            .1
+            .pose
+            .position;
+        let is_fast = to.kind == ColliderKind::Free
+            || earlier.distance(from.pose.position) > HELD_SWEEP_MAX_M;
+        let limit_m = if is_fast {
+            FREE_SWEEP_MAX_M
+        } else {
+            HELD_SWEEP_MAX_M
+        };
+        let is_continuous =
+            from.kind == to.kind && from.pose.position.distance(to.pose.position) < limit_m;
+        Sweep {
+            shape: &self.spec.shape,
+            from: if is_continuous { from.pose } else { to.pose },
+            to: to.pose,
+        }
+    }
+
+    /// Describes the collider after a share of the last tick. A touch may have given it another
+    /// player since.
+    pub(super) fn sighting(&self, share: f32) -> Sighting {
+        let (from, to, sweep) = (self.previous(), self.latest(), self.sweep());
+        let step = if from.player == to.player {
+            to.at.since(from.at)
+        } else {
+            Micros::ZERO
+        };
+        Sighting {
+            collider: self.spec.name.clone(),
+            kind: from.kind,
+            player: from.player,
+            at: from.at + Micros((step.0 as f32 * share) as u64),
+            pose: between(sweep.from, sweep.to, share).into(),
+        }
+    }
+
+    /// The pose at a shown time, or the nearest one that is known.
+    pub(super) fn pose_at(&self, at: Micros) -> Pose {
+        self.steps()
+            .find(|(_, _, to)| to.at >= at)
+            .map_or(self.latest().pose, |(_, from, to)| {
+                between(
+                    from.pose,
+                    to.pose,
+                    (at.since(from.at).0 as f32 / to.at.since(from.at).0.max(1) as f32).min(1.0),
+                )
+            })
+    }
+
+    /// Whether the collider has recently had the kind and the player of a sighting.
+    pub(super) fn has_been(&self, seen: &Sighting) -> bool {
+        self.states
+            .iter()
+            .any(|(_, state)| (state.kind, state.player) == (seen.kind, seen.player))
+    }
+
+    /// The layers that the collider has recently been on, and those that it has detected.
+    pub(super) fn recent_layers(&self) -> (u32, u32) {
+        self.states
+            .iter()
+            .fold((0, 0), |(layer, mask), (_, state)| {
+                (layer | state.layer, mask | state.mask)
+            })
+    }
+
+    /// Finds a sighting within `window` of its time. Copies of a free body differ in time and spin.
+    pub(super) fn locate(&self, seen: &Sighting, window: Micros) -> Option<Located> {
+        let (window, lever_m) = if seen.kind == ColliderKind::Free {
+            (REWIND_MAX, 0.0)
+        } else {
+            (window, self.spec.shape.reach_m().min(1.0))
+        };
+        let distance_m = |one: Pose, other: Pose| {
+            one.position.distance(other.position) + lever_m * angle(one, other)
+        };
+        let (wanted, steps) = (
+            Pose::from(seen.pose),
+            self.steps()
+                .filter(|(_, from, to)| to.at + window >= seen.at && from.at <= seen.at + window),
+        );
+        steps
+            .map(|(tick_at, from, to)| {
+                let [before, after] = [from, to].map(|state| distance_m(state.pose, wanted));
+                let nearest = between(from.pose, to.pose, before / (before + after).max(1e-6));
+                let step_m = distance_m(from.pose, to.pose).min(HELD_SWEEP_MAX_M);
+                Located {
+                    tick_at,
+                    at: to.at,
+                    excess_m: distance_m(nearest, wanted)
+                        - CLAIM_ERROR_M
+                        - CLAIM_STEP_SHARE * step_m,
+                    step_m,
+                }
+            })
+            .min_by(|one, other| one.excess_m.total_cmp(&other.excess_m))
+    }
+
+    fn steps(&self) -> impl Iterator<Item = (Micros, &ColliderState, &ColliderState)> {
+        self.states
+            .iter()
+            .zip(self.states.iter().skip(1))
+            .map(|((_, from), (tick_at, to))| (*tick_at, from, to))
+    }
+}

@@ -1,0 +1,137 @@
+//! Connects the steps of free bodies with the [`Arbiter`](crate::Arbiter).
+
+use std::mem;
+
+use synced_protocol::{
+    contact::ContactMessage, id::PlayerId, messaging::Recipients, mutation::Transfer, time::Micros,
+};
+
+use super::{PhysicsPass, SensedBody};
+use crate::{
+    contacts::Contact,
+    flight::Projectile,
+    outcomes::Onset,
+    scene::Scene,
+    tick::{Outlook, Tick},
+};
+
+impl PhysicsPass {
+    /// Also lists the body parts ahead for which their players decide.
+    pub(super) fn look_ahead(
+        &mut self,
+        scene: &mut impl Scene,
+        tick: &Tick,
+        index: usize,
+    ) -> Outlook {
+        let SensedBody { id, is_fast, .. } = self.sensed[index];
+        self.defenders.clear();
+        let meeting = scene.arbiter().meetings().of(id).map(|meeting| {
+            let shown_at = if meeting.leader == tick.me {
+                tick.session_time
+            } else {
+                scene.shown_at(meeting.leader, tick.now).since(tick.length)
+            };
+            (meeting, meeting.at.offset_from(shown_at) as f32 / 1e6)
+        });
+        let Some(shared) = is_fast.then(|| scene.body(id)).flatten() else {
+            return Outlook {
+                meeting,
+                ..Outlook::default()
+            };
+        };
+        let (object, owner) = (shared.engine.id(), shared.ownership.owner());
+        if let Some(lag) = shared.body.lag() {
+            scene
+                .arbiter()
+                .find_defenders(object, tick.me, lag, &mut self.defenders);
+        }
+        Outlook {
+            is_reserved: owner != PlayerId::SERVER
+                && scene
+                    .policy(id)
+                    .is_some_and(|policy| policy.transfer != Transfer::Always),
+            is_threat: scene.arbiter().is_threat(object),
+            meeting,
+        }
+    }
+
+    /// Finds and announces the meetings of this player's bodies with those of others.
+    pub(super) fn plan_meetings(&mut self, scene: &mut impl Scene, tick: &Tick) {
+        self.projectiles.clear();
+        let fast = self
+            .sensed
+            .iter()
+            .filter(|body| body.is_fast && self.surroundings.allows_flights());
+        self.projectiles.extend(fast.filter_map(|sensed| {
+            let player = sensed.mover.player(tick.me);
+            let delay = if player == tick.me {
+                Micros::ZERO
+            } else {
+                tick.session_time.since(scene.shown_at(player, tick.now))
+            };
+            let shared = scene.body(sensed.id)?;
+            Some(Projectile {
+                id: sensed.id,
+                object: shared.engine.id(),
+                player,
+                course: shared.body.course(tick, || shared.engine.gravity())?,
+                lag: shared.body.lag().unwrap_or(delay),
+            })
+        }));
+        let mut meetings = mem::take(scene.arbiter().meetings());
+        for (player, meeting) in meetings.plan(
+            tick.me,
+            tick.session_time,
+            &self.projectiles,
+            |id, other| {
+                scene
+                    .body(id)
+                    .is_some_and(|shared| shared.engine.can_collide_with(other))
+            },
+        ) {
+            // Servers do not filter messages by view.
+            let to = if meeting.bodies.iter().all(|id| scene.is_public(*id)) {
+                Recipients::Others
+            } else {
+                Recipients::One(player)
+            };
+            scene.arbiter().send(to, &ContactMessage::Meeting(meeting));
+        }
+        *scene.arbiter().meetings() = meetings;
+    }
+
+    /// Passes on the contacts with other players' things, which their movers do not report alone.
+    pub(super) fn refer_contacts(&mut self, scene: &mut impl Scene) {
+        for notice in self.outbox.deflections.drain(..) {
+            let to = if scene.is_public(notice.node) {
+                Recipients::Others
+            } else {
+                Recipients::One(notice.former)
+            };
+            scene
+                .arbiter()
+                .send(to, &ContactMessage::Deflection(notice));
+        }
+        for sensed in self
+            .sensed
+            .iter()
+            .filter(|body| !body.contacts.is_empty() && self.onsets.contains_key(&body.id))
+        {
+            let Some(body) = scene.body(sensed.id).map(|shared| shared.engine.id()) else {
+                continue;
+            };
+            for contact in &self.contacts[sensed.contacts.clone()] {
+                if let Contact::Collision(other, _) | Contact::AreaEntry(other) = *contact
+                    && scene.arbiter().take_contact(body, other)
+                {
+                    self.outbox.onsets.retain(|(id, onset)| match *onset {
+                        Onset::Hit(object) | Onset::AreaEntry(object) => {
+                            (*id, object) != (sensed.id, other)
+                        }
+                        Onset::Touch => true,
+                    });
+                }
+            }
+        }
+    }
+}

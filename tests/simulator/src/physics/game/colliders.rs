@@ -1,0 +1,99 @@
+//! Shows the arbiter the balls, paddles and heads, as `rust/godot/src/features/contacts` does.
+
+use std::rc::Rc;
+
+use synced_client::event::MethodCall;
+use synced_physics::{
+    Arbiter, ColliderSpec, ColliderState, Convex, EngineBody, Favored, ObjectId, ReportedContact,
+    Scene, Shape,
+};
+use synced_protocol::{
+    contact::ColliderKind,
+    id::{NodeId, PlayerId},
+    input::Pose,
+    mutation::ParentRef,
+};
+
+use super::{ConfirmedContact, Game, HEAD};
+use crate::{bug::InjectedBug, physics::engine::RADIUS_M};
+
+impl Game {
+    pub(super) fn arbitrate(&mut self) {
+        let now = self.session_time(self.now);
+        let paddles = self.paddles.iter().map(|(&id, paddle)| {
+            let owner = paddle.ownership.owner();
+            (
+                id,
+                if id == NodeId::spawned(owner, HEAD) {
+                    ColliderKind::Body
+                } else {
+                    ColliderKind::Held
+                },
+                owner,
+                paddle.position,
+            )
+        });
+        let balls = self.balls.iter().map(|(&id, ball)| {
+            (
+                id,
+                if ball.sphere.is_frozen() {
+                    ColliderKind::Held
+                } else {
+                    ColliderKind::Free
+                },
+                ball.ownership.mover(self.me).player(self.me),
+                ball.sphere.position(),
+            )
+        });
+        let favored = if self.bug == Some(InjectedBug::IgnoredDefense) {
+            Favored::Attacker
+        } else {
+            Favored::Defender
+        };
+        for (id, kind, player, position) in paddles
+            .chain(balls)
+            .filter(|(_, _, player, _)| *player != PlayerId::SERVER)
+        {
+            let spec = ColliderSpec {
+                name: ParentRef::at(id),
+                object: ObjectId(id.0),
+                shape: Shape::new(vec![Convex::sphere(RADIUS_M)]),
+                is_area: false,
+                favors: (kind != ColliderKind::Body).then_some(favored),
+            };
+            let at = if player == self.me {
+                now
+            } else {
+                self.shown_at(player, self.now)
+            };
+            self.arbiter.observe(
+                now,
+                &Rc::new(spec),
+                ColliderState {
+                    kind,
+                    player,
+                    at,
+                    pose: Pose {
+                        position,
+                        ..Pose::default()
+                    },
+                    layer: 1,
+                    mask: 1,
+                },
+            );
+        }
+        Arbiter::run(self, now);
+    }
+
+    pub(super) fn confirm_verdict(&mut self, call: &MethodCall) {
+        if let Some(verdict) = Arbiter::admit(self, call) {
+            self.confirmed.push(ConfirmedContact {
+                after: self.log_index,
+                seen: self.log_index,
+                ball: call.node,
+                reporter: call.caller,
+                contact: ReportedContact::Hit(Some(verdict.claim.target.collider)),
+            });
+        }
+    }
+}
