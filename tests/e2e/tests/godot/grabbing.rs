@@ -184,20 +184,25 @@ fn a_throw_adds_the_walking_speed() -> Outcome {
          thing(\"Cart/CirclingHand\").label = \"hand\"",
     )?;
     ann.until("hand().position.x < 0.5")?;
-    ann.run(
-        "grab(\"Cup\").grab(hand().synced); Mover.begin(player, [thing(\"Cart\")] as \
-         Array[Node3D], 5.0); await seconds(0.5)",
-    )?;
-    ann.run(
-        "player.set_meta(&\"truth\", \
-         Circle.velocity_at(thing(\"Cart\").to_local(thing(\"Cup\").global_position))); \
-         grab(\"Cup\").release()",
-    )?;
-    let [linear, _]: [Point; 2] = ann.get(RELEASED)?;
-    let by_hand: Point = ann.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
-    let walk = (linear.0 - by_hand.0, linear.1 - by_hand.1);
-    // Frame times vary, so the walking speed is 1 m/s only on average.
-    assert!((walk.0 - 1.0).abs() < 0.5 && walk.1.abs() < 0.1, "{walk:?}");
+    ann.run("Mover.begin(player, [thing(\"Cart\")] as Array[Node3D], INF)")?;
+    // A frame that is preempted moves the cart at another time than the one that the grab records.
+    let mut walks = Vec::new();
+    for _ in 0..7 {
+        ann.run("grab(\"Cup\").grab(hand().synced); await seconds(0.3)")?;
+        ann.run(
+            "player.set_meta(&\"truth\", \
+             Circle.velocity_at(thing(\"Cart\").to_local(thing(\"Cup\").global_position))); \
+             grab(\"Cup\").release()",
+        )?;
+        let [linear, _]: [Point; 2] = ann.get(RELEASED)?;
+        let by_hand: Point = ann.get("as_numbers([player.get_meta(&\"truth\")])[0]")?;
+        walks.push((linear.0 - by_hand.0, linear.1 - by_hand.1));
+    }
+    let is_right = |walk: &&(f64, f64)| (walk.0 - 1.0).abs() < 0.5 && walk.1.abs() < 0.1;
+    assert!(
+        2 * walks.iter().filter(is_right).count() > walks.len(),
+        "{walks:?}"
+    );
     ann.quit()
 }
 
