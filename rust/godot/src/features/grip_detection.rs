@@ -151,10 +151,7 @@ impl GripDetector {
 }
 
 fn shared_pose(state: &SessionState, id: NodeId) -> Option<Pose> {
-    let global = holders::root(state, id)?.get_global_transform();
-    Some(math::pose(
-        space::root::pose().spatial.inverse().transform(global),
-    ))
+    Some(space::root::shared_pose(&holders::root(state, id)?))
 }
 
 /// Whether this player's node follows no hand yet, not even through an ancestor.

@@ -43,12 +43,8 @@ fn measure(state: &mut SessionState, id: NodeId) -> Option<()> {
     let mounted = state.attachments.mounted_mut(id).filter(|mounted| {
         mounted.role.is_measured && !mounted.is_dropped && mounted.root.is_instance_valid()
     })?;
-    let (first, to_shared) = (
-        mounted.holders.first_mut()?,
-        space::root::pose().spatial.inverse(),
-    );
-    let [node, holder] = [&mounted.root, first.frame()?]
-        .map(|node| math::pose(to_shared.transform(node.get_global_transform())));
+    let first = mounted.holders.first_mut()?;
+    let [node, holder] = [&mounted.root, first.frame()?].map(space::root::shared_pose);
     let before = mounted.measured.replace(Measurement {
         node,
         holder,

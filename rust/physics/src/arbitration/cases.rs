@@ -8,7 +8,7 @@ use synced_protocol::{
 
 use super::{
     evidence::{self, Jurisdiction},
-    track::{Favored, Tracks},
+    track::Tracks,
 };
 use crate::thresholds::{
     CASE_LIFETIME, CASES_PER_PLAYER_MAX, CLAIM_TIME_ERROR, CLAIM_WAY_MAX, CONTACT_PAUSE,
@@ -121,13 +121,7 @@ impl Case {
             self.is_timely()
                 && (self.reporter == scene.me() || evidence::supports(tracks, scene, claim))
         };
-        let judge = claim.defender().map(|defender| {
-            if self.favors_attacker(tracks) {
-                claim.striker.player
-            } else {
-                defender
-            }
-        });
+        let judge = tracks.judge_of(claim);
         let admits_hit =
             claim.target.kind == ColliderKind::Body && claim.target.player == self.reporter;
         match self.stage {
@@ -160,21 +154,13 @@ impl Case {
 
     fn blocks(&self, hit: &Self, tracks: &Tracks, scene: &impl Jurisdiction) -> bool {
         let counts = |reporter, block| {
-            (reporter == hit.claim.striker.player || !hit.favors_attacker(tracks))
+            (reporter == hit.claim.striker.player || !tracks.favors_attacker(&hit.claim))
                 && evidence::is_blocked(tracks, &hit.claim, block)
         };
         counts(self.reporter, &self.claim)
             || self.second.as_ref().is_some_and(|(reporter, block)| {
                 counts(*reporter, block) && evidence::supports(tracks, scene, block)
             })
-    }
-
-    fn favors_attacker(&self, tracks: &Tracks) -> bool {
-        let striker = &self.claim.striker;
-        striker.player != PlayerId::SERVER
-            && tracks
-                .find(&striker.collider)
-                .is_some_and(|track| track.spec.favors == Some(Favored::Attacker))
     }
 
     fn is_timely(&self) -> bool {

@@ -15,7 +15,7 @@ use synced_protocol::{
 
 use super::{
     detection::{Detection, Pair},
-    track::{Favored, Track, Tracks},
+    track::{Track, Tracks},
 };
 use crate::thresholds::{
     CLAIM_WAY_MAX, CONTACTS_MAX, DEFENSE_WAIT_MAX, PENETRATION_M, REPLAY_TICKS, SAME_CONTACT,
@@ -75,12 +75,9 @@ impl Restraints {
         let Some(pair @ [striker, _]) = concerned(tracks, claim) else {
             return;
         };
-        let judge = if striker.spec.favors == Some(Favored::Attacker) {
-            claim.striker.player
-        } else {
-            claim.target.player
-        };
-        if claim.defender().is_some() && judge != me && !self.is_waiting(striker.node()) {
+        if tracks.judge_of(claim).is_some_and(|judge| judge != me)
+            && !self.is_waiting(striker.node())
+        {
             self.waiting.push((
                 Restraint::new(
                     pair,

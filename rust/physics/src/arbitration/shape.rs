@@ -1,7 +1,7 @@
 //! The shapes of colliders, and when they touch. An engine cannot test past poses or rotations.
 
 use glam::Vec3;
-use synced_protocol::input::Pose;
+use synced_protocol::{curve::rotation::angle_between, input::Pose};
 
 use super::gjk;
 use crate::thresholds::{NEAR_M, SWEEP_STEPS_MAX, TOUCH_M};
@@ -215,7 +215,7 @@ impl Sweep<'_> {
 
     /// The longest way that the rotation gives any point.
     fn turn_m(self) -> f32 {
-        angle(self.from, self.to) * self.shape.reach_m
+        angle_between(self.from.orientation, self.to.orientation) * self.shape.reach_m
     }
 }
 
@@ -231,14 +231,6 @@ pub(super) fn between(from: Pose, to: Pose, share: f32) -> Pose {
         position: from.position.lerp(to.position, share),
         orientation: from.orientation.slerp(to.orientation, share).normalize(),
     }
-}
-
-pub(super) fn angle(one: Pose, other: Pose) -> f32 {
-    2.0 * (one.orientation * other.orientation.conjugate())
-        .xyz()
-        .length()
-        .min(1.0)
-        .asin()
 }
 
 #[cfg(test)]

@@ -6,14 +6,15 @@ use std::{
 };
 
 use synced_protocol::{
-    contact::{ColliderKind, Sighting},
+    contact::{ColliderKind, ContactClaim, Sighting},
+    curve::rotation::angle_between,
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::ParentRef,
     time::Micros,
 };
 
-use super::shape::{Shape, Sweep, angle, between};
+use super::shape::{Shape, Sweep, between};
 use crate::{
     engine::ObjectId,
     thresholds::{
@@ -86,6 +87,25 @@ pub(super) struct Located {
 pub(super) struct Tracks(BTreeMap<ObjectId, Track>);
 
 impl Tracks {
+    /// The player whose view decides a hit on a player. `None` for other contacts.
+    pub(super) fn judge_of(&self, claim: &ContactClaim) -> Option<PlayerId> {
+        let defender = claim.defender()?;
+        Some(if self.favors_attacker(claim) {
+            claim.striker.player
+        } else {
+            defender
+        })
+    }
+
+    /// A thing that no player moves has no view that could be favored.
+    pub(super) fn favors_attacker(&self, claim: &ContactClaim) -> bool {
+        let striker = &claim.striker;
+        striker.player != PlayerId::SERVER
+            && self
+                .find(&striker.collider)
+                .is_some_and(|track| track.spec.favors == Some(Favored::Attacker))
+    }
+
     pub(super) fn observe(&mut self, now: Micros, spec: &Rc<ColliderSpec>, state: ColliderState) {
         let track = self.0.entry(spec.object).or_insert_with(|| Track {
             spec: Rc::clone(spec),
@@ -228,7 +248,8 @@ impl Track {
             (window, self.spec.shape.reach_m().min(1.0))
         };
         let distance_m = |one: Pose, other: Pose| {
-            one.position.distance(other.position) + lever_m * angle(one, other)
+            one.position.distance(other.position)
+                + lever_m * angle_between(one.orientation, other.orientation)
         };
         let (wanted, steps) = (
             Pose::from(seen.pose),

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     engine::{Command, ObjectId, speed},
-    flight::{Answer, Course, Prospect},
+    flight::{Course, Prospect},
     ownership::Mover,
     thresholds::{CONTACT_PAUSE, FAST_M_S, NOTICE_AGE_MAX, PASS_THROUGH_TIME, REACH_M},
     tick::{Step, Tick},
@@ -22,13 +22,9 @@ use crate::{
 
 impl Body {
     pub(super) fn prospect(&self, step: &Step<'_>) -> Prospect {
-        let answer = match self.mover {
-            _ if !step.outlook.is_reserved => Answer::Takeover,
-            Mover::Me if self.config.confirms_contacts => Answer::Deflection,
-            _ => Answer::None,
-        };
+        let takes_deflections = self.mover == Mover::Me && self.config.confirms_contacts;
         Prospect {
-            answer,
+            is_unanswerable: step.outlook.is_reserved && !takes_deflections,
             is_threat: step.outlook.is_threat,
             meeting: step
                 .outlook

@@ -109,7 +109,7 @@ impl Body {
     }
 
     fn observe(&self, mut flying: Box<Flying>, step: &Step<'_>) -> Box<Flying> {
-        flying.filter.expect(self.prospect(step));
+        flying.filter.set_prospect(self.prospect(step));
         flying.filter.observe(
             self.state(step.engine),
             self.sensed.impacts.steady_change(),
@@ -234,7 +234,7 @@ fn begin(
         engine.gravity(),
         step.tick.length.as_secs_f64() as f32,
     );
-    filter.expect(prospect);
+    filter.set_prospect(prospect);
     // A copy that has missed the start of a throw catches up, instead of jumping.
     let local = engine.state();
     let is_late = prospect.is_threat

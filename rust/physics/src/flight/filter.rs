@@ -43,22 +43,12 @@ pub(crate) struct FlightStep {
     pub(crate) is_jump: bool,
 }
 
-/// How another player's touch changes the course of a copy.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Answer {
-    /// That player takes the body over, and may catch it.
-    #[default]
-    Takeover,
-    /// That player tells this one, who owns the body, how it has bounced.
-    Deflection,
-    /// The copy collides with that player's colliders, so it must have exactly their time.
-    None,
-}
-
 /// What lies ahead of a copy.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Prospect {
-    pub(crate) answer: Answer,
+    /// Whether other players can neither take the body over nor report a bounce. The copy then
+    /// collides with their colliders, so it must have exactly their time.
+    pub(crate) is_unanswerable: bool,
     /// Whether the body can hit players, who then keep most of their time to react.
     pub(crate) is_threat: bool,
     /// The place at which the copy meets another body, and the seconds until it must be there.
@@ -125,7 +115,7 @@ impl Flight {
     }
 
     /// Sets what lies ahead in this tick.
-    pub(crate) const fn expect(&mut self, prospect: Prospect) {
+    pub(crate) const fn set_prospect(&mut self, prospect: Prospect) {
         self.prospect = prospect;
     }
 
@@ -280,7 +270,7 @@ impl Flight {
             .find(|anchor| anchor.player == self.sender)
             .and_then(|anchor| anchor.delay_s);
         let lag_at = |anchor: &Anchor, seconds: f32| {
-            let ticks = if self.prospect.answer == Answer::None {
+            let ticks = if self.prospect.is_unanswerable {
                 0.0
             } else {
                 ANSWER_TICKS
@@ -357,7 +347,7 @@ impl Flight {
 
     /// Returns the time to gain in this tick, so that the lag changes evenly until the touch.
     fn shift_toward(&self, approach: Approach) -> f32 {
-        let is_at_hand = self.prospect.answer != Answer::None
+        let is_at_hand = !self.prospect.is_unanswerable
             && approach.is_remote
             && approach.seconds < self.tick_s
             && approach.miss_m < NEAR_M;

@@ -7,6 +7,6 @@ mod path;
 mod surroundings;
 
 pub(crate) use approach::{Anchor, Course};
-pub(crate) use filter::{Answer, Flight, FlightStep, Prospect};
+pub(crate) use filter::{Flight, FlightStep, Prospect};
 pub(crate) use meetings::{Appointment, Meetings, Projectile};
 pub(crate) use surroundings::Surroundings;

@@ -7,6 +7,7 @@ use std::{
 
 use glam::Quat;
 use godot::{classes::CanvasItem, prelude::*};
+use synced_protocol::input::Pose;
 
 use super::isometry::Isometry;
 use crate::engine::{hierarchy::self_and_ancestors, math, raw::NodeRef};
@@ -106,6 +107,16 @@ pub(crate) fn node() -> Option<Gd<Node>> {
 
 pub(crate) fn pose() -> RootPose {
     POSE.get()
+}
+
+/// The pose of a node in shared space.
+pub(crate) fn shared_pose(node: &Gd<Node3D>) -> Pose {
+    math::pose(
+        pose()
+            .spatial
+            .inverse()
+            .transform(node.get_global_transform()),
+    )
 }
 
 /// Whether shared space differs from global space.

@@ -225,15 +225,6 @@ pub(super) fn name_of(anchor: NodeId, root: &Gd<Node>, node: &Gd<Node>) -> Optio
     (path.len() <= MAX_NAME_BYTES && !path.contains('@')).then_some(ParentRef { anchor, path })
 }
 
-pub(super) fn shared_pose(node: &Gd<Node3D>) -> Pose {
-    math::pose(
-        space::root::pose()
-            .spatial
-            .inverse()
-            .transform(node.get_global_transform()),
-    )
-}
-
 impl Watched {
     fn refresh(&mut self, state: &SessionState, id: NodeId, now: Micros) {
         let Some(node) = state.scene.alive(id) else {
@@ -339,7 +330,7 @@ impl Collider {
 
     pub(super) fn pose(&self) -> Option<Pose> {
         (self.node.is_instance_valid() && self.node.is_inside_tree())
-            .then(|| shared_pose(&self.node))
+            .then(|| space::root::shared_pose(&self.node))
     }
 
     fn is_current(&self) -> bool {

@@ -67,7 +67,7 @@ fn aim(state: &SessionState, id: NodeId, ray: &Gd<Node3D>) -> Result<Sighting, &
         kind: ColliderKind::Ray,
         player,
         at: state.clock.session_time(clock::now()),
-        pose: colliders::shared_pose(ray).into(),
+        pose: space::root::shared_pose(ray).into(),
     })
 }
 
