@@ -10,6 +10,7 @@ use crate::{
     solution::Limb,
     stance::Stance,
     torso::Torso,
+    weights::Weights,
 };
 
 /// How far a collarbone turns toward a hand that is otherwise out of reach.
@@ -86,6 +87,7 @@ pub(crate) struct Arm {
 
 impl Arm {
     pub(crate) fn new(
+        weights: &Weights,
         body: &Proportions,
         chest: Pose,
         side: usize,
@@ -99,14 +101,18 @@ impl Arm {
         let (length, target) = (bones[0] + bones[1], local.position - root);
 
         let reach = ((target - collarbone) / length).clamp_length_max(1.0);
-        let shrug = Vec3::new(0.0, -0.12 * reach.z, 0.33 * ramp(reach.y, -0.1, 1.0));
+        let shrug = Vec3::new(
+            0.0,
+            -weights.shoulder_by_reach * reach.z,
+            weights.shrug_by_height * ramp(reach.y, -0.1, 1.0),
+        );
         let relaxed = Quat::from_scaled_axis(shrug * SIDES[side]);
         let turn = reach_out(relaxed * collarbone, target, 0.99 * length) * relaxed;
 
         let shoulder = root + turn * collarbone;
         let distance = local.position.distance(shoulder);
         let offset = within_reach(local.position - shoulder, bones);
-        let bend = elbow_direction(offset / length, local.rotation, SIDES[side]);
+        let bend = elbow_direction(weights, offset / length, local.rotation, SIDES[side]);
         Self {
             collarbone: chest.rotation * turn,
             limb: Limb {
@@ -139,7 +145,7 @@ fn reach_out(collarbone: Vec3, target: Vec3, length: f32) -> Quat {
 ///
 /// Every such rule flips the elbow for some direction of the arm. Carrying the elbow along from a
 /// central direction leaves only the opposite one, which lies behind the other shoulder.
-fn elbow_direction(reach: Vec3, hand: Quat, sign: f32) -> Vec3 {
+fn elbow_direction(weights: &Weights, reach: Vec3, hand: Quat, sign: f32) -> Vec3 {
     let mirror = Vec3::new(sign, 1.0, 1.0);
     let reach = reach * mirror;
     let down = arc(Vec3::new(0.6, 0.0, -0.8), reach) * Vec3::NEG_Y;
@@ -148,9 +154,14 @@ fn elbow_direction(reach: Vec3, hand: Quat, sign: f32) -> Vec3 {
         let (sin, cos) = angle.sin_cos();
         [down * cos + out * sin, out * cos - down * sin]
     };
-    let swivel = 0.31 - 0.23 * reach.x;
+    let swivel = weights.elbow_swivel - weights.elbow_by_reach * reach.x;
     // The elbow gives way to keep the wrist straight, and rises as the thumb turns down.
     let [_, rising] = turned(swivel);
-    let by_hand = hand * Vec3::new(-0.52 * sign, -0.59, -0.21);
+    let by_hand = hand
+        * Vec3::new(
+            -weights.elbow_by_thumb * sign,
+            -weights.elbow_by_fingers,
+            -weights.elbow_by_palm,
+        );
     turned(swivel + rising.dot(by_hand * mirror))[0] * mirror
 }

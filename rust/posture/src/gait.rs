@@ -9,6 +9,7 @@ use crate::{
     motion::Motion,
     proportions::{Proportions, length},
     stance::Stance,
+    weights::Weights,
 };
 
 /// The share at each end of a step in which the foot moves only vertically.
@@ -23,6 +24,7 @@ struct Footprint {
 
 /// Where the feet would stand if the body stopped as it is.
 fn footprints(
+    weights: &Weights,
     body: &Proportions,
     motion: &Motion,
     stance: &Stance,
@@ -32,25 +34,35 @@ fn footprints(
     let lying = ramp(motion.skull.position.y, 0.55, 0.3);
     let balancing = (1.0 - stance.seated) * (1.0 - lying);
     let squatting = ramp(pelvis.y / legs, 0.7, 0.35);
-    let center = flat(pelvis.lerp(motion.skull.position, (0.6 + 0.5 * squatting) * balancing));
-    let on_seat = 0.3 + 0.1 * ramp(pelvis.y, 0.8, 0.6) + 0.3 * ramp(pelvis.y, 0.4, 0.15);
-    let back =
-        legs * (0.037 * balancing * (1.0 - squatting) - on_seat * stance.seated + 0.84 * lying);
+    let center = flat(pelvis.lerp(
+        motion.skull.position,
+        (weights.feet_below_head + weights.feet_below_head_squatting * squatting) * balancing,
+    ));
+    let on_seat = weights.feet_before_stool
+        + weights.feet_before_chair * ramp(pelvis.y, 0.8, 0.6)
+        + weights.feet_before_floor_seat * ramp(pelvis.y, 0.4, 0.15);
+    let back = legs
+        * (weights.feet_behind * balancing * (1.0 - squatting) - on_seat * stance.seated
+            + 0.84 * lying);
     let standing = ramp((motion.drift + motion.travel).length(), 0.55, 0.2);
     let braced = ramp(motion.drop, 0.02, 0.16) * balancing;
-    let center = center - motion.lunge() * balancing * (0.11 + 0.43 * braced);
-    let spread = standing * (0.045 + 0.03 * braced);
-    let width = 0.34 * hips[0].distance(hips[1]) + legs * (spread + 0.05 * stance.swerve.abs());
+    let center = center
+        - motion.lunge(weights)
+            * balancing
+            * (weights.feet_by_lunge + weights.feet_by_lunge_braced * braced);
+    let spread = standing * (weights.feet_spread + weights.feet_spread_braced * braced);
+    let width = weights.feet_by_hip_width * hips[0].distance(hips[1])
+        + legs * (spread + 0.05 * stance.swerve.abs());
     let yaw = stance.yaw + stance.swerve;
     let heading = Quat::from_rotation_y(yaw);
     // In a braced stance, the foot on the side of the leading hand is ahead.
     let hands = motion
         .hands
         .map_or(0.0, |[left, right]| (heading.inverse() * (right - left)).z);
-    let stagger = legs * standing * braced * 0.29 * hands;
+    let stagger = legs * standing * braced * weights.stagger_by_hands * hands;
     SIDES.map(|sign| Footprint {
         position: center + heading * Vec3::new(sign * width, 0.0, back + sign * stagger),
-        yaw: yaw - sign * (0.04 + 0.7 * spread),
+        yaw: yaw - sign * (weights.toe_out + weights.toe_out_by_spread * spread),
     })
 }
 
@@ -102,19 +114,22 @@ struct Rhythm {
 
 impl Rhythm {
     /// Returns a vector whose angle is the phase of the gait, and whose length is the confidence.
-    fn observe(&mut self, motion: &Motion, stance: &Stance) -> Vec2 {
+    fn observe(&mut self, weights: &Weights, motion: &Motion, stance: &Stance) -> Vec2 {
         let to_body = stance.heading().inverse();
         let swing = motion
             .hands
             .map_or(0.0, |[left, right]| (to_body * (left - right)).z);
-        let change = (swing - self.swing[0]) * follow(motion.delta, 0.05);
+        let change = (swing - self.swing[0]) * follow(motion.delta, weights.swing_seconds);
         self.swing[0] += change;
-        self.swing[1] += (swing - self.swing[1]) * follow(motion.delta, 3.1);
+        self.swing[1] += (swing - self.swing[1]) * follow(motion.delta, weights.swing_mean_seconds);
         let sway = (to_body * (motion.sway - motion.drift)).x;
         let forward = (-2.0 * (to_body * motion.velocity()).z).clamp(-1.0, 1.0);
-        let by_arms = Vec2::new(-0.7, 6.0) * (swing - self.swing[1])
-            + Vec2::new(1.26, 0.91) * change / motion.delta;
-        (by_arms * forward + Vec2::new(-8.3, -7.6) * sway).clamp_length_max(1.0)
+        let by_arms = Vec2::new(-weights.cosine_by_swing, weights.sine_by_swing)
+            * (swing - self.swing[1])
+            + Vec2::new(weights.cosine_by_swing_speed, weights.sine_by_swing_speed) * change
+                / motion.delta;
+        (by_arms * forward + Vec2::new(-weights.cosine_by_sway, -weights.sine_by_sway) * sway)
+            .clamp_length_max(1.0)
     }
 }
 
@@ -133,12 +148,13 @@ pub(crate) struct Gait {
 
 impl Gait {
     pub(crate) fn standing(
+        weights: &Weights,
         body: &Proportions,
         motion: &Motion,
         stance: &Stance,
         hips: [Vec3; 2],
     ) -> Self {
-        let places = footprints(body, motion, stance, hips);
+        let places = footprints(weights, body, motion, stance, hips);
         Self {
             feet: places.map(|place| Foot {
                 place,
@@ -187,43 +203,57 @@ impl Gait {
 
     pub(crate) fn update(
         &mut self,
+        weights: &Weights,
         body: &Proportions,
         motion: &Motion,
         stance: &Stance,
         hips: [Vec3; 2],
     ) {
-        let homes = footprints(body, motion, stance, hips);
+        let homes = footprints(weights, body, motion, stance, hips);
         let legs = body.leg_ratio();
         // A head that moves slowly, or down and up, is more likely to lean than to walk.
         let walking = ramp(
-            motion.drift.lerp(flat(motion.sway), 0.49).length() - 1.9 * motion.drop.clamp(0.0, 0.3),
+            motion
+                .drift
+                .lerp(flat(motion.sway), weights.walk_by_sway)
+                .length()
+                - weights.walk_by_drop * motion.drop.clamp(0.0, 0.3),
             0.0,
-            0.93,
+            weights.walk_speed,
         );
         let velocity = flat(motion.sway) * walking + motion.travel;
         let speed = velocity.length() / legs;
-        let running = ramp(speed, 1.78, 2.4);
+        let running = ramp(speed, weights.jog_speed, weights.run_speed);
         let to_body = stance.heading().inverse();
         // Steps to the side are short and quick.
         let sideways = (to_body * velocity).x.abs() / legs;
-        let cadence = (0.74 + 0.29 * speed + 0.42 * sideways).min(2.2);
-        let airborne = 0.45 + 0.16 * running;
-        let cue = self.rhythm.observe(motion, stance);
+        let cadence = (weights.cadence
+            + weights.cadence_by_speed * speed
+            + weights.cadence_by_side_speed * sideways)
+            .min(2.2);
+        let airborne = weights.airborne + weights.airborne_running * running;
+        let cue = self.rhythm.observe(weights, motion, stance);
 
         let strains = [0, 1].map(|side| {
             let (place, home) = (self.feet[side].place, homes[side]);
-            let distance = place.position.distance(home.position + 0.32 * velocity);
-            let tolerance = legs * (0.15 + 0.36 * motion.drop.clamp(0.0, 0.4));
-            (distance / tolerance).max(wrap(home.yaw - place.yaw).abs() / 0.95)
+            let distance = place
+                .position
+                .distance(home.position + weights.strain_seconds * velocity);
+            let tolerance = legs
+                * (weights.strain_distance
+                    + weights.strain_distance_by_drop * motion.drop.clamp(0.0, 0.4));
+            (distance / tolerance).max(wrap(home.yaw - place.yaw).abs() / weights.strain_angle)
         });
-        let advance = cadence * motion.delta * self.pace(motion, cue, homes, velocity, legs);
+        let advance =
+            cadence * motion.delta * self.pace(weights, motion, cue, homes, velocity, legs);
         // Nobody shuffles their feet for comfort in a squat.
         if motion.drop > 0.15 && stance.seated < 0.5 {
             self.unsettled = 0.0;
         }
-        self.take_turns(strains, cue, advance, motion.delta);
+        self.take_turns(weights, strains, cue, advance, motion.delta);
 
-        let lead = (velocity * 0.51 * (1.0 - airborne) / cadence).clamp_length_max(0.27 * legs);
+        let lead = (velocity * weights.step_lead * (1.0 - airborne) / cadence)
+            .clamp_length_max(weights.step_lead_max * legs);
         let height = legs * (0.015 + 0.03 * speed.min(1.5) + 0.14 * running);
         for (side, (foot, home)) in self.feet.iter_mut().zip(homes).enumerate() {
             let remaining = (1.0 - foot.step.unwrap_or(1.0) - advance / airborne).max(0.0);
@@ -236,6 +266,7 @@ impl Gait {
     /// The factor on the cadence that brings the cycle into step with the player.
     fn pace(
         &self,
+        weights: &Weights,
         motion: &Motion,
         cue: Vec2,
         homes: [Footprint; 2],
@@ -250,25 +281,32 @@ impl Gait {
         let behind = (homes[other].position - self.feet[other].place.position)
             .dot(velocity.normalize_or_zero());
         let hurry = 0.6 * ramp(behind / legs, 0.45, 0.6);
-        (1.0 + on_foot * 0.91 * phase.perp_dot(cue)).clamp(0.4, 1.9) + hurry
+        (1.0 + on_foot * weights.pace_by_phase * phase.perp_dot(cue)).clamp(0.4, 1.9) + hurry
     }
 
     /// Lifts a foot if it is due. A strain of 1 is enough to start from standing.
-    fn take_turns(&mut self, strains: [f32; 2], cue: Vec2, advance: f32, delta: f32) {
+    fn take_turns(
+        &mut self,
+        weights: &Weights,
+        strains: [f32; 2],
+        cue: Vec2,
+        advance: f32,
+        delta: f32,
+    ) {
         let (next, phase) = if let Some(phase) = &mut self.phase {
             *phase += advance;
             let next = 1 - self.leading;
             if *phase < 0.5 || self.feet[next].step.is_some() {
                 return;
             }
-            if strains[next] < 0.87 {
+            if strains[next] < weights.strain_to_continue {
                 self.phase = self.feet[self.leading].step.and(Some(0.5));
                 return;
             }
             (next, (*phase - 0.5).min(advance))
         } else {
             let strain = strains[0].max(strains[1]);
-            self.unsettled = if strain > 0.63 {
+            self.unsettled = if strain > weights.strain_to_settle {
                 self.unsettled + delta
             } else {
                 0.0
@@ -276,7 +314,11 @@ impl Gait {
             if strain < 1.0 && self.unsettled < 1.2 {
                 return;
             }
-            let prefers_left = (strains[0] - strains[1]) * 0.7 + cue.dot(Vec2::new(0.42, 1.05));
+            let prefers_left = (strains[0] - strains[1]) * weights.first_foot_by_strain
+                + cue.dot(Vec2::new(
+                    weights.first_foot_by_cosine,
+                    weights.first_foot_by_sine,
+                ));
             (usize::from(prefers_left < 0.0), 0.0)
         };
         self.feet[next].step = Some(0.0);

@@ -6,6 +6,7 @@ use crate::{
     math::{Pose, SIDES, flat, follow, other_side, ramp},
     proportions::{Proportions, bones, length, within_reach},
     solution::Limb,
+    weights::Weights,
 };
 
 /// The height of a knee joint that rests on the floor.
@@ -91,12 +92,18 @@ pub(crate) fn toes(body: &Proportions, side: usize, ankle: Pose) -> Quat {
     ankle.rotation * Quat::from_rotation_x(pitch * ramp(lift, 0.08, 0.0))
 }
 
-pub(crate) fn leg(body: &Proportions, side: usize, hips: Pose, ankle: Pose) -> Limb {
+pub(crate) fn leg(
+    weights: &Weights,
+    body: &Proportions,
+    side: usize,
+    hips: Pose,
+    ankle: Pose,
+) -> Limb {
     let hip = hips.transform(body.legs[side][0] - body.hips);
     let [upper, lower] = bones(body.legs[side]);
     let offset = within_reach(ankle.position - hip, [upper, lower]);
     let (axis, distance) = (offset.normalize(), offset.length());
-    let hinge = (hips.rotation * Vec3::X).lerp(ankle.rotation * Vec3::X, 0.49);
+    let hinge = (hips.rotation * Vec3::X).lerp(ankle.rotation * Vec3::X, weights.knee_by_foot);
     // A folded leg turns outward, or its knee would enter the chest.
     let splay = SIDES[side] * 0.35 * ramp(distance / (upper + lower), 0.6, 0.3);
     let mut bend = (hinge.cross(axis) + splay * hinge.reject_from_normalized(axis))

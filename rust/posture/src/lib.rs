@@ -8,8 +8,8 @@
 //! A body faces -Z, with +Y up and its left side at -X. Pairs are `[left, right]`.
 //!
 //! Internally, every player and model is scaled to an eye height of 1.6 m. Lengths and speeds in
-//! the private modules refer to that size, and angles are in radians. The weights in their formulas
-//! are fitted to motion capture: see `DESIGN.md`.
+//! the private modules refer to that size, and angles are in radians. The [`Weights`] in their
+//! formulas are fitted to motion capture: see `DESIGN.md`.
 
 mod arms;
 mod calibration;
@@ -23,9 +23,11 @@ mod solution;
 mod stance;
 mod torso;
 mod tracking;
+mod weights;
 
 pub use math::Pose;
 pub use posture::Posture;
 pub use proportions::Proportions;
 pub use solution::{Limb, Solution};
 pub use tracking::Tracking;
+pub use weights::Weights;

@@ -6,6 +6,7 @@ use crate::{
     math::{Pose, flat, follow, ramp},
     proportions::{EYE_HEIGHT, Proportions},
     tracking::Tracking,
+    weights::Weights,
 };
 
 /// Legs do not keep up with more than this, in m/s.
@@ -57,7 +58,13 @@ impl Motion {
     }
 
     /// Adds the velocities. Returns `None` if the head has jumped within the play area.
-    pub(crate) fn after(self, previous: &Self, mut ground: Pose, delta: f32) -> Option<Self> {
+    pub(crate) fn after(
+        self,
+        weights: &Weights,
+        previous: &Self,
+        mut ground: Pose,
+        delta: f32,
+    ) -> Option<Self> {
         let distance_max = 0.2 + SPEED_MAX * delta;
         let moved = self.skull.position - previous.skull.position;
         if flat(moved).length() > distance_max {
@@ -75,10 +82,11 @@ impl Motion {
         };
         Some(Self {
             delta,
-            sway: average(previous.sway, moved, 0.041),
-            drift: average(previous.drift, flat(moved), 0.22),
-            excursion: (previous.excursion * (1.0 - follow(delta, 1.4)) + flat(moved))
-                .clamp_length_max(0.7),
+            sway: average(previous.sway, moved, weights.sway_seconds),
+            drift: average(previous.drift, flat(moved), weights.drift_seconds),
+            excursion: (previous.excursion * (1.0 - follow(delta, weights.excursion_seconds))
+                + flat(moved))
+            .clamp_length_max(0.7),
             travel: average(previous.travel, traveled, 0.08),
             ground,
             ..self
@@ -86,8 +94,8 @@ impl Motion {
     }
 
     /// The part of the head's movement that is likely to be taken back without a step.
-    pub(crate) fn lunge(&self) -> Vec3 {
-        self.excursion * ramp(self.excursion.length(), 0.7, 0.26)
+    pub(crate) fn lunge(&self, weights: &Weights) -> Vec3 {
+        self.excursion * ramp(self.excursion.length(), 0.7, weights.lunge_length)
     }
 
     /// The horizontal velocity over the ground.

@@ -14,6 +14,7 @@ use crate::{
     stance::Stance,
     torso::Torso,
     tracking::Tracking,
+    weights::Weights,
 };
 
 /// After a longer pause, in seconds, the body is placed anew instead of moved.
@@ -26,6 +27,7 @@ const SETTLING_SECONDS: f32 = 5.0;
 /// The body of one player: its calibration, its attitude and where its feet stand.
 #[derive(Debug, Clone)]
 pub struct Posture {
+    weights: Weights,
     body: Proportions,
     /// The size of `body` relative to the model.
     normalization: f32,
@@ -47,7 +49,14 @@ impl Posture {
     /// above the legs.
     #[must_use]
     pub fn new(model: &Proportions) -> Option<Self> {
+        Self::with_weights(model, Weights::FITTED)
+    }
+
+    /// Like [`Self::new`], for the search that fits the weights.
+    #[must_use]
+    pub fn with_weights(model: &Proportions, weights: Weights) -> Option<Self> {
         Some(Self {
+            weights,
             body: model.normalized()?,
             normalization: EYE_HEIGHT / model.eye_height(),
             height: Height::new(model.eye_height()),
@@ -83,7 +92,7 @@ impl Posture {
             .filter(|_| delta <= DELTA_MAX)
             .and_then(|mut previous| {
                 previous.skull.position *= resized;
-                at_rest.after(&previous, ground, delta)
+                at_rest.after(&self.weights, &previous, ground, delta)
             });
         let motion = moved.unwrap_or(Motion {
             delta: SETTLING_SECONDS,
@@ -96,14 +105,22 @@ impl Posture {
             self.feet.iter_mut().for_each(|it| it.rescale(resized));
         }
         let support = moved.map(|_| self.gait.support());
-        self.stance.update(&self.body, &tracking, &motion, support);
+        self.stance
+            .update(&self.weights, &self.body, &tracking, &motion, support);
 
-        let torso = Torso::new(&self.body, &motion, &self.stance, tracking.hips);
+        let torso = Torso::new(
+            &self.weights,
+            &self.body,
+            &motion,
+            &self.stance,
+            tracking.hips,
+        );
         let hips = torso.hip_joints(&self.body);
         if moved.is_some() {
-            self.gait.update(&self.body, &motion, &self.stance, hips);
+            self.gait
+                .update(&self.weights, &self.body, &motion, &self.stance, hips);
         } else {
-            self.gait = Gait::standing(&self.body, &motion, &self.stance, hips);
+            self.gait = Gait::standing(&self.weights, &self.body, &motion, &self.stance, hips);
         }
         let legs = [0, 1].map(|side| self.leg(side, tracking.feet[side], &motion, &torso));
         let arm_scale = self.reach.scale();
@@ -174,7 +191,7 @@ impl Posture {
                 self.gait.track(side, tracker);
             }
         }
-        legs::leg(&self.body, side, torso.hips, ankle)
+        legs::leg(&self.weights, &self.body, side, torso.hips, ankle)
     }
 
     fn arms(
@@ -190,7 +207,14 @@ impl Posture {
         let arms = [0, 1].map(|side| {
             let resting = || resting_wrist(&self.body, torso, &self.stance, side, stride);
             let wrist = self.hands[side].wrist(tracking.wrists[side], torso.chest, delta, resting);
-            let arm = Arm::new(&self.body, torso.chest, side, wrist, self.reach.scale());
+            let arm = Arm::new(
+                &self.weights,
+                &self.body,
+                torso.chest,
+                side,
+                wrist,
+                self.reach.scale(),
+            );
             if tracking.wrists[side].is_some() {
                 extension = extension.max(arm.extension);
             }

@@ -9,6 +9,7 @@ use crate::{
     motion::Motion,
     proportions::Proportions,
     tracking::Tracking,
+    weights::Weights,
 };
 
 /// How far the head turns before the body must follow.
@@ -56,6 +57,7 @@ impl Stance {
     /// `support` is the point between the feet, once they are placed.
     pub(crate) fn update(
         &mut self,
+        weights: &Weights,
         body: &Proportions,
         tracking: &Tracking,
         motion: &Motion,
@@ -63,7 +65,7 @@ impl Stance {
     ) {
         match tracking.hips {
             Some(hips) => self.yaw = yaw_of(facing(hips.rotation)),
-            None => self.turn(motion),
+            None => self.turn(weights, motion),
         }
         let heading = self.heading();
         let course = heading.inverse() * motion.travel.clamp_length_max(1.0);
@@ -72,7 +74,7 @@ impl Stance {
         let overhang = support.map(|it| heading.inverse() * flat(motion.skull.position - it));
         self.sit(motion);
         let overhang = overhang.unwrap_or(Vec3::Z * 0.37 * self.seated);
-        let lean = heading * self.likely_lean(motion, heading.inverse(), overhang);
+        let lean = heading * self.likely_lean(weights, motion, heading.inverse(), overhang);
 
         // The head is fixed, so leaning raises the hips. They must stay above the floor, and
         // within the legs' reach of it.
@@ -87,18 +89,18 @@ impl Stance {
         self.lean = self.lean.lerp(lean, follow(motion.delta, 0.04));
     }
 
-    fn turn(&mut self, motion: &Motion) {
+    fn turn(&mut self, weights: &Weights, motion: &Motion) {
         let gaze = facing(motion.skull.rotation);
         let mut forward = gaze;
         if let Some([left, right]) = motion.hands {
             let across = Vec3::Y.cross(right - left);
             let between = flat(left + right);
             // Crossed arms and hands behind the back must not turn the body around.
-            forward += 1.2 * across * ramp(across.dot(gaze), -0.15, 0.1);
-            forward += 0.6 * between * ramp(between.dot(gaze), 0.0, 0.4);
+            forward += weights.heading_by_hand_line * across * ramp(across.dot(gaze), -0.15, 0.1);
+            forward += weights.heading_by_hand_center * between * ramp(between.dot(gaze), 0.0, 0.4);
         }
         let course = motion.drift.clamp_length_max(1.5);
-        forward += 2.0 * course * ramp(course.dot(gaze), 0.0, 1.0);
+        forward += weights.heading_by_course * course * ramp(course.dot(gaze), 0.0, 1.0);
         let seconds = if motion.hands.is_some() { 0.13 } else { 0.3 } + self.seated;
         let yaw = self.yaw + wrap(yaw_of(forward) - self.yaw) * follow(motion.delta, seconds);
         let gaze = yaw_of(gaze);
@@ -121,7 +123,13 @@ impl Stance {
     }
 
     /// Returns the lean in the body's frame. `overhang` is the head's offset from the feet.
-    fn likely_lean(&self, motion: &Motion, to_body: Quat, overhang: Vec3) -> Vec3 {
+    fn likely_lean(
+        &self,
+        weights: &Weights,
+        motion: &Motion,
+        to_body: Quat,
+        overhang: Vec3,
+    ) -> Vec3 {
         let crown = to_body * (motion.skull.rotation * Vec3::Y);
         let hanging = [Vec3::new(0.0, -0.6, -0.1); 2];
         let [left, right] = motion
@@ -129,18 +137,32 @@ impl Stance {
             .map_or(hanging, |it| it.map(|hand| to_body * hand));
         let hands = left.midpoint(right);
         let velocity = to_body * motion.velocity();
-        let lunge = to_body * motion.lunge();
+        let lunge = to_body * motion.lunge(weights);
         let low = ramp(motion.drop, 0.02, 0.16);
         // Walking feet say nothing about balance.
-        let planted = ramp((motion.drift + motion.travel).length(), 1.23, 0.1);
+        let planted = ramp(
+            (motion.drift + motion.travel).length(),
+            weights.balance_speed,
+            0.1,
+        );
         let overhang = overhang.clamp_length_max(0.5) * planted;
 
-        let upright = -0.01 * crown.z + 0.09 * hands.z - 0.022 * velocity.z - 0.52 * overhang.z;
-        let crouched = 0.26 - 0.42 * crown.z + 0.75 * hands.z - 0.66 * lunge.z - 0.26 * overhang.z;
-        let deep = 0.15 - 0.51 * crown.z.min(0.0);
+        let upright = -weights.lean_by_crown * crown.z + weights.lean_by_hands * hands.z
+            - weights.lean_by_speed * velocity.z
+            - weights.lean_by_overhang * overhang.z;
+        let crouched = weights.crouch_lean - weights.crouch_by_crown * crown.z
+            + weights.crouch_by_hands * hands.z
+            - weights.crouch_by_lunge * lunge.z
+            - weights.crouch_by_overhang * overhang.z;
+        let deep = weights.squat_lean - weights.squat_by_crown * crown.z.min(0.0);
         let forward = upright + low * crouched + deep * ramp(motion.drop, 0.15, 0.5);
-        let on_seat = (0.35 - 0.8 * overhang.z - 0.2 * crown.z).max(-0.1);
-        let sideways = low * crown.x + 0.12 * (left.y - right.y) + 0.75 * overhang.x;
+        let on_seat = (weights.seat_lean
+            - weights.seat_by_overhang * overhang.z
+            - weights.seat_by_crown * crown.z)
+            .max(-0.1);
+        let sideways = low * crown.x
+            + weights.side_lean_by_hands * (left.y - right.y)
+            + weights.side_lean_by_overhang * overhang.x;
         Vec3::new(sideways, 0.0, -forward - (on_seat - forward) * self.seated)
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     motion::Motion,
     proportions::Proportions,
     stance::Stance,
+    weights::Weights,
 };
 
 /// How far the body sinks below the tracked head during stick locomotion. The head of a player who
@@ -25,6 +26,7 @@ pub(crate) struct Torso {
 
 impl Torso {
     pub(crate) fn new(
+        weights: &Weights,
         body: &Proportions,
         motion: &Motion,
         stance: &Stance,
@@ -35,24 +37,32 @@ impl Torso {
         // A bending back curves, and a lying one is straight.
         let curve = ramp(motion.skull.position.y, 0.3, 0.7);
         let hips = tracked_hips.map_or_else(
-            || tilt(1.0 - 0.45 * curve) * Quat::from_rotation_y(stance.yaw + stance.swerve),
+            || {
+                tilt(1.0 - weights.hips_lean_deficit * curve)
+                    * Quat::from_rotation_y(stance.yaw + stance.swerve)
+            },
             |it| it.rotation,
         );
-        let mut chest = tilt(1.0 + 0.1 * curve) * heading;
-        let mut twist = 0.12 * wrap(yaw_of(facing(head)) - stance.yaw).clamp(-1.5, 1.5);
+        let mut chest = tilt(1.0 + weights.chest_lean_excess * curve) * heading;
+        let mut twist =
+            weights.twist_by_gaze * wrap(yaw_of(facing(head)) - stance.yaw).clamp(-1.5, 1.5);
         let mut roll = 0.0;
         if let Some([left, right]) = motion.hands {
             let across = chest.inverse() * (right - left);
-            twist -= 0.47 * across.z;
-            roll = 0.08 * across.y;
+            twist -= weights.twist_by_hands * across.z;
+            roll = weights.roll_by_hands * across.y;
         }
         chest *= Quat::from_rotation_y(twist) * Quat::from_rotation_z(roll);
-        let neck = chest.lerp(head, 0.57);
+        let neck = chest.lerp(head, weights.neck_by_head);
 
         let joints = [body.spine[0], body.spine[1], body.spine[2], body.neck];
         let share = |bone: usize| {
             let middle = joints[bone].midpoint(joints[bone + 1]).y - body.pelvis().y;
-            ramp(middle, 0.0, 0.7 * (body.head.y - body.pelvis().y))
+            ramp(
+                middle,
+                0.0,
+                weights.spine_bend_share * (body.head.y - body.pelvis().y),
+            )
         };
         let mut spine = [
             hips.lerp(chest, share(0)),

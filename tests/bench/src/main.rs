@@ -180,7 +180,7 @@ fn run(options: Options) -> Outcome<ExitCode> {
             print(anti_entropy::measure(setup, &it)?, &anti_entropy::TARGETS)
         }
         Command::Rally(it) => print(rally::measure(&it)?, &rally::TARGETS),
-        Command::Mocap(it) => print(mocap::measure(&it)?, &mocap::TARGETS),
+        Command::Mocap(it) => print(mocap::measure(&it)?, it.targets()),
         Command::Report(_) | Command::Consistency | Command::Instructions(_)
             if options.json || *setup != Setup::default() =>
         {

@@ -4,8 +4,10 @@
 //! calibrate itself. It is posed once from head and wrists, and once with hips and feet as well.
 
 mod clip;
+mod fit;
 mod formats;
 mod score;
+mod skeleton;
 
 use std::{
     array, fs, iter,
@@ -16,6 +18,7 @@ use std::{
 use glam::Vec3;
 use serde_json::json;
 use synced_harness::{Failure, Outcome, folder, godot::Godot, process::Process};
+use synced_posture::Weights;
 
 use self::clip::{BONES, Clip, EYES, Joints};
 use crate::report::{samples::Sample, target::Limit};
@@ -39,7 +42,7 @@ const FIGURES: [(&str, &str); 8] = [
     ("foot in the air", "%"),
 ];
 
-pub(crate) const TARGETS: [Limit; 6] = [
+const TARGETS: [Limit; 6] = [
     Limit::new(MEAN, "three points", "cm", 10.0),
     Limit::new(MEAN, "six points", "cm", 6.0),
     Limit::new(WORST, "relative to doll", "times", 1.0),
@@ -55,6 +58,20 @@ pub(crate) struct MocapOptions {
     /// The frame rate of the game
     #[arg(long, default_value_t = 72, value_parser = clap::value_parser!(u16).range(5..=240))]
     fps: u16,
+    /// Search for better weights of the solver instead, without Godot. Every second clip is held
+    /// out, to show whether a gain carries over
+    #[arg(long, value_name = "ROUNDS")]
+    fit: Option<usize>,
+    /// Fit only the weights whose names start with this
+    #[arg(long, value_name = "PREFIX", requires = "fit")]
+    weights: Option<String>,
+}
+
+impl MocapOptions {
+    /// A search has none.
+    pub(crate) fn targets(&self) -> &'static [Limit] {
+        if self.fit.is_some() { &[] } else { &TARGETS }
+    }
 }
 
 pub(crate) fn measure(options: &MocapOptions) -> Outcome<Vec<Sample>> {
@@ -64,6 +81,10 @@ pub(crate) fn measure(options: &MocapOptions) -> Outcome<Vec<Sample>> {
         .iter()
         .map(|it| Clip::read(it, hz).map_err(Failure::new));
     let clips = clips.collect::<Outcome<Vec<Clip>>>()?;
+    if let Some(rounds) = options.fit {
+        let prefix = options.weights.as_deref().unwrap_or_default();
+        return Ok(fit_weights(&clips, hz, rounds, prefix));
+    }
     let run = folder::fresh("mocap")?;
     play(&clips, options.fps, &run)?;
 
@@ -98,6 +119,35 @@ pub(crate) fn measure(options: &MocapOptions) -> Outcome<Vec<Sample>> {
         figures.map(move |((figure, unit), value)| Sample::new(subject, figure, unit, value.into()))
     });
     Ok(samples.collect())
+}
+
+/// Reports the errors before and after the search, and each weight that it has changed.
+fn fit_weights(clips: &[Clip], hz: f32, rounds: usize, prefix: &str) -> Vec<Sample> {
+    let error = |first: usize, weights: &Weights| {
+        fit::error(clips.iter().skip(first).step_by(2), hz, weights)
+    };
+    let mut before = Weights::FITTED;
+    let mut after = fit::search(rounds, prefix, |weights| error(0, weights));
+    let errors = [(0, "fitted clips"), (1, "held-out clips")].map(|(first, subject)| {
+        (
+            subject,
+            "cm",
+            [&before, &after].map(|weights| 100.0 * error(first, weights)),
+        )
+    });
+    let changes = before
+        .entries()
+        .zip(after.entries())
+        .filter(|(old, new)| old != new);
+    let changes = changes.map(|((name, old), (_, new))| (name, "", [*old, *new]));
+    let samples = errors
+        .into_iter()
+        .chain(changes)
+        .flat_map(|(subject, unit, values)| {
+            let figures = ["before", "after"].into_iter().zip(values);
+            figures.map(move |(figure, value)| Sample::new(subject, figure, unit, value.into()))
+        });
+    samples.collect()
 }
 
 fn clip_paths(folder: &Path) -> Outcome<Vec<PathBuf>> {

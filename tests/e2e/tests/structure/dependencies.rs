@@ -38,6 +38,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     (
         "synced-bench",
         &[
+            "synced-posture",
             "synced-harness",
             "synced-client",
             "synced-server-core",
