@@ -5,7 +5,8 @@ use std::f32::consts::{FRAC_PI_2, PI};
 use glam::{Quat, Vec3};
 
 use crate::{
-    math::{Pose, SIDES, arc, ease, ramp},
+    floor::{self, JOINT_HEIGHT},
+    math::{Pose, SIDES, arc, ease, ramp, rotation_by},
     proportions::{Proportions, bones, length, within_reach},
     solution::Limb,
     stance::Stance,
@@ -71,9 +72,15 @@ pub(crate) fn resting_wrist(
     let length = length(body.arms[side]) * (0.96 - 0.1 * stance.seated);
     let above_floor = ((shoulder.y - 0.2) / length).clamp(0.0, 1.0).acos();
     let arm = stance.heading() * Quat::from_rotation_x(swing + above_floor);
-    let hanging = Vec3::new(0.14 * SIDES[side] * (1.0 - stance.seated), -1.0, 0.0);
+    let arm = arm.lerp(torso.chest.rotation, stance.lying.share());
+    let hanging = Vec3::new(
+        0.14 * SIDES[side] * (1.0 - stance.seated).max(stance.lying.share()),
+        -1.0,
+        0.0,
+    );
     let palm_inward = Quat::from_rotation_y(SIDES[side] * FRAC_PI_2) * Quat::from_rotation_x(PI);
-    Pose::new(shoulder + arm * hanging * length, arm * palm_inward)
+    let wrist = shoulder + arm * hanging * length;
+    Pose::new(wrist.with_y(wrist.y.max(JOINT_HEIGHT)), arm * palm_inward)
 }
 
 /// A solved arm.
@@ -106,18 +113,32 @@ impl Arm {
             -weights.shoulder_by_reach * reach.z,
             weights.shrug_by_height * ramp(reach.y, -0.1, 1.0),
         );
-        let relaxed = Quat::from_scaled_axis(shrug * SIDES[side]);
+        let relaxed = rotation_by(shrug * SIDES[side]);
         let turn = reach_out(relaxed * collarbone, target, 0.99 * length) * relaxed;
+        // A shoulder that the body lies on gives way to the front.
+        let bone = chest.rotation * turn * collarbone;
+        let rise = (JOINT_HEIGHT - chest.transform(root).y).min(0.0);
+        let front = chest.rotation * Vec3::NEG_Z * 4.0 * (rise - bone.y);
+        let clear = floor::raise_toward(bone, rise, bone + front);
+        let turn = chest.rotation.inverse() * clear * chest.rotation * turn;
 
         let shoulder = root + turn * collarbone;
         let distance = local.position.distance(shoulder);
         let offset = within_reach(local.position - shoulder, bones);
         let bend = elbow_direction(weights, offset / length, local.rotation, SIDES[side]);
+        let [span, bend, outward] =
+            [offset, bend, Vec3::new(SIDES[side], -0.5, 0.0)].map(|local| chest.rotation * local);
         Self {
             collarbone: chest.rotation * turn,
             limb: Limb {
                 target: Pose::new(chest.transform(shoulder + offset), wrist.rotation),
-                pole: chest.transform(shoulder + 0.5 * offset + bend * length),
+                pole: floor::pole(
+                    chest.transform(shoulder),
+                    span,
+                    bones,
+                    bend,
+                    bend + 0.5 * outward,
+                ),
             },
             extension: if distance < HUMAN_REACH_MAX {
                 distance * scale / length
@@ -137,7 +158,7 @@ fn reach_out(collarbone: Vec3, target: Vec3, length: f32) -> Quat {
     let squares = collarbone.length_squared() + target.length_squared() - length * length;
     let allowed = (squares / (2.0 * product)).clamp(-1.0, 1.0).acos();
     let angle = (collarbone.angle_between(target) - allowed).clamp(0.0, COLLARBONE_ANGLE_MAX);
-    Quat::from_scaled_axis(collarbone.cross(target).normalize_or_zero() * angle)
+    rotation_by(collarbone.cross(target).normalize_or_zero() * angle)
 }
 
 /// The direction in which the elbow points, in the chest's frame. `reach` leads from the shoulder

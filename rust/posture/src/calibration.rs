@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The point around which a human head turns, relative to the eyes, in real meters.
-const EYES_TO_SKULL: Vec3 = Vec3::new(0.0, -0.075, 0.08);
+pub(crate) const EYES_TO_SKULL: Vec3 = Vec3::new(0.0, -0.075, 0.08);
 /// Eyes below this height, in real meters, may belong to a seated adult.
 const STANDING_MIN: f32 = 1.29;
 /// No seated player has their eyes above this height, in real meters.

@@ -31,8 +31,7 @@ fn footprints(
     hips: [Vec3; 2],
 ) -> [Footprint; 2] {
     let (pelvis, legs) = (hips[0].midpoint(hips[1]), body.leg_ratio());
-    let lying = ramp(motion.skull.position.y, 0.55, 0.3);
-    let balancing = (1.0 - stance.seated) * (1.0 - lying);
+    let balancing = 1.0 - stance.seated;
     let squatting = ramp(pelvis.y / legs, 0.7, 0.35);
     let center = flat(pelvis.lerp(
         motion.skull.position,
@@ -41,9 +40,8 @@ fn footprints(
     let on_seat = weights.feet_before_stool
         + weights.feet_before_chair * ramp(pelvis.y, 0.8, 0.6)
         + weights.feet_before_floor_seat * ramp(pelvis.y, 0.4, 0.15);
-    let back = legs
-        * (weights.feet_behind * balancing * (1.0 - squatting) - on_seat * stance.seated
-            + 0.84 * lying);
+    let back =
+        legs * (weights.feet_behind * balancing * (1.0 - squatting) - on_seat * stance.seated);
     let standing = ramp((motion.drift + motion.travel).length(), 0.55, 0.2);
     let braced = ramp(motion.drop, 0.02, 0.16) * balancing;
     let center = center

@@ -3,14 +3,13 @@
 use glam::{Quat, Vec3};
 
 use crate::{
+    floor,
     math::{Pose, SIDES, flat, follow, other_side, ramp},
     proportions::{Proportions, bones, length, within_reach},
     solution::Limb,
     weights::Weights,
 };
 
-/// The height of a knee joint that rests on the floor.
-const KNEE_HEIGHT_MIN: f32 = 0.05;
 /// A foot stays level until it is this far above the floor, so that its toes do not scrape.
 const CLEARANCE: f32 = 0.025;
 /// A knee that straightens fully snaps.
@@ -89,7 +88,9 @@ pub(crate) fn toes(body: &Proportions, side: usize, ankle: Pose) -> Quat {
     let rest = body.toes[side];
     let lift = ankle.transform(rest - body.legs[side][2]).y - rest.y;
     let pitch = (ankle.rotation * Vec3::Z).y.max(0.0);
-    ankle.rotation * Quat::from_rotation_x(pitch * ramp(lift, 0.08, 0.0))
+    // The toes of a foot that lies on its instep bend the other way.
+    let sole_down = (1.0 + 4.0 * (ankle.rotation * Vec3::Y).y).clamp(-1.0, 1.0);
+    ankle.rotation * Quat::from_rotation_x(pitch * sole_down * ramp(lift, 0.08, 0.0))
 }
 
 pub(crate) fn leg(
@@ -106,21 +107,12 @@ pub(crate) fn leg(
     let hinge = (hips.rotation * Vec3::X).lerp(ankle.rotation * Vec3::X, weights.knee_by_foot);
     // A folded leg turns outward, or its knee would enter the chest.
     let splay = SIDES[side] * 0.35 * ramp(distance / (upper + lower), 0.6, 0.3);
-    let mut bend = (hinge.cross(axis) + splay * hinge.reject_from_normalized(axis))
+    let bend = (hinge.cross(axis) + splay * hinge.reject_from_normalized(axis))
         .try_normalize()
         .unwrap_or_else(|| axis.any_orthonormal_vector());
-
-    // The knee lies on a circle around the axis, and turns outward along it to clear the floor.
-    let along = (distance * distance + upper * upper - lower * lower) / (2.0 * distance);
-    let (center, radius) = (hip + axis * along, other_side(upper, along));
-    let up = Vec3::Y.reject_from_normalized(axis).normalize_or_zero();
-    if center.y + bend.y * radius < KNEE_HEIGHT_MIN && up.y * radius > 1e-3 {
-        let rise = ((KNEE_HEIGHT_MIN - center.y) / (up.y * radius)).clamp(-1.0, 1.0);
-        let across = axis.cross(up);
-        bend = up * rise + across * other_side(1.0, rise).copysign(across.dot(hinge) * SIDES[side]);
-    }
+    let escape = SIDES[side] * hinge;
     Limb {
         target: Pose::new(hip + offset, ankle.rotation),
-        pole: center + bend * (upper + lower),
+        pole: floor::pole(hip, offset, [upper, lower], bend, escape),
     }
 }

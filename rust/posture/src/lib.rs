@@ -13,14 +13,18 @@
 
 mod arms;
 mod calibration;
+mod floor;
 mod gait;
 mod legs;
+mod lying;
 mod math;
 mod motion;
 mod posture;
 mod proportions;
+mod resting;
 mod solution;
 mod stance;
+mod support;
 mod torso;
 mod tracking;
 mod weights;

@@ -86,6 +86,12 @@ pub(crate) fn follow(delta: f32, seconds: f32) -> f32 {
     1.0 - (-delta / seconds).exp()
 }
 
+/// Covers a share of the distance to `goal`, and arrives there once the rest is invisible.
+pub(crate) fn settle(value: f32, goal: f32, share: f32) -> f32 {
+    let rest = (value - goal) * (1.0 - share);
+    if rest.abs() < 1e-3 { goal } else { goal + rest }
+}
+
 /// The other side of a right triangle, or 0 if there is none.
 pub(crate) fn other_side(hypotenuse: f32, side: f32) -> f32 {
     (hypotenuse * hypotenuse - side * side).max(0.0).sqrt()
@@ -96,5 +102,14 @@ pub(crate) fn arc(from: Vec3, to: Vec3) -> Quat {
     match (from.try_normalize(), to.try_normalize()) {
         (Some(from), Some(to)) => Quat::from_rotation_arc(from, to),
         _ => Quat::IDENTITY,
+    }
+}
+
+/// The rotation for a rotation vector. One that has decayed to subnormal numbers has no exact axis.
+pub(crate) fn rotation_by(vector: Vec3) -> Quat {
+    if vector.length_squared().is_normal() {
+        Quat::from_scaled_axis(vector)
+    } else {
+        Quat::IDENTITY
     }
 }

@@ -3,6 +3,7 @@
 use glam::Vec3;
 
 use crate::{
+    calibration::EYES_TO_SKULL,
     math::{Pose, flat, follow, ramp},
     proportions::{EYE_HEIGHT, Proportions},
     tracking::Tracking,
@@ -23,6 +24,8 @@ pub(crate) struct Motion {
     pub(crate) skull: Pose,
     /// How far the skull is below its standing height.
     pub(crate) drop: f32,
+    /// The height of the player's own skull, which does not depend on the model's head.
+    pub(crate) height: f32,
     /// The wrists relative to the skull, if both are held.
     pub(crate) hands: Option<[Vec3; 2]>,
     /// The skull's velocity within the play area.
@@ -52,6 +55,7 @@ impl Motion {
         Self {
             skull: Pose::new(skull, tracking.head.rotation),
             drop: EYE_HEIGHT + to_skull.y - skull.y,
+            height: tracking.head.transform(EYES_TO_SKULL).y,
             hands: left.zip(right).map(Into::into),
             ..Self::default()
         }

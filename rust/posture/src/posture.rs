@@ -7,9 +7,10 @@ use crate::{
     calibration::{Height, Mount, Reach},
     gait::Gait,
     legs::{self, TrackedFoot},
-    math::{Pose, facing, ramp, yaw_of},
+    math::{Pose, ramp, yaw_of},
     motion::Motion,
     proportions::{EYE_HEIGHT, Proportions},
+    resting::RestingLeg,
     solution::{Limb, Solution},
     stance::Stance,
     torso::Torso,
@@ -42,6 +43,7 @@ pub struct Posture {
     gait: Gait,
     hands: [Hand; 2],
     feet: [TrackedFoot; 2],
+    resting_legs: [RestingLeg; 2],
 }
 
 impl Posture {
@@ -69,6 +71,7 @@ impl Posture {
             gait: Gait::default(),
             hands: Default::default(),
             feet: Default::default(),
+            resting_legs: Default::default(),
         })
     }
 
@@ -105,6 +108,10 @@ impl Posture {
             self.feet.iter_mut().for_each(|it| it.rescale(resized));
         }
         let support = moved.map(|_| self.gait.support());
+        if moved.is_none() {
+            // Heading and lean depend on each other, so a new body needs a first guess.
+            self.stance.place(&motion);
+        }
         self.stance
             .update(&self.weights, &self.body, &tracking, &motion, support);
 
@@ -160,7 +167,10 @@ impl Posture {
             && sway.length() < 0.1
             && (skull.rotation * Vec3::Y).y > 0.9
             && (heights[0] - heights[1]).abs() < 0.03;
-        let heading = || Quat::from_rotation_y(yaw_of(facing(skull.rotation)));
+        let stance = &self.stance;
+        let heading = || {
+            stance.tilt(stance.lying.share()) * Quat::from_rotation_y(yaw_of(stance.gaze(motion)))
+        };
         let delta = motion.delta.min(0.1);
         if let Some(hips) = &mut tracking.hips {
             let offset = self.body.hips - self.body.head;
@@ -178,19 +188,29 @@ impl Posture {
 
     fn leg(&mut self, side: usize, tracker: Option<Pose>, motion: &Motion, torso: &Torso) -> Limb {
         let hip = torso.hip_joints(&self.body)[side];
-        let mut ankle = legs::ankle_above(&self.body, side, hip, self.gait.sole(side));
+        let stepping = legs::ankle_above(&self.body, side, hip, self.gait.sole(side));
+        let standing = legs::leg(&self.weights, &self.body, side, torso.hips, stepping);
+        let estimate = self.resting_legs[side].follow(
+            &self.weights,
+            &self.body,
+            &self.stance,
+            side,
+            (hip, standing),
+            motion.delta,
+        );
         // Tracked feet stand still during stick locomotion, and would slide over the ground.
-        let tracked = ramp(motion.travel.length(), 0.3, 0.1);
+        let tracked = ramp(motion.travel.length(), 0.3, 0.1).max(self.stance.lying.share());
         if tracker.is_none() || motion.delta > DELTA_MAX {
-            self.feet[side].place(tracker.unwrap_or(ankle));
+            self.feet[side].place(tracker.unwrap_or(estimate.target));
         }
-        if let Some(tracker) = tracker {
-            let tracker = self.feet[side].ankle(&self.body, side, hip, tracker, motion.delta);
-            ankle = ankle.lerp(tracker, tracked);
-            if tracked == 1.0 {
-                self.gait.track(side, tracker);
-            }
+        let Some(tracker) = tracker else {
+            return estimate;
+        };
+        let tracker = self.feet[side].ankle(&self.body, side, hip, tracker, motion.delta);
+        if tracked == 1.0 {
+            self.gait.track(side, tracker);
         }
+        let ankle = estimate.target.lerp(tracker, tracked);
         legs::leg(&self.weights, &self.body, side, torso.hips, ankle)
     }
 

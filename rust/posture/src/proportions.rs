@@ -2,6 +2,8 @@
 
 use glam::Vec3;
 
+use crate::math::other_side;
+
 /// The eye height to which every body is scaled internally, in meters.
 pub(crate) const EYE_HEIGHT: f32 = 1.6;
 
@@ -65,6 +67,16 @@ impl Proportions {
         self.legs[0][0].midpoint(self.legs[1][0])
     }
 
+    /// The height of the skull above the hip joints.
+    pub(crate) fn trunk(&self) -> f32 {
+        self.head.y - self.pelvis().y
+    }
+
+    /// The height of the skull's base when the head rests on the floor.
+    pub(crate) fn head_radius(&self) -> f32 {
+        0.9 * self.eyes.distance(self.head)
+    }
+
     /// The length of a leg, relative to that of a typical human.
     pub(crate) fn leg_ratio(&self) -> f32 {
         length(self.legs[0]) / 0.88
@@ -88,4 +100,12 @@ pub(crate) fn within_reach(offset: Vec3, [upper, lower]: [f32; 2]) -> Vec3 {
         .max((upper - lower).abs() + 0.001)
         .min(upper + lower);
     offset.normalize_or(Vec3::NEG_Y) * distance
+}
+
+/// The center and the radius of the circle on which the elbow or the knee lies, if the limb spans
+/// `offset`. The center is relative to the limb's root.
+pub(crate) fn joint_circle(offset: Vec3, [upper, lower]: [f32; 2]) -> (Vec3, f32) {
+    let (axis, distance) = offset.normalize_and_length();
+    let along = (distance * distance + upper * upper - lower * lower) / (2.0 * distance);
+    (axis * along, other_side(upper, along))
 }

@@ -1,32 +1,33 @@
-//! Decides where the body faces, how far it leans, and whether it sits.
+//! Decides where the body faces, how far it leans, and what carries it.
 
 use std::f32::consts::FRAC_PI_2;
 
 use glam::{Quat, Vec3};
 
 use crate::{
-    math::{facing, flat, follow, ramp, wrap, yaw_of},
+    floor::JOINT_HEIGHT,
+    lying::Lying,
+    math::{facing, flat, follow, ramp, rotation_by, settle, wrap, yaw_of},
     motion::Motion,
-    proportions::Proportions,
+    proportions::{Proportions, bones},
+    support::{Support, on_hands},
     tracking::Tracking,
     weights::Weights,
 };
 
 /// How far the head turns before the body must follow.
 const TWIST_MAX: f32 = 1.3;
-/// The head of a seated player is at least this far below its standing height.
-const SEATED_DROP_MIN: f32 = 0.15;
-/// Hardly anybody holds a half squat for this long.
-const SQUAT_SECONDS_MAX: f32 = 8.0;
 /// The height of the hip joints when sitting or lying on the floor.
 const PELVIS_HEIGHT_MIN: f32 = 0.13;
 /// How much higher they stay in a squat, where the heels are below them.
 const HEELS_HEIGHT: f32 = 0.17;
+/// The lean of a body that begins to lie down.
+const RECLINE_MIN: f32 = 0.3;
 
 /// The attitude of the trunk.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Stance {
-    /// The heading of the trunk.
+    /// The heading of the trunk before it leans.
     pub(crate) yaw: f32,
     /// How far the hips and legs turn from there into a sideways course, so as not to collide.
     pub(crate) swerve: f32,
@@ -34,51 +35,76 @@ pub(crate) struct Stance {
     pub(crate) lean: Vec3,
     /// From 0 with the weight on the feet to 1 with the weight on a seat.
     pub(crate) seated: f32,
-    /// How long the player has been low and upright. Infinite once they are known to sit.
-    pub(crate) low_seconds: f32,
+    /// From 0 to 1 with the weight on the knees.
+    pub(crate) kneeling: f32,
+    /// Takes precedence over sitting and kneeling.
+    pub(crate) lying: Lying,
+    pub(crate) support: Support,
 }
 
 impl Stance {
     /// A player who appears with a low head is taken to sit.
-    pub(crate) const fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             yaw: 0.0,
             swerve: 0.0,
             lean: Vec3::ZERO,
             seated: 0.0,
-            low_seconds: f32::INFINITY,
+            kneeling: 0.0,
+            lying: Lying::default(),
+            support: Support::Seat,
         }
+    }
+
+    /// Guesses the heading after a jump of the head or a pause. A lying body keeps its roll.
+    pub(crate) fn place(&mut self, motion: &Motion) {
+        self.yaw = yaw_of(self.gaze(motion));
     }
 
     pub(crate) fn heading(&self) -> Quat {
         Quat::from_rotation_y(self.yaw)
     }
 
-    /// `support` is the point between the feet, once they are placed.
+    /// The rotation by a share of the lean.
+    pub(crate) fn tilt(&self, share: f32) -> Quat {
+        rotation_by(Vec3::Y.cross(self.lean) * share)
+    }
+
+    /// The direction that the head would face if a lying body were set upright.
+    pub(crate) fn gaze(&self, motion: &Motion) -> Vec3 {
+        let head = motion.skull.rotation;
+        // The neck has already done a part of that for a raised head.
+        let raised = (head * Vec3::Y).y.clamp(0.0, 1.0);
+        facing(self.tilt(-self.lying.share() * (1.0 - raised * raised)) * head)
+    }
+
+    /// `feet` is the point between the feet, once they are placed.
     pub(crate) fn update(
         &mut self,
         weights: &Weights,
         body: &Proportions,
         tracking: &Tracking,
         motion: &Motion,
-        support: Option<Vec3>,
+        feet: Option<Vec3>,
     ) {
+        self.lying.update(weights, motion, tracking.hips, self.yaw);
         match tracking.hips {
-            Some(hips) => self.yaw = yaw_of(facing(hips.rotation)),
+            Some(hips) => self.yaw = yaw_of(facing(self.tilt(-self.lying.share()) * hips.rotation)),
             None => self.turn(weights, motion),
         }
         let heading = self.heading();
         let course = heading.inverse() * motion.travel.clamp_length_max(1.0);
-        let swerve = 0.8 * course.x * (2.0 * ramp(course.z, 0.2, 0.5) - 1.0);
+        let swerve =
+            0.8 * (1.0 - self.lying.share()) * course.x * (2.0 * ramp(course.z, 0.2, 0.5) - 1.0);
         self.swerve += (swerve - self.swerve) * follow(motion.delta, 0.2);
-        let overhang = support.map(|it| heading.inverse() * flat(motion.skull.position - it));
-        self.sit(motion);
+        let overhang = feet.map(|feet| heading.inverse() * flat(motion.skull.position - feet));
+        self.shift_weight(motion);
         let overhang = overhang.unwrap_or(Vec3::Z * 0.37 * self.seated);
         let lean = heading * self.likely_lean(weights, motion, heading.inverse(), overhang);
 
         // The head is fixed, so leaning raises the hips. They must stay above the floor, and
         // within the legs' reach of it.
-        let trunk = body.head.y - body.pelvis().y;
+        let trunk = body.trunk();
         let angle_at = |height: f32| (height / trunk).clamp(-0.5, 1.0).acos();
         let on_heels = (1.0 - self.seated) * ramp(motion.skull.position.y, 0.35, 0.65);
         let lowest = PELVIS_HEIGHT_MIN + HEELS_HEIGHT * body.leg_ratio() * on_heels;
@@ -86,40 +112,54 @@ impl Stance {
         let most = angle_at(trunk - 0.9 * motion.drop.max(0.004));
         let lean = lean + heading * Vec3::NEG_Z * (least - lean.length()).max(0.0);
         let lean = lean.clamp_length_max(most.max(least));
+        let on_thighs = angle_at(motion.skull.position.y - JOINT_HEIGHT - bones(body.legs[0])[0]);
+        let on_all_fours = ramp(motion.drop, 0.72, 0.9);
+        let kneeling = lean.lerp(heading * Vec3::NEG_Z * on_thighs, on_all_fours);
+        let lean = lean.lerp(kneeling.clamp_length_max(on_thighs), self.kneeling);
+        let on_floor = angle_at(motion.skull.position.y - PELVIS_HEIGHT_MIN).max(RECLINE_MIN);
+        let share = self.lying.share().max(self.reclining(motion));
+        let lean = lean.lerp(self.lying.direction() * on_floor, share);
         self.lean = self.lean.lerp(lean, follow(motion.delta, 0.04));
     }
 
     fn turn(&mut self, weights: &Weights, motion: &Motion) {
-        let gaze = facing(motion.skull.rotation);
+        let (gaze, lying) = (self.gaze(motion), self.lying.share());
         let mut forward = gaze;
         if let Some([left, right]) = motion.hands {
-            let across = Vec3::Y.cross(right - left);
-            let between = flat(left + right);
+            let across = Vec3::Y.cross(self.tilt(-lying) * (right - left));
+            let between = flat(left + right) * (1.0 - lying);
             // Crossed arms and hands behind the back must not turn the body around.
             forward += weights.heading_by_hand_line * across * ramp(across.dot(gaze), -0.15, 0.1);
             forward += weights.heading_by_hand_center * between * ramp(between.dot(gaze), 0.0, 0.4);
         }
-        let course = motion.drift.clamp_length_max(1.5);
+        let course = motion.drift.clamp_length_max(1.5) * (1.0 - lying);
         forward += weights.heading_by_course * course * ramp(course.dot(gaze), 0.0, 1.0);
-        let seconds = if motion.hands.is_some() { 0.13 } else { 0.3 } + self.seated;
+        // A body rests flat rather than tilted, also while its head is turned aside.
+        let flat_side = (2.0 * self.lying.proneness(self.yaw)).clamp(-1.0, 1.0);
+        forward += weights.lying_flat * lying * flat_side * self.lying.direction();
+        let seconds = if motion.hands.is_some() { 0.13 } else { 0.3 } + self.seated * (1.0 - lying);
         let yaw = self.yaw + wrap(yaw_of(forward) - self.yaw) * follow(motion.delta, seconds);
         let gaze = yaw_of(gaze);
         self.yaw = gaze + wrap(yaw - gaze).clamp(-TWIST_MAX, TWIST_MAX);
     }
 
-    /// A squat keeps the head above the feet. Sitting down takes it backward.
-    fn sit(&mut self, motion: &Motion) {
-        let behind = (self.heading().inverse() * motion.excursion).z;
-        let is_moving = motion.drift.length() > 0.7;
-        // A head on the floor itself is not tracked yet.
-        let lies = (0.0..0.55).contains(&motion.skull.position.y);
-        if motion.drop < SEATED_DROP_MIN - 0.04 * self.seated || lies || is_moving {
-            self.low_seconds = 0.0;
-        } else if (motion.skull.rotation * Vec3::Y).y > 0.8 {
-            self.low_seconds += if behind > 0.09 { 30.0 } else { 1.0 } * motion.delta;
-        }
-        let sits = self.low_seconds > SQUAT_SECONDS_MAX && motion.travel.length() < 0.3;
+    /// From 0 to 1 for a seated player who sinks backward. The trunk must lean back before the hips
+    /// reach the floor, because it cannot swing through afterward.
+    fn reclining(&self, motion: &Motion) -> f32 {
+        let crown = self.heading().inverse() * motion.skull.rotation * Vec3::Y;
+        f32::from(self.support == Support::Seat)
+            * ramp(crown.z, 0.1, 0.4)
+            * ramp(motion.height, 1.0, 0.85)
+            * ramp((self.heading().inverse() * motion.drift).z, 0.1, 0.4)
+    }
+
+    fn shift_weight(&mut self, motion: &Motion) {
+        self.support = self.support.next(motion, &self.lying, self.yaw);
+        let stays = motion.travel.length() < 0.3;
+        let sits = self.support == Support::Seat && stays;
+        let kneels = self.support == Support::Knees && (stays || on_hands(motion) > 0.5);
         self.seated += (f32::from(sits) - self.seated) * follow(motion.delta, 0.25);
+        self.kneeling = settle(self.kneeling, f32::from(kneels), follow(motion.delta, 0.15));
     }
 
     /// Returns the lean in the body's frame. `overhang` is the head's offset from the feet.

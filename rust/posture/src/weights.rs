@@ -131,4 +131,24 @@ weights! {
     first_foot_by_strain: 0.7,
     first_foot_by_cosine: 0.42,
     first_foot_by_sine: 1.05,
+
+    // The offset from the hips to the head on the way down.
+    lying_down_by_path: 0.5,
+    lying_down_by_crown: 0.3,
+    lying_down_by_gaze: 0.05,
+
+    // That offset on the floor, where the crown has a weight of 1, its limit and its time constant.
+    lying_by_memory: 0.6,
+    lying_by_gaze: 0.1,
+    lying_by_hand_line: 0.8,
+    lying_by_hand_center: 0.3,
+    lying_lever: 0.6,
+    lying_seconds: 0.5,
+
+    // The preference for the back and the belly, and the angles of the legs.
+    lying_flat: 0.3,
+    lying_leg_bend: 0.3,
+    lying_leg_bend_on_side: 0.3,
+    lying_leg_spread: 0.05,
+    lying_leg_slope: 0.07,
 }

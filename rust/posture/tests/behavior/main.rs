@@ -1,6 +1,7 @@
 //! Plays generated motion. `synced-bench mocap` measures recorded motion.
 #![cfg(test)]
 
+mod floor;
 mod player;
 
 use std::f32::consts::{PI, TAU};

@@ -160,11 +160,15 @@ impl Player {
 
     /// Moves the head within a second, and rests for two.
     pub(crate) fn move_head(&mut self, to: Vec3, pitch: f32) -> Vec<Frame> {
+        self.move_head_to(Pose::new(to, Quat::from_rotation_x(pitch)))
+    }
+
+    pub(crate) fn move_head_to(&mut self, to: Pose) -> Vec<Frame> {
         let from = self.tracking.head;
         self.play(3.0, |it, time| {
             let share = 0.5 - 0.5 * (PI * time.min(1.0)).cos();
-            it.head.position = from.position.lerp(to, share);
-            it.head.rotation = from.rotation.slerp(Quat::from_rotation_x(pitch), share);
+            it.head.position = from.position.lerp(to.position, share);
+            it.head.rotation = from.rotation.slerp(to.rotation, share);
         })
     }
 }

@@ -31,7 +31,7 @@ const TIME_MAX: Duration = Duration::from_secs(1800);
 
 const MEAN: &str = "mean of the clips";
 const WORST: &str = "worst clip";
-const FIGURES: [(&str, &str); 8] = [
+const FIGURES: [(&str, &str); 9] = [
     ("three points", "cm"),
     ("relative to doll", "times"),
     ("six points", "cm"),
@@ -40,6 +40,7 @@ const FIGURES: [(&str, &str); 8] = [
     ("planted foot slides", "cm/s"),
     ("tracked foot slides", "cm/s"),
     ("foot in the air", "%"),
+    ("below the floor", "cm"),
 ];
 
 const TARGETS: [Limit; 6] = [
@@ -104,6 +105,7 @@ pub(crate) fn measure(options: &MocapOptions) -> Outcome<Vec<Sample>> {
             100.0 * sliding,
             100.0 * score::sliding(clip, &six, hz).0,
             100.0 * (1.0 - planted),
+            100.0 * score::sinking(&three),
         ];
         rows.push((
             path.file_name().unwrap_or_default().to_string_lossy(),

@@ -37,6 +37,13 @@ pub(super) fn doll(clip: &Clip) -> Vec<Joints> {
     frames.collect()
 }
 
+/// How far the lowest joint sinks below the floor, in meters. Wrists only follow their trackers.
+pub(super) fn sinking(shown: &[Joints]) -> f32 {
+    let bones = (0..BONES.len()).filter(|bone| !HANDS.contains(bone));
+    let depths = bones.flat_map(|bone| shown.iter().map(move |joints| -joints[bone].y));
+    depths.fold(0.0, f32::max)
+}
+
 /// The largest distance of a wrist from a tracker that its arm can reach, in meters, and the share
 /// of all wrists, in reach or not, that are more than 1 cm from their trackers.
 pub(super) fn wrist_errors(clip: &Clip, shown: &[Joints]) -> (f32, f32) {
