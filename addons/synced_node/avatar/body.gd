@@ -29,14 +29,18 @@ var color := Color.WHITE:
 			humanoid.color = value
 ## The player's voice, or [code]null[/code] without [member SyncedAvatar.voice_enabled].
 var voice: SyncedVoice
-## The player's [member XROrigin3D.world_scale], or [code]1[/code] without a headset. The model and
-## the name tag grow with it.
+## The player's [member XROrigin3D.world_scale], with which the model and the name tag grow. Without a
+## headset, it is [code]1[/code] unless [member SyncedAvatar.keep_model_size] is enabled.
 var world_scale := 1.0
 ## The player's [member SyncedAvatar.model_index]. It comes from the network, and can be any number.
 var model_index := 0
 ## The visible body. [code]null[/code] until [signal SyncedAvatar.avatar_added].
 var humanoid: _Humanoid
 
+## The player's eye height in real meters, and the scale of the arms. The owner measures them, and the
+## extension validates them.
+var _calibration := Vector2.ZERO
+var _shown_calibration := Vector2.ZERO
 ## Differs from the player for a gift, which its owner must despawn.
 var _owner_id := 0
 var _shown_scale := 1.0
@@ -104,6 +108,7 @@ func _dress(models: Array[PackedScene], show_hands: bool) -> void:
 		humanoid.left_hand = left_hand
 		humanoid.right_hand = right_hand
 		humanoid.visible = not SyncedSession.is_game_server()
+		humanoid.model_changed.connect(_apply_calibration)
 	humanoid.color = color
 	humanoid.first_person = is_local()
 	humanoid.show_hands = show_hands
@@ -112,6 +117,24 @@ func _dress(models: Array[PackedScene], show_hands: bool) -> void:
 	_show_model()
 	if humanoid.get_parent() == null:
 		add_child(humanoid)
+	_apply_calibration()
+
+
+func _apply_calibration() -> void:
+	_shown_calibration = _calibration
+	if humanoid._poser != null:
+		humanoid._poser.set_calibration(_calibration, is_local())
+
+
+func _share_calibration() -> void:
+	if is_local():
+		var measured: Vector2 = humanoid._poser.get_calibration()
+		# Not compared with the synced value, so that a rejected write is not repeated in every frame.
+		if measured.x > 0.0 and measured != _shown_calibration:
+			_shown_calibration = measured
+			_calibration = measured
+	elif _calibration != _shown_calibration:
+		_apply_calibration()
 
 
 ## A [param layer] of [code]0[/code] leaves the avatar without hit shapes.
@@ -180,6 +203,7 @@ func _hide_if_collapsed() -> void:
 
 func _animate() -> void:
 	_hide_if_collapsed()
+	_share_calibration()
 	if world_scale != _shown_scale:
 		_resize()
 	if model_index != _shown_index and Time.get_ticks_msec() >= _next_model_msec:

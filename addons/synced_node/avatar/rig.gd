@@ -12,7 +12,26 @@ const HANGING := Vector3(0.21, -0.75, -0.05)
 const CARRYING := Vector3(0.24, -0.3, -0.34)
 const ELBOW := Vector3(0.32, -0.25, -0.25)
 const FOREARM := Vector3(0.0, 0.22, 0.0)
+## A player feels each change of the world scale. It therefore ignores a change of height by fewer meters
+## than this, as on tiptoe, and follows a larger one at this many meters per second.
+const HEIGHT_TOLERANCE := 0.12
+const HEIGHT_SPEED := 0.05
 
+## The rig that has set the world scale, and the game's own value. Two rigs exist while a game replaces
+## its level.
+static var _scaler_id := 0
+static var _replaced_scale := 1.0
+
+## The player's calibrated eye height in real meters, or 0. It outlasts the avatar, because a player
+## may enter the next room seated.
+var eye_height := 0.0
+
+var _had_headset := false
+## The eye height for which the world is scaled, and the one toward which that moves.
+var _fitted_height := 0.0
+var _target_height := 0.0
+## The counterpart of the world scale without a headset.
+var _camera_scale := 1.0
 ## The XROrigin3D, or a camera without one.
 var _root: Node3D
 var _camera: Camera3D
@@ -42,6 +61,7 @@ func find(follow: Node3D, spawner: Node) -> bool:
 		return false
 	var root: Node3D = _camera.get_parent() if _camera.get_parent() is XROrigin3D else _camera
 	if root != _root:
+		_scale_camera(1.0)
 		_root = root
 		_center = null
 	return true
@@ -50,6 +70,7 @@ func find(follow: Node3D, spawner: Node) -> bool:
 ## Gives each player another place. The second player is opposite the first, and later ones halve
 ## the gaps.
 func place_on_circle(radius: float, player_id: int) -> void:
+	_scale_camera(1.0)
 	if _center == null:
 		_center = _world.affine_inverse() * _root.global_transform
 	var angle := 0.0
@@ -66,7 +87,34 @@ func get_floor() -> Transform3D:
 	if _has_headset():
 		return _get_shown(_root).orthonormalized()
 	var eyes := _get_shown(_camera)
-	return Transform3D(_heading(eyes.basis), eyes.origin + Vector3.DOWN * EYE_HEIGHT)
+	return Transform3D(_heading(eyes.basis), eyes.origin + Vector3.DOWN * EYE_HEIGHT * _camera_scale)
+
+
+## Remembers the player's height, and measures it anew when a headset replaces a camera or vice versa.
+func keep_calibration(avatar: Node3D) -> void:
+	if _has_headset() != _had_headset and eye_height > 0.0:
+		avatar._calibration = Vector2.ZERO
+		avatar._apply_calibration()
+	_had_headset = _has_headset()
+	eye_height = avatar.humanoid._poser.get_calibration().x
+
+
+## Scales the player to the size of a humanoid's model. [code]null[/code] restores the game's scale.
+func fit(humanoid: Node3D, delta := 0.0) -> void:
+	_scale_camera(humanoid._eye_height / EYE_HEIGHT if humanoid != null and not _has_headset() else 1.0)
+	if humanoid != null and _has_headset():
+		if _scaler_id == 0:
+			_replaced_scale = XRServer.world_scale
+		_scaler_id = get_instance_id()
+		if absf(eye_height - _target_height) > HEIGHT_TOLERANCE:
+			_target_height = eye_height
+		_fitted_height = move_toward(_fitted_height, _target_height, HEIGHT_SPEED * delta) if minf(_fitted_height, _target_height) > 0.0 else _target_height
+		XRServer.world_scale = humanoid._eye_height / (_fitted_height if _fitted_height > 0.0 else EYE_HEIGHT)
+	elif _scaler_id == get_instance_id():
+		XRServer.world_scale = _replaced_scale
+		_scaler_id = 0
+		_fitted_height = 0.0
+		_target_height = 0.0
 
 
 func wave() -> void:
@@ -79,13 +127,13 @@ func move(avatar: Node3D, delta: float, animate_hands: bool) -> void:
 	# After a shift, the session compares the rig with the world root instead.
 	if avatar.global_position.distance_to(before) > STEP_MAX and not _is_shifted():
 		avatar.synced.teleport()
-	avatar.world_scale = XRServer.world_scale if _has_headset() else 1.0
+	avatar.world_scale = XRServer.world_scale if _has_headset() else _camera_scale
 	# With a headset, the trackers move the head and the hands. Otherwise they stream these poses.
 	if _has_headset():
 		return
 	var eyes := Vector3.UP * EYE_HEIGHT
 	var gaze := _get_shown(_camera).basis.orthonormalized()
-	avatar.head.transform = Transform3D(_heading(gaze).inverse() * gaze, eyes)
+	avatar.head.transform = Transform3D(_heading(gaze).inverse() * gaze, eyes * _camera_scale)
 	var left := _rest(0, avatar.left_hand, delta)
 	var resting := _rest(1, avatar.right_hand, delta)
 	if not animate_hands:
@@ -97,6 +145,8 @@ func move(avatar: Node3D, delta: float, animate_hands: bool) -> void:
 	var arm := Transform3D(Basis(Vector3.BACK, sin(_swing) * 0.35), eyes + ELBOW)
 	var waving := arm * Transform3D(Basis(Vector3.BACK, Vector3.DOWN, Vector3.RIGHT) * Basis(Vector3.LEFT, PI / 6.0), FOREARM)
 	avatar.right_hand.transform = resting.interpolate_with(waving, smoothstep(0.0, 1.0, _raised)) if _raised > 0.0 else resting
+	avatar.left_hand.position *= _camera_scale
+	avatar.right_hand.position *= _camera_scale
 
 
 ## Returns the pose of a hand that does not wave, as if it were the right one.
@@ -108,6 +158,18 @@ func _rest(side: int, hand: Node3D, delta: float) -> Transform3D:
 	var weight := smoothstep(0.0, 1.0, _lifted[side])
 	var basis := Basis(Vector3.RIGHT, lerpf(-0.2, PI / 2.0, weight))
 	return Transform3D(basis, Vector3.UP * EYE_HEIGHT + HANGING.slerp(CARRYING, weight))
+
+
+## Moves the camera so that the floor stays where it is.
+func _scale_camera(scale: float) -> void:
+	var applied: float = _root.get_meta(&"_synced_scale", 1.0) if is_instance_valid(_root) else scale
+	if scale != applied:
+		_root.set_meta(&"_synced_scale", scale)
+		var parent := _root.get_parent_node_3d()
+		var up := parent.global_basis.inverse().y if parent != null and parent.is_inside_tree() else Vector3.UP
+		_root.position += up * EYE_HEIGHT * (scale - applied)
+		_root.reset_physics_interpolation()
+	_camera_scale = scale
 
 
 func _is_shifted() -> bool:

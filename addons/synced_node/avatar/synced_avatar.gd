@@ -62,6 +62,10 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 		model_index = value
 		if _is_alive(_own):
 			_own.model_index = value
+## If [code]true[/code], this player's model keeps its own size, and [member XROrigin3D.world_scale] is
+## set so that the player's eyes are at the model's. Without a headset, the camera is raised or lowered
+## instead. If [code]false[/code], the model is scaled to the player.
+@export var keep_model_size := false
 ## Disable this if the game draws the hands in another way. The arms then end at the wrists.
 @export var show_hands := true:
 	set(value):
@@ -146,6 +150,7 @@ func _ready() -> void:
 	SyncedSession.player_level_changed.connect(_update_presence.unbind(1))
 	SyncedSession.moderation.player_blocked_changed.connect(_update_presence.unbind(1))
 	tree_exiting.connect(_space.withdraw)
+	tree_exiting.connect(_rig.fit.bind(null))
 	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
 
@@ -153,6 +158,9 @@ func _process(delta: float) -> void:
 	if _is_due and not SyncedSession.is_changing_room():
 		_spawn_own()
 	if _is_alive(_own) and _own._is_whole() and _own.synced.is_ownership_accepted() and _rig.find(follow, self):
+		if _own.humanoid != null:
+			_rig.keep_calibration(_own)
+			_rig.fit(_own.humanoid if keep_model_size else null, delta)
 		_rig.move(_own, delta, animate_hands)
 	_space.update(personal_space, _own if _is_alive(_own) else null, _avatars, delta)
 
@@ -294,6 +302,8 @@ func _on_player_changed(avatar: Body) -> void:
 	if avatar.is_local():
 		_own = avatar
 		_own.model_index = model_index
+		if _rig.eye_height > 0.0:
+			_own._calibration.x = _rig.eye_height
 	avatar._dress(models, show_hands)
 	avatar._set_hit_layer(hit_layer)
 	if voice_enabled:

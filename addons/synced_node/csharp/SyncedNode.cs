@@ -16,6 +16,7 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public long HitLayer { get => Native.Get("hit_layer").As<long>(); set => Native.Set("hit_layer", value); }
     public Array<PackedScene> Models { get => Native.Get("models").As<Array<PackedScene>>(); set => Native.Set("models", value); }
     public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
+    public bool KeepModelSize { get => Native.Get("keep_model_size").As<bool>(); set => Native.Set("keep_model_size", value); }
     public bool ShowHands { get => Native.Get("show_hands").As<bool>(); set => Native.Set("show_hands", value); }
     public string BodyScene { get => Native.Get("body_scene").As<string>(); set => Native.Set("body_scene", value); }
     public bool VoiceEnabled { get => Native.Get("voice_enabled").As<bool>(); set => Native.Set("voice_enabled", value); }

@@ -32,6 +32,42 @@ const HOLD_SECONDS: f32 = 0.6;
 const RIPPLE: f32 = 0.04;
 /// A peak is replaced after it has not been reached for one to two times this long.
 const MEMORY_SECONDS: f32 = 20.0;
+/// The shares by which a peak must differ from the decided value to replace it. Each decision is
+/// sent to all players, and a body that is too small floats sooner than a large one crouches.
+const GROWTH_MIN: f32 = 0.003;
+const SHRINKAGE_MIN: f32 = 0.012;
+
+/// The result of a calibration. A value that is not positive is unknown.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Size {
+    /// The height of the standing player's eyes, in real meters, from 0.9 to 2.3.
+    pub eye_height: f32,
+    /// The length of the player's arms relative to the model's, from 0.9 to 1.2.
+    pub arm_scale: f32,
+}
+
+/// A value that this machine calibrates, unless the player's own machine has done so.
+#[derive(Debug, Clone, Copy, Default)]
+struct Decision {
+    own: f32,
+    imposed: Option<f32>,
+}
+
+impl Decision {
+    fn value(self) -> f32 {
+        self.imposed.unwrap_or(self.own)
+    }
+
+    fn revise(&mut self, peak: f32) {
+        if peak > self.own * (1.0 + GROWTH_MIN) || peak < self.own * (1.0 - SHRINKAGE_MIN) {
+            self.own = peak;
+        }
+    }
+}
+
+fn validated(value: f32, [least, most]: [f32; 2]) -> Option<f32> {
+    (value > 0.0).then(|| value.clamp(least, most))
+}
 
 /// The largest value that a measurement has held recently.
 #[derive(Debug, Clone, Copy)]
@@ -87,6 +123,7 @@ impl Peak {
 pub(crate) struct Height {
     /// Zero until the player has been seen standing.
     peak: Peak,
+    decision: Decision,
     shown: f32,
     margin: f32,
     is_new: bool,
@@ -99,11 +136,25 @@ impl Height {
         let is_human = (STANDING_MIN..1.8).contains(&model);
         Self {
             peak: Peak::new(0.0),
+            decision: Decision::default(),
             shown: if is_human { model } else { EYE_HEIGHT },
             margin: STANDING_MARGIN,
             is_new: true,
             walk_seconds: 0.0,
         }
+    }
+
+    pub(crate) fn decided(&self) -> f32 {
+        self.decision.value()
+    }
+
+    pub(crate) fn impose(&mut self, height: f32) {
+        self.decision.imposed = validated(height, HEIGHTS);
+    }
+
+    pub(crate) fn resume(&mut self, height: f32) {
+        self.decision.own = validated(height, HEIGHTS).unwrap_or(0.0);
+        self.peak = Peak::new(self.decision.own);
     }
 
     /// The size of the body, relative to [`EYE_HEIGHT`].
@@ -147,12 +198,18 @@ impl Height {
         };
         let may_stand = eyes > lowest || self.walk_seconds > WALK_SECONDS;
         let measured = (may_stand && (HEIGHTS[0]..HEIGHTS[1]).contains(&eyes)).then_some(eyes);
-        if self.is_new && eyes > HEIGHTS[0] {
-            (self.shown, self.is_new) = (measured.unwrap_or(self.shown), false);
-        }
         self.peak.observe(measured, delta);
-        if known > 0.0 {
-            self.shown += (known - self.shown) * follow(delta, 0.25);
+        self.decision.revise(self.peak.value());
+        if self.decided() > 0.0 {
+            let share = if self.is_new {
+                1.0
+            } else {
+                follow(delta, 0.25)
+            };
+            self.shown += (self.decided() - self.shown) * share;
+            self.is_new = false;
+        } else if self.is_new && eyes > HEIGHTS[0] {
+            (self.shown, self.is_new) = (measured.unwrap_or(self.shown), false);
         }
     }
 }
@@ -161,6 +218,7 @@ impl Height {
 #[derive(Debug, Clone)]
 pub(crate) struct Reach {
     peak: Peak,
+    decision: Decision,
     shown: f32,
 }
 
@@ -168,6 +226,10 @@ impl Reach {
     pub(crate) const fn new() -> Self {
         Self {
             peak: Peak::new(1.0),
+            decision: Decision {
+                own: 1.0,
+                imposed: None,
+            },
             shown: 1.0,
         }
     }
@@ -176,11 +238,20 @@ impl Reach {
         self.shown
     }
 
+    pub(crate) fn decided(&self) -> f32 {
+        self.decision.value()
+    }
+
+    pub(crate) fn impose(&mut self, scale: f32) {
+        self.decision.imposed = validated(scale, ARM_SCALES);
+    }
+
     /// `extension` is the distance from a shoulder to its wrist, in lengths of the model's arm.
     pub(crate) fn observe(&mut self, extension: f32, delta: f32) {
         let measured = (extension > ARM_SCALES[0]).then_some(extension.min(ARM_SCALES[1]));
         self.peak.observe(measured, delta);
-        self.shown += (self.peak.value() - self.shown) * follow(delta, 0.25);
+        self.decision.revise(self.peak.value());
+        self.shown += (self.decided() - self.shown) * follow(delta, 0.25);
     }
 }
 

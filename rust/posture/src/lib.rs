@@ -29,6 +29,7 @@ mod torso;
 mod tracking;
 mod weights;
 
+pub use calibration::Size;
 pub use math::Pose;
 pub use posture::Posture;
 pub use proportions::Proportions;

@@ -4,7 +4,7 @@ use glam::{Quat, Vec3};
 
 use crate::{
     arms::{Arm, Hand, resting_wrist},
-    calibration::{Height, Mount, Reach},
+    calibration::{Height, Mount, Reach, Size},
     gait::Gait,
     legs::{self, TrackedFoot},
     math::{Pose, ramp, yaw_of},
@@ -73,6 +73,27 @@ impl Posture {
             feet: Default::default(),
             resting_legs: Default::default(),
         })
+    }
+
+    /// The size that the body has or approaches. It changes rarely.
+    #[must_use]
+    pub fn size(&self) -> Size {
+        Size {
+            eye_height: self.height.decided(),
+            arm_scale: self.reach.decided(),
+        }
+    }
+
+    /// Uses the size that the player's own machine has calibrated. Accepts any input: values are
+    /// limited to their ranges, and unknown ones are calibrated here.
+    pub fn impose_size(&mut self, size: Size) {
+        self.height.impose(size.eye_height);
+        self.reach.impose(size.arm_scale);
+    }
+
+    /// Continues the calibration from an earlier [`Size::eye_height`], or restarts it from 0.
+    pub fn resume_calibration(&mut self, eye_height: f32) {
+        self.height.resume(eye_height);
     }
 
     /// Solves a frame, `delta` seconds after the previous one. Accepts any input.

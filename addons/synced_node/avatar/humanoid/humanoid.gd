@@ -103,6 +103,8 @@ var skeleton: Skeleton3D
 var _paint := StandardMaterial3D.new()
 ## The height of the model's top above its eyes.
 var _crown := 0.0
+## The height of the eyes at the size that the model's author chose.
+var _eye_height := _Retargeting.EYE_HEIGHT
 ## The model's parent, which has the calibrated size.
 var _stand: Node3D
 ## The extension's [code]SyncedPoser[/code].
@@ -169,8 +171,10 @@ func _build() -> void:
 		_first_person = null
 	var scene := model if model != null and _prepare(model, self) != null else _DEFAULT_MODEL
 	var root: Node3D = scene.instantiate()
-	skeleton = _prepare(scene, self).apply(root)
-	_crown = _prepare(scene, self).crown
+	var retargeting := _prepare(scene, self)
+	skeleton = retargeting.apply(root)
+	_crown = retargeting.crown
+	_eye_height = retargeting.eye_height
 	# Their tracks were made for the original bones.
 	for mixer: AnimationMixer in root.find_children("*", "AnimationMixer", true, false):
 		mixer.active = false

@@ -14,6 +14,8 @@ const STAND_INS := {
 
 ## The height of the model's top above its eyes.
 var crown: float
+## The height of the eyes before the conversion, in the units of the model's scene.
+var eye_height: float
 
 ## Only valid in the constructor, as its skeleton belongs to one instance.
 var _tree: BoneTree
@@ -122,7 +124,8 @@ func _find_conversion(root: Node3D, turn: Transform3D) -> Vector3:
 	if _roles.has_all(["LeftEye", "RightEye"]):
 		eyes = turn * (_tree.at(_roles.LeftEye) + _tree.at(_roles.RightEye)) / 2.0
 	var hips := turn * _tree.at(_roles.Hips)
-	var fit := Transform3D(Basis(), -Vector3(hips.x, sole, hips.z)).scaled(Vector3.ONE * EYE_HEIGHT / (eyes.y - sole))
+	eye_height = eyes.y - sole
+	var fit := Transform3D(Basis(), -Vector3(hips.x, sole, hips.z)).scaled(Vector3.ONE * EYE_HEIGHT / eye_height)
 	_conversion = fit * turn
 	crown = clampf((fit * bounds.end).y - EYE_HEIGHT, 0.1, 1.0)
 	return fit * eyes

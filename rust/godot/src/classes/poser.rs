@@ -8,7 +8,7 @@ use godot::{
     prelude::*,
 };
 use synced_capture::details::grip_to_wrist;
-use synced_posture::{Pose, Tracking};
+use synced_posture::{Pose, Size, Tracking};
 
 use super::node::SyncedNode;
 use crate::{
@@ -31,6 +31,8 @@ pub(crate) struct SyncedPoser {
     face_tracker: StringName,
     mouth: f32,
     shows_hands: bool,
+    /// Whether other players depend on this calibration, so that it also runs while hidden.
+    decides_size: bool,
     base: Base<SkeletonModifier3D>,
 }
 
@@ -62,7 +64,7 @@ impl ISkeletonModifier3D for SyncedPoser {
     fn process(&mut self, delta: f64) {
         if let Some(model) = &mut self.model
             && model.play_area.is_instance_valid()
-            && model.play_area.is_visible_in_tree()
+            && (self.decides_size || model.play_area.is_visible_in_tree())
             && let Some(points) = self.sources.positions()
             && let Some(elapsed) = self.schedule.poll(points, self.sources.world_scale, delta)
         {
@@ -126,6 +128,34 @@ impl SyncedPoser {
         let (sources, side) = (&self.sources, usize::from(is_right));
         let hand = sources.hands[side].global();
         hand.map_or(otherwise, |it| it * sources.wrist_offset(side).origin)
+    }
+
+    /// Returns the player's eye height in real meters, or 0 if it is unknown, and the arms' scale.
+    #[func]
+    fn get_calibration(&mut self) -> Vector2 {
+        let size = self
+            .model
+            .as_mut()
+            .map(|model| model.figure.posture().size())
+            .unwrap_or_default();
+        Vector2::new(size.eye_height, size.arm_scale)
+    }
+
+    /// The player's own machine continues from `calibration`, and any other keeps it.
+    #[func]
+    fn set_calibration(&mut self, calibration: Vector2, is_own: bool) {
+        self.decides_size = is_own;
+        let Some(model) = &mut self.model else { return };
+        let posture = model.figure.posture();
+        if is_own {
+            posture.impose_size(Size::default());
+            posture.resume_calibration(calibration.x);
+        } else {
+            posture.impose_size(Size {
+                eye_height: calibration.x,
+                arm_scale: calibration.y,
+            });
+        }
     }
 
     #[func]

@@ -7,7 +7,7 @@ mod player;
 use std::f32::consts::{PI, TAU};
 
 use glam::{Quat, Vec3, vec3};
-use synced_posture::{Pose, Posture, Tracking};
+use synced_posture::{Pose, Posture, Size, Tracking};
 
 use crate::player::{Frame, Player, SIDES, at, model, wrist};
 
@@ -176,6 +176,55 @@ fn the_size_follows_the_standing_height_but_no_jump_or_seat() {
         1.0,
         0.02,
     );
+}
+
+#[test]
+fn a_late_viewer_and_a_new_model_have_the_size_of_a_player_who_has_sat_down() {
+    let mut owner = Player::new(1.9, 72.0);
+    owner.hold(3.0, |tracking| {
+        tracking.wrists[1] = wrist(vec3(0.92, 1.65, 0.1))
+    });
+    let (size, shown) = (owner.posture.size(), owner.wait(1.0).solution);
+    assert!(shown.arm_scale > 1.05);
+    let [mut viewer, mut changed] = [1.4; 2].map(|height| Player::new(height, 10.0));
+    viewer.posture.impose_size(size);
+    changed.posture.resume_calibration(size.eye_height);
+    for seconds in [0.1, 60.0] {
+        for player in [&mut viewer, &mut changed] {
+            assert_near(player.wait(seconds).solution.scale, shown.scale, 0.001);
+        }
+    }
+    assert_near(viewer.wait(0.1).solution.arm_scale, shown.arm_scale, 0.001);
+}
+
+#[test]
+fn a_swaying_head_does_not_change_the_decided_size() {
+    let mut player = Player::standing();
+    let size = player.posture.size();
+    for height in [1.603, 1.59] {
+        player.hold(45.0, |tracking| tracking.head.position.y = height);
+        assert_eq!(player.posture.size(), size);
+    }
+}
+
+#[test]
+fn an_impossible_size_is_limited_or_ignored() {
+    let cases = [
+        (f32::NAN, 1.6, 1.0),
+        (-1.0, 1.6, 1.0),
+        (1e-30, 0.9, 0.9),
+        (f32::INFINITY, 2.3, 1.2),
+    ];
+    for (sent, height, arm_scale) in cases {
+        let mut viewer = Player::standing();
+        viewer.posture.impose_size(Size {
+            eye_height: sent,
+            arm_scale: sent,
+        });
+        let shown = viewer.wait(3.0).solution;
+        assert_near(shown.scale, height / 1.6, 0.01);
+        assert_near(shown.arm_scale, arm_scale, 0.01);
+    }
 }
 
 #[test]

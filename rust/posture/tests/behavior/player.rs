@@ -118,7 +118,7 @@ fn bend(rest: [Vec3; 3], scale: f32, root: Vec3, limb: Limb) -> [Vec3; 3] {
 }
 
 pub(crate) struct Player {
-    posture: Posture,
+    pub(crate) posture: Posture,
     tracking: Tracking,
     hz: f32,
 }

@@ -268,6 +268,94 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
     session.end([ann, ben])
 }
 
+/// Moves a simulated headset to a height in real meters. The first call adds it.
+fn hold_headset(player: &mut Player, height: f32) -> Outcome {
+    player.run(&format!(
+        "if XRServer.get_tracker('head') == null:
+\tvar tracker := XRControllerTracker.new()
+\ttracker.name = 'head'
+\tXRServer.add_tracker(tracker)
+\tvar origin := XROrigin3D.new()
+\torigin.add_child(XRCamera3D.new())
+\tworld.add_child(origin)
+\torigin.get_child(0).make_current()
+XRServer.get_tracker('head').set_pose('default', Transform3D(Basis(), Vector3(3, {height}, 0)), \
+         Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)"
+    ))
+}
+
+/// Waits until an avatar is shown at the size at which its standing eyes have this height.
+fn until_size(player: &mut Player, avatar: &str, height: f32) -> Outcome {
+    player.until(&format!(
+        "absf({avatar}.humanoid.skeleton.global_basis.y.length() * 1.6 / {height} - 1) < 0.015"
+    ))
+}
+
+fn join_with_small_model(session: &GameSession, name: &str) -> Outcome<Player> {
+    let mut player = session.open(name, "avatars")?;
+    player.run(&format!(
+        "{AVATARS}.models.assign([null, load('res://acts/puppet.gd').resized(0.5)])"
+    ))?;
+    session.connect(&mut player)?;
+    player.until(&format!("{OWN} != null"))?;
+    Ok(player)
+}
+
+#[test]
+fn a_seated_player_keeps_their_size_for_a_late_joiner_a_new_model_and_a_new_avatar() -> Outcome {
+    let session = GameSession::begin("avatars-size")?;
+    let mut ann = join_with_small_model(&session, "ann")?;
+    ann.run(&format!("{OWN}.humanoid.hide()"))?;
+    hold_headset(&mut ann, 1.9)?;
+    ann.until(&format!("{OWN}._calibration.x > 1.89"))?;
+    hold_headset(&mut ann, 1.4)?;
+    let mut ben = join_with_small_model(&session, "ben")?;
+    sees(&mut ben, &["ann", "ben"])?;
+    until_size(&mut ben, OTHER, 1.9)?;
+
+    ann.run(&format!("{AVATARS}.model_index = 1"))?;
+    for (player, avatar) in [(&mut ann, OWN), (&mut ben, OTHER)] {
+        player.until(&format!("{avatar}.humanoid.model != null"))?;
+        until_size(player, avatar, 1.9)?;
+    }
+    ann.run(&format!("{OWN}._calibration = Vector2(1e9, -1)"))?;
+    until_size(&mut ben, OTHER, 2.3)?;
+    ben.quit()?;
+
+    ann.run("SyncedSession.leave()\nawait SyncedSession.session_left")?;
+    sees(&mut ann, &["ann"])?;
+    until_size(&mut ann, OWN, 1.9)?;
+    ann.quit()
+}
+
+#[test]
+fn a_model_keeps_its_size_and_the_camera_or_the_world_scale_follows() -> Outcome {
+    let session = GameSession::begin("avatars-own-size")?;
+    let mut ann = join_with_small_model(&session, "ann")?;
+    let mut ben = join_with_small_model(&session, "ben")?;
+    sees(&mut ann, &["ann", "ben"])?;
+    let stands = |viewer: &mut Player, height: f32| {
+        viewer.until(&format!(
+            "absf({OTHER}.head.global_position.y - {height}) < 0.02 and \
+             absf({OTHER}.global_position.y) < 0.01"
+        ))?;
+        until_size(viewer, OTHER, height)
+    };
+    ben.run(&format!(
+        "{AVATARS}.model_index = 1\n{AVATARS}.keep_model_size = true"
+    ))?;
+    stands(&mut ann, 0.8)?;
+
+    hold_headset(&mut ben, 1.4)?;
+    ann.until(&format!("absf({OTHER}.world_scale - 0.8 / 1.4) < 0.01"))?;
+    stands(&mut ann, 0.8)?;
+
+    ben.run(&format!("{AVATARS}.keep_model_size = false"))?;
+    stands(&mut ann, 1.4)?;
+    ben.until("is_equal_approx(world.get_node('Camera').position.y, 1.6)")?;
+    session.end([ann, ben])
+}
+
 #[test]
 fn a_player_has_one_avatar_alone_in_a_session_and_after_a_scene_change() -> Outcome {
     let session = GameSession::begin("avatars-one")?;

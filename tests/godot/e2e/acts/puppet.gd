@@ -86,6 +86,13 @@ static func one_legged() -> PackedScene:
 	return _pack(root)
 
 
+## Returns the default model at another size.
+static func resized(factor: float) -> PackedScene:
+	var root: Node3D = _DEFAULT_MODEL.instantiate()
+	root.scale *= factor
+	return _pack(root)
+
+
 static func read(path: String) -> PackedScene:
 	var document := FBXDocument.new() if path.ends_with(".fbx") else GLTFDocument.new()
 	var state := FBXState.new() if path.ends_with(".fbx") else GLTFState.new()

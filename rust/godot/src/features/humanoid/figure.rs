@@ -79,6 +79,10 @@ impl Figure {
         })
     }
 
+    pub(crate) const fn posture(&mut self) -> &mut Posture {
+        &mut self.posture
+    }
+
     /// Makes the skeleton run its modifiers, after all `_process()` calls of this frame.
     pub(crate) fn request_update(&mut self, delta: f64) {
         self.skeleton.advance(delta);
