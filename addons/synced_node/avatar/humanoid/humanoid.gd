@@ -12,6 +12,7 @@ const _BoneFinder := preload("bone_finder.gd")
 const _Expressions := preload("expressions.gd")
 const _FirstPerson := preload("first_person.gd")
 const _Retargeting := preload("retargeting.gd")
+const _SecondaryMotion := preload("secondary_motion.gd")
 const _DEFAULT_MODEL := preload("../default_model.scn")
 const _SEARCH_INTERVAL := 0.25
 ## A lighter rigid body below the player is a prop and not a vehicle, in kilograms.
@@ -178,11 +179,13 @@ func _build() -> void:
 	# Their tracks were made for the original bones.
 	for mixer: AnimationMixer in root.find_children("*", "AnimationMixer", true, false):
 		mixer.active = false
+	var secondary_motion := _SecondaryMotion.new(root, skeleton, retargeting)
 	_stand = Node3D.new()
 	_stand.name = "Model"
 	_stand.rotation.y = PI
 	_stand.add_child(root)
 	add_child(_stand)
+	secondary_motion.start()
 	if not _add_modifiers() and scene != _DEFAULT_MODEL:
 		push_warning("SyncedAvatar at %s: The model \"%s\" does not stand upright, so the default avatar is shown. Export it in a T or an A pose." % [get_path(), scene.resource_path])
 		scene.set_meta(&"_retargeting", [null])

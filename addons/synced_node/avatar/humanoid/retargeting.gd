@@ -25,10 +25,12 @@ var _conversion: Transform3D
 var _roles: Dictionary[String, int]
 ## The global rotations of the profile's bones.
 var _reference: Dictionary[String, Basis] = {}
-## The next four are indexed by bone. The rests are global.
+## The next five are indexed by bone. The rests are global.
 var _names: Array[String] = []
 var _parents: Array[int] = []
 var _rests: Array[Transform3D] = []
+## The names before the conversion.
+var _original_names: Array[String]
 ## From a bone's old space to its new one.
 var _corrections: Array[Transform3D] = []
 ## The new skins, by the path of their mesh.
@@ -46,6 +48,7 @@ func _init(root: Node3D, finder: BoneFinder) -> void:
 		_names.append(_tree.skeleton.get_bone_name(bone))
 		_parents.append(_tree.skeleton.get_bone_parent(bone))
 		_rests.append(Transform3D(Basis(rest.basis.get_rotation_quaternion()) if rest.basis.determinant() else Basis(), rest.origin))
+	_original_names = _names.duplicate()
 	_adopt_strays()
 	_follow_profile(eyes)
 	for side in BoneFinder.SIDES:
@@ -82,6 +85,16 @@ func apply(root: Node3D) -> Skeleton3D:
 		for child: Node3D in attachment.find_children("*", "Node3D", false, false):
 			child.transform = _corrections[attached[attachment]] * child.transform
 	return skeleton
+
+
+## Returns the bone that had this name before the conversion, or -1.
+func find_original(name: String) -> int:
+	return _original_names.find(name)
+
+
+## Converts a point from a bone's old space to its new one.
+func convert_offset(bone: int, offset: Vector3) -> Vector3:
+	return _corrections[bone] * offset
 
 
 func _replace_bones(skeleton: Skeleton3D) -> void:

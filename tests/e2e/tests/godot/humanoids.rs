@@ -145,3 +145,29 @@ XRServer.add_tracker(hand)"
     ann.until(&format!("{smile} == 0 and {jaw} == 0.25"))?;
     ann.quit()
 }
+
+#[test]
+fn spring_bones_fall_onto_their_colliders_at_any_scale_and_rest_with_their_humanoid() -> Outcome {
+    let session = GameSession::begin("humanoids-springs")?;
+    let mut ann = session.open("ann", "nothing")?;
+    for scale in [1.0, 5.0] {
+        add(&mut ann, &format!("{PUPPET}.with_tail()"))?;
+        ann.run(&format!(
+            "{LAST}.world_scale = {scale}; {LAST}.head.position *= {scale}; {LAST}.position.x = 2"
+        ))?;
+        ann.until(&format!("{LAST}.updates > 150"))?;
+        // The tail, the ball's offset and its radius form an equilateral triangle.
+        ann.until(&format!(
+            "absf({LAST}.solved.Tail.origin.direction_to({LAST}.solved.TailEnd.origin).y + 0.5) \
+             < 0.05"
+        ))?;
+    }
+    ann.run(&format!(
+        "{LAST}.hide()
+for frame in 2: await player.get_tree().process_frame
+{LAST}.updates = 0
+for frame in 10: await player.get_tree().process_frame"
+    ))?;
+    assert_eq!(ann.get::<u32>(&format!("{LAST}.updates"))?, 0);
+    ann.quit()
+}

@@ -42,6 +42,11 @@ const REVIEWED: &[(&str, &str)] = &[
     ("xr_tools/hand_model.gd", "load(local_path)"),
     // The path is from an `#include` in a shader of the game.
     ("safety/dither.gd", "load(local_path)"),
+    // The script is only removed.
+    (
+        "avatar/humanoid/secondary_motion.gd",
+        "node.set_script(null)",
+    ),
     // The script is a base of the node's own script, or none.
     ("xr_tools/hand_model.gd", "root.set_script(base)"),
     ("xr_tools/hand_model.gd", "node.set_script(null)"),

@@ -2,6 +2,8 @@ extends SceneTree
 ## Prints what thirty walking avatars add to a frame: their scripts, modifiers and skeletons.
 ##
 ## godot --headless --fixed-fps 90 --path tests/godot/e2e --script acts/humanoid_cost.gd
+##
+## To measure another model than the default one, append its path: -- res://model.vrm
 
 const COUNT := 30
 const ROUNDS := 20
@@ -26,9 +28,10 @@ func _initialize() -> void:
 		_bodies.append(crowd.spawn(avatars.body_scene))
 	while _bodies[-1].player_id == 0 or XRServer.get_tracker("/synced/%d/left_hand" % _bodies[-1].player_id) == null:
 		await process_frame
+	avatars.models.assign(Array(OS.get_cmdline_user_args()).map(ResourceLoader.load))
 	var began := Time.get_ticks_usec()
 	for body in _bodies:
-		body._dress([], true)
+		body._dress(avatars.models, true)
 		body.humanoid.first_person = false
 	print("Creating one: %.2f ms" % ((Time.get_ticks_usec() - began) / 1000.0 / COUNT))
 	for radius: float in [4.5, 8.0, 15.0]:

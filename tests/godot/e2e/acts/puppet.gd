@@ -93,6 +93,19 @@ static func resized(factor: float) -> PackedScene:
 	return _pack(root)
 
 
+## Returns the default model at half its size, with a level tail of 0.2 m on its head.
+static func with_tail() -> PackedScene:
+	var root: Node3D = resized(0.5).instantiate()
+	var bones: Skeleton3D = root.get_node("Skeleton3D")
+	var tail := bones.add_bone("Tail")
+	bones.set_bone_parent(tail, bones.find_bone("Head"))
+	bones.set_bone_parent(bones.add_bone("TailEnd"), tail)
+	bones.set_bone_rest(tail + 1, Transform3D(Basis(), Vector3.FORWARD * 0.4))
+	root.add_child(preload("vrm_springs.gd").new(), true)
+	root.get_child(-1).owner = root
+	return _pack(root)
+
+
 static func read(path: String) -> PackedScene:
 	var document := FBXDocument.new() if path.ends_with(".fbx") else GLTFDocument.new()
 	var state := FBXState.new() if path.ends_with(".fbx") else GLTFState.new()
