@@ -268,8 +268,9 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
     session.end([ann, ben])
 }
 
-/// Moves a simulated headset to a height in real meters. The first call adds it.
-fn hold_headset(player: &mut Player, height: f32) -> Outcome {
+/// Moves a simulated headset to a height in real meters and a pitch in degrees. The first call
+/// adds it.
+fn hold_headset(player: &mut Player, height: f32, pitch: f32) -> Outcome {
     player.run(&format!(
         "if XRServer.get_tracker('head') == null:
 \tvar tracker := XRControllerTracker.new()
@@ -279,7 +280,8 @@ fn hold_headset(player: &mut Player, height: f32) -> Outcome {
 \torigin.add_child(XRCamera3D.new())
 \tworld.add_child(origin)
 \torigin.get_child(0).make_current()
-XRServer.get_tracker('head').set_pose('default', Transform3D(Basis(), Vector3(3, {height}, 0)), \
+var gaze := Basis(Vector3.RIGHT, deg_to_rad({pitch}))
+XRServer.get_tracker('head').set_pose('default', Transform3D(gaze, Vector3(3, {height}, 0)), \
          Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)"
     ))
 }
@@ -306,9 +308,9 @@ fn a_seated_player_keeps_their_size_for_a_late_joiner_a_new_model_and_a_new_avat
     let session = GameSession::begin("avatars-size")?;
     let mut ann = join_with_small_model(&session, "ann")?;
     ann.run(&format!("{OWN}.humanoid.hide()"))?;
-    hold_headset(&mut ann, 1.9)?;
+    hold_headset(&mut ann, 1.9, 0.0)?;
     ann.until(&format!("{OWN}._calibration.x > 1.89"))?;
-    hold_headset(&mut ann, 1.4)?;
+    hold_headset(&mut ann, 1.4, 0.0)?;
     let mut ben = join_with_small_model(&session, "ben")?;
     sees(&mut ben, &["ann", "ben"])?;
     until_size(&mut ben, OTHER, 1.9)?;
@@ -329,6 +331,23 @@ fn a_seated_player_keeps_their_size_for_a_late_joiner_a_new_model_and_a_new_avat
 }
 
 #[test]
+fn a_late_joiner_sees_a_player_lie_on_the_back() -> Outcome {
+    let session = GameSession::begin("avatars-lying")?;
+    let mut ann = session.join("ann", "avatars")?;
+    hold_headset(&mut ann, 0.2, 90.0)?;
+    let mut ben = session.join("ben", "avatars")?;
+    for (player, avatar) in [(&mut ann, OWN), (&mut ben, OTHER)] {
+        sees(player, &["ann", "ben"])?;
+        let hips = attach(player, avatar, "Hips")?;
+        player.until(&format!(
+            "{hips}.global_basis.z.normalized().y > 0.9 and \
+             {avatar}.to_local({hips}.global_position).distance_to(Vector3(3, 0.13, -0.65)) < 0.1"
+        ))?;
+    }
+    session.end([ann, ben])
+}
+
+#[test]
 fn a_model_keeps_its_size_and_the_camera_or_the_world_scale_follows() -> Outcome {
     let session = GameSession::begin("avatars-own-size")?;
     let mut ann = join_with_small_model(&session, "ann")?;
@@ -346,7 +365,7 @@ fn a_model_keeps_its_size_and_the_camera_or_the_world_scale_follows() -> Outcome
     ))?;
     stands(&mut ann, 0.8)?;
 
-    hold_headset(&mut ben, 1.4)?;
+    hold_headset(&mut ben, 1.4, 0.0)?;
     ann.until(&format!("absf({OTHER}.world_scale - 0.8 / 1.4) < 0.01"))?;
     stands(&mut ann, 0.8)?;
 
