@@ -181,7 +181,7 @@ exports_play() (
   python3 "$REPOSITORY/scripts/lib/compare_reports.py" "$seconds" "${names[@]/%/.json}" || fail "see the reports in $EXPORTS"
 )
 
-# Starts a sound server whose microphone hums, until the calling subshell ends. Without a
+# Starts a sound server whose microphone hears speech, until the calling subshell ends. Without a
 # microphone, the addon prints a warning.
 exports_plug_in_microphone() {
   local set sockets server
@@ -190,15 +190,19 @@ exports_plug_in_microphone() {
   sockets=$(mktemp -d)
   export PULSE_SERVER=$sockets/socket PULSE_COOKIE=$sockets/cookie
   HOME=$sockets XDG_RUNTIME_DIR=$sockets "$set/pulseaudio" -n --use-pid-file=no --exit-idle-time=-1 --realtime=no \
-    --dl-search-path "$set/modules" --load=module-null-sink --load="module-sine-source source_name=hum" \
+    --dl-search-path "$set/modules" --load=module-null-sink --load="module-null-sink sink_name=room" \
+    --load="module-remap-source source_name=speech master=room.monitor" \
     --load="module-native-protocol-unix auth-anonymous=1 socket=$PULSE_SERVER" >"$EXPORTS/sound.log" 2>&1 &
   server=$!
   # shellcheck disable=SC2064
   trap "kill $server && wait $server || true; rm -rf '$sockets'" EXIT
-  until "$set/pactl" set-default-source hum 2>/dev/null; do
+  until "$set/pactl" set-default-source speech 2>/dev/null; do
     kill -0 "$server" || fail "the sound server does not start" "see $EXPORTS/sound.log"
     sleep 0.1
   done
+  # The loop ends with the sound server.
+  while tail -q -c +45 "$set"/speech/Front_*.wav; do :; done |
+    "$set/pacat" --playback --raw --format=s16le --rate=48000 --channels=1 --device=room >/dev/null 2>&1 &
 }
 
 # exports_refuses Linux|Windows NAME MESSAGE: the export must exit with MESSAGE as its last error,

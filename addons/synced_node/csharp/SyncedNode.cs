@@ -397,6 +397,7 @@ public record SyncedSessionReplay(GodotObject Native)
 
 public record SyncedSessionVoice(GodotObject Native)
 {
+    public bool Binaural { get => Native.Get("binaural").As<bool>(); set => Native.Set("binaural", value); }
     public long Channels { get => Native.Get("channels").As<long>(); set => Native.Set("channels", value); }
     public long MaxSpeakers { get => Native.Get("max_speakers").As<long>(); set => Native.Set("max_speakers", value); }
     public double GetPlayerVolume(long playerId) => Native.Call("get_player_volume", playerId).As<double>();

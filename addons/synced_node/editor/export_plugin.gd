@@ -1,10 +1,13 @@
 @tool
 extends EditorExportPlugin
 ## Reports an export for a platform whose library the project lacks, and adds the check that
-## the game runs when it starts.
+## the game runs when it starts, and the data of voice chat.
 
 const LIBRARY_CHECK := "res://addons/synced_node/library_check.gd"
 const LibraryCheck := preload(LIBRARY_CHECK)
+## These files are no resources, so Godot would leave them out.
+const HRTF := "res://addons/synced_node/voice/kemar.bin"
+const NOISE_MODEL := "res://addons/synced_node/voice/rnnoise.bin"
 const REMEDY := "Install the addon from the archive that scripts/package builds in the source repository, which has the libraries for other platforms."
 
 
@@ -15,10 +18,12 @@ func _get_name() -> String:
 ## Every game tries to load the check when it starts, even if the preset's filters leave it out.
 func _export_begin(_features: PackedStringArray, _is_debug: bool, _path: String, _flags: int) -> void:
 	add_file(LIBRARY_CHECK, FileAccess.get_file_as_bytes(LIBRARY_CHECK), false)
+	add_file(HRTF, FileAccess.get_file_as_bytes(HRTF), false)
+	add_file(NOISE_MODEL, FileAccess.get_file_as_bytes(NOISE_MODEL), false)
 
 
 func _export_file(path: String, _type: String, features: PackedStringArray) -> void:
-	if path == LIBRARY_CHECK:
+	if path in [LIBRARY_CHECK, HRTF, NOISE_MODEL]:
 		skip()
 	elif path == LibraryCheck.EXTENSION:
 		_check_library(features)

@@ -1,7 +1,8 @@
 //! Passes a recording through a simulated call, for `scripts/bench codec`.
 //!
-//! Usage: `call LOSS_PERCENT JITTER_MS SEED ECHO_CANCELLATION <input >output`. Input and output are
-//! mono 32-bit floats, at 44.1 and at 48 kHz. Figures go to standard error.
+//! Usage: `call MODEL LOSS_PERCENT JITTER_MS SEED ECHO_CANCELLATION <input >output`. All samples
+//! are 32-bit floats. The input has two channels at 44.1 kHz: the microphone and the loudspeakers.
+//! The output is mono at 48 kHz. Figures go to standard error.
 
 use std::{
     error::Error,
@@ -10,7 +11,7 @@ use std::{
 
 use synced_protocol::{time::Micros, voice::FrameLoss};
 use synced_testbed::{Purpose, Random};
-use synced_voice::{Playout, Sender, SenderSettings};
+use synced_voice::{NoiseModel, Playout, Sender, SenderSettings};
 
 const START: Micros = Micros::from_secs(100);
 /// The shortest block that is a whole number of samples at both rates: 3.3 ms.
@@ -20,21 +21,22 @@ const REPORT_BLOCKS: usize = 150;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Result<Vec<u32>, _> =
-        std::env::args().skip(1).map(|text| text.parse()).collect();
+        std::env::args().skip(2).map(|text| text.parse()).collect();
     let [loss_percent, jitter_ms, seed, echo_cancellation] = arguments?[..] else {
-        return Err("expected LOSS_PERCENT JITTER_MS SEED ECHO_CANCELLATION".into());
+        return Err("expected MODEL LOSS_PERCENT JITTER_MS SEED ECHO_CANCELLATION".into());
     };
+    let model = std::fs::read(std::env::args().nth(1).unwrap_or_default())?;
     let mut bytes = Vec::new();
     stdin().read_to_end(&mut bytes)?;
-    let recording: Vec<_> = bytes
-        .as_chunks()
-        .0
-        .iter()
-        .map(|&b| [f32::from_le_bytes(b)])
-        .collect();
+    let [recording, played]: [Vec<_>; 2] = [0, 1].map(|channel| {
+        let samples = bytes.as_chunks().0.iter().skip(channel).step_by(2);
+        samples
+            .map(|&sample| [f32::from_le_bytes(sample)])
+            .collect()
+    });
 
     let mut random = Random::new(seed.into(), Purpose::Network);
-    let mut sender = Sender::new(44_100)?;
+    let mut sender = Sender::new(44_100, Some(&NoiseModel::from_bytes(&model)?))?;
     sender.set_settings(SenderSettings {
         echo_cancellation: echo_cancellation != 0,
         ..SenderSettings::default()
@@ -49,6 +51,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         if i.is_multiple_of(REPORT_BLOCKS) {
             sender.report_loss(meter.loss(now).unwrap_or_default());
         }
+        sender.echo_reference(&played[i * BLOCK_SAMPLES..][..block.len()], 44_100)?;
         sender.capture(block, captured, |frame| {
             sizes.push(frame.payload.len());
             let jitter = Micros(random.between([0, u64::from(jitter_ms) * 1000]));

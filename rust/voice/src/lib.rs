@@ -8,12 +8,15 @@
 //! | Stage | Milliseconds |
 //! |---|---|
 //! | Resampling from 44.1 kHz | 0.7 |
-//! | Echo cancellation, if enabled | 8 |
+//! | Echo cancellation, if enabled | 5 |
+//! | Noise suppression and speech detection | 13.5 |
 //! | Filling a frame | 20 |
 //! | The codec's lookahead | 6.5 |
 //! | The jitter buffer's margin | 3 |
 //! | Waiting for error correction, only while frames get lost | 18 |
+//! | Binaural rendering by a [`Spatializer`] | 1.2 |
 
+mod binaural;
 mod error;
 mod limiter;
 mod loudness;
@@ -21,7 +24,8 @@ mod playout;
 mod sender;
 mod units;
 
+pub use binaural::{Hrtf, RenderLoad, Spatializer};
 pub use error::VoiceError;
 pub use playout::Playout;
-pub use sender::{Activation, BITRATES, DEFAULT_BITRATE, Sender, SenderSettings};
+pub use sender::{Activation, BITRATES, DEFAULT_BITRATE, NoiseModel, Sender, SenderSettings};
 pub use units::SAMPLE_RATE;

@@ -2,7 +2,7 @@
 
 /// The loudness at which a mouth is closed, and at which it is fully open.
 const MOUTH_DBFS: [f32; 2] = [-55.0, -15.0];
-const SILENCE_DBFS: f32 = -127.0;
+pub(crate) const SILENCE_DBFS: f32 = -127.0;
 const LANES: usize = 16;
 
 /// The root mean square of samples.

@@ -10,6 +10,10 @@ pub(crate) const FRAME_SAMPLES: usize = samples_in(FRAME_DURATION.0 as i64);
 pub(crate) const BLOCK_SAMPLES: usize = FRAME_SAMPLES / 2;
 
 pub(crate) type Block = [f32; BLOCK_SAMPLES];
+pub(crate) type FrameSamples = [f32; FRAME_SAMPLES];
+
+/// The full scale of 16-bit samples, which the libraries expect even of floats.
+pub(crate) const PCM_SCALE: f32 = 32_768.0;
 
 /// The number of samples in a duration, or 0 if it is negative.
 pub(crate) const fn samples_in(duration_us: i64) -> usize {

@@ -6,7 +6,10 @@ LICENSE_FILE = re.compile(r"(un)?licen[cs]e|copying|copyright|notice", re.IGNORE
 # The folders of bundled code that has its own license file.
 BUNDLED = {"opusic-sys": ("libopus", "opus")}
 # Code that a crate of this repository embeds: its name, license, source and folder.
-VENDORED = {"synced-api": ("uPlot 1.6.32", "MIT", "https://github.com/leeoniya/uPlot", "src/dashboard/uplot")}
+VENDORED = {
+    "synced-api": ("uPlot 1.6.32", "MIT", "https://github.com/leeoniya/uPlot", "src/dashboard/uplot"),
+    "synced-voice": ("RNNoise", "BSD-3-Clause", "https://gitlab.xiph.org/xiph/rnnoise", "../../addons/synced_node/voice"),
+}
 
 def cargo(*arguments):
     return subprocess.run(["cargo", *arguments, "--locked"], check=True, stdout=subprocess.PIPE, text=True).stdout

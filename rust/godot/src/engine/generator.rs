@@ -120,8 +120,8 @@ impl Generator {
         usize::try_from(self.capacity - available).unwrap_or(0)
     }
 
-    /// Appends mono samples, and drops those that do not fit.
-    pub(crate) fn push(&self, mut samples: &[f32], volume: f32) {
+    /// Appends stereo samples, and drops those that do not fit.
+    pub(crate) fn push(&self, mut samples: &[[f32; 2]], volume: f32) {
         let mut has_fit = sys::GDExtensionBool::default();
         for chunk in &self.chunks {
             while let Some(part) = samples.split_off(..chunk.frames.len()) {
@@ -129,7 +129,7 @@ impl Generator {
                 // no reference to it between calls.
                 let frames = unsafe { &mut *chunk.frames };
                 for (frame, sample) in frames.iter_mut().zip(part) {
-                    *frame = Vector2::splat(sample * volume);
+                    *frame = Vector2::from_array(*sample) * volume;
                 }
                 // SAFETY: as in `queued`, and the argument's type also matches the signature hash.
                 unsafe {

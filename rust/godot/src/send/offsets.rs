@@ -11,7 +11,7 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use crate::{
-    engine::{math, space},
+    engine::space,
     scene::attachments,
     state::{Measurement, OptimisticChange, Proposal, SessionState},
 };

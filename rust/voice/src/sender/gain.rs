@@ -1,6 +1,6 @@
 //! Brings every microphone's speech to the same level.
 
-use super::analysis::NOMINAL_DBFS;
+use super::level::NOMINAL_DBFS;
 use crate::{limiter::Limiter, loudness::amplitude};
 
 /// More gain would turn voices in the next room into the player's.

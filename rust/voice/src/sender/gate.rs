@@ -1,43 +1,39 @@
 //! Decides which frames are encoded.
 //!
-//! The gate opens on the first frame that stands out from the background noise. Waiting for a voice
-//! would either clip the first consonant or delay the whole talk spurt.
+//! Only speech opens the gate. RNNoise misses soft consonants, so between the words of a sentence,
+//! any sound that the suppressor has left opens it too.
 
 use super::{
-    analysis::Content,
     settings::{Activation, SenderSettings},
+    suppressor::{CERTAIN_PROBABILITY, Detection, SPEECH_PROBABILITY},
 };
 
 /// Bridges the gaps between words, and keeps their soft endings.
-const VOICE_HANGOVER_FRAMES: u8 = 20;
-/// Bridges the gap between a consonant and its vowel.
-const SOUND_HANGOVER_FRAMES: u8 = 12;
-/// Sends what the encoder still holds as the key is released.
+const SPEECH_HANGOVER_FRAMES: u8 = 15;
+/// A sentence goes on for this long after a word, and its softest consonants have this level.
+const SENTENCE_FRAMES: u8 = 50;
+const CONSONANT_DBFS: f32 = -62.0;
+/// Sends what the filters and the encoder still hold as the key is released.
 const KEY_HANGOVER_FRAMES: u8 = 3;
-/// After 1.6 s of sounds without a voice, such as typing or rain, soft ones are ignored.
-const CLATTER_LIMIT: i32 = 320;
-/// A sound that is still this loud after the filters may be a word that the detector has missed.
-const LOUD_DBFS: f32 = -46.0;
-/// What a frame of sound and one with a voice add to the clatter. A quiet frame subtracts 1.
-const SOUND_CLATTER: i32 = 4;
-const VOICE_CLATTER: i32 = -16;
-/// Without voice activation, a steady sound is sent too if it is louder than this.
+
+/// RNNoise also reports speech that is too soft to be heard, such as the rest of an echo.
+const SPEECH_DBFS_MIN: f32 = -70.0;
+/// Without voice activation, any sound is sent that is louder than this.
 const AUDIBLE_DBFS: f32 = -50.0;
 
 #[derive(Default)]
 pub(super) struct Gate {
-    voice_frames: u8,
-    sound_frames: u8,
-    word_frames: u8,
+    speech_frames: u8,
+    sentence_frames: u8,
     key_frames: u8,
-    clatter: i32,
 }
 
 impl Gate {
-    /// Returns whether the gate is open for the next frame, which has this loudness.
+    /// Returns whether the gate is open for the next frame, which has this loudness. Without a
+    /// detection, only the loudness decides.
     pub(super) fn admits(
         &mut self,
-        content: Content,
+        detection: Option<Detection>,
         dbfs: f32,
         settings: &SenderSettings,
     ) -> bool {
@@ -45,29 +41,26 @@ impl Gate {
             *self = Self::default();
             return false;
         }
-        let is_audible = settings.activation != Activation::Voice && dbfs > AUDIBLE_DBFS;
-        let is_voice = content == Content::Voice || is_audible;
-        let is_sound = content == Content::Sound;
-        let has_voice = hold(&mut self.voice_frames, is_voice, VOICE_HANGOVER_FRAMES);
-        let has_sound = hold(&mut self.sound_frames, is_sound, SOUND_HANGOVER_FRAMES);
-        let may_be_word = is_sound && (self.clatter < CLATTER_LIMIT || dbfs > LOUD_DBFS);
-        let has_word = hold(&mut self.word_frames, may_be_word, SOUND_HANGOVER_FRAMES);
+        let is_audible = dbfs > AUDIBLE_DBFS;
+        let is_speech = detection.map_or(is_audible, |found| {
+            // Among many keystrokes, some resemble a consonant.
+            let least = if found.is_noisy && self.sentence_frames == 0 {
+                CERTAIN_PROBABILITY
+            } else {
+                SPEECH_PROBABILITY
+            };
+            found.probability >= least && found.dbfs > SPEECH_DBFS_MIN
+        });
+        let is_wanted = is_speech || (is_audible && settings.activation != Activation::Voice);
+        let is_in_sentence = hold(&mut self.sentence_frames, is_wanted, SENTENCE_FRAMES);
+        let is_sound = is_wanted || (is_in_sentence && dbfs > CONSONANT_DBFS);
+        let has_sound = hold(&mut self.speech_frames, is_sound, SPEECH_HANGOVER_FRAMES);
         let has_key = hold(
             &mut self.key_frames,
             settings.is_talking,
             KEY_HANGOVER_FRAMES,
         );
-        let change = match (is_voice, has_sound) {
-            (true, _) => VOICE_CLATTER,
-            (false, true) => SOUND_CLATTER,
-            (false, false) => -1,
-        };
-        self.clatter = (self.clatter + change).clamp(0, CLATTER_LIMIT + CLATTER_LIMIT / 4);
-        match settings.activation {
-            Activation::Voice => has_voice || has_word,
-            Activation::PushToTalk => has_key && (has_voice || has_sound),
-            Activation::Always => has_voice || has_sound,
-        }
+        has_sound && (has_key || settings.activation != Activation::PushToTalk)
     }
 }
 

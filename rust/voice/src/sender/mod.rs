@@ -1,16 +1,17 @@
 //! The sending side: resampling, echo and noise removal, gain control, activation and encoding.
 
-mod analysis;
-mod clicks;
 mod echo;
 mod encoder;
-mod floor;
 mod gain;
 mod gate;
 mod input;
+mod level;
+mod noise;
+mod rnnoise;
 mod settings;
 mod suppressor;
 
+pub use rnnoise::NoiseModel;
 pub use settings::{Activation, BITRATES, DEFAULT_BITRATE, SenderSettings};
 use synced_protocol::{
     live::Loss,
@@ -19,19 +20,18 @@ use synced_protocol::{
 };
 
 use self::{
-    analysis::{Analysis, Content},
-    clicks::ClickLimiter,
     echo::Canceller,
     encoder::Encoder,
     gain::GainControl,
     gate::Gate,
     input::Input,
-    suppressor::Suppressor,
+    level::SpeechLevel,
+    suppressor::{Detection, Suppressor},
 };
 use crate::{
     error::VoiceError,
     loudness,
-    units::{Block, SAMPLE_RATE},
+    units::{FrameSamples, SAMPLE_RATE},
 };
 
 /// A capture time that is further than this from the expected one means that samples were lost.
@@ -46,15 +46,14 @@ pub struct Sender {
     reference: Input,
     /// It exists only while it is enabled.
     canceller: Option<Canceller>,
-    clicks: ClickLimiter,
-    analysis: Box<Analysis>,
-    suppressor: Box<Suppressor>,
+    /// `None` without a model.
+    suppressor: Option<Suppressor>,
+    speech_level: SpeechLevel,
     gain: GainControl,
     gate: Gate,
     encoder: Encoder,
     /// The expected capture time of the next sample.
     next_time: Option<Micros>,
-    first_half: Option<(Block, Content)>,
     sequence: u16,
     /// The loudness of the latest frame, while a talk spurt lasts.
     spurt_dbfs: Option<f32>,
@@ -62,23 +61,22 @@ pub struct Sender {
 
 impl Sender {
     /// A sender with the default settings, for a microphone with this sample rate in hertz.
+    /// Without a model, noise and level stay as they are, and any audible sound counts as speech.
     ///
     /// # Errors
     /// If the sample rate is not between 8 and 384 kHz, or if the codec cannot be started.
-    pub fn new(sample_rate: u32) -> Result<Self, VoiceError> {
+    pub fn new(sample_rate: u32, model: Option<&NoiseModel>) -> Result<Self, VoiceError> {
         let mut sender = Self {
             settings: SenderSettings::default(),
             microphone: Input::new(sample_rate)?,
             reference: Input::new(SAMPLE_RATE)?,
             canceller: None,
-            clicks: ClickLimiter::default(),
-            analysis: Box::new(Analysis::new()),
-            suppressor: Box::new(Suppressor::new()),
+            suppressor: model.map(Suppressor::new).transpose()?,
+            speech_level: SpeechLevel::new(),
             gain: GainControl::new(),
             gate: Gate::default(),
             encoder: Encoder::new()?,
             next_time: None,
-            first_half: None,
             sequence: 0,
             spurt_dbfs: None,
         };
@@ -124,15 +122,10 @@ impl Sender {
             return;
         }
         let end = self.advance_time(time, self.microphone.duration_us(samples.len()));
-        while let Some(mut block) = self.microphone.next_block(&mut samples) {
-            let content = self.filter(&mut block);
-            let Some((first_half, first_content)) = self.first_half.take() else {
-                self.first_half = Some((block, content));
-                continue;
-            };
+        while let Some(mut sound) = self.microphone.next_frame(&mut samples) {
+            let detection = self.filter(&mut sound);
             let age_us = self.microphone.duration_us(samples.len()) + self.delay_us();
-            let (content, time) = (content.max(first_content), end.shifted(-age_us));
-            if let Some(frame) = self.encode([first_half, block], content, time) {
+            if let Some(frame) = self.encode(&sound, detection, end.shifted(-age_us)) {
                 send(frame);
             }
             self.sequence = self.sequence.wrapping_add(1);
@@ -151,8 +144,8 @@ impl Sender {
     ) -> Result<(), VoiceError> {
         if let Some(canceller) = &mut self.canceller {
             self.reference.set_sample_rate(sample_rate)?;
-            while let Some(block) = self.reference.next_block(&mut samples) {
-                canceller.hear_reference(&block);
+            while let Some(frame) = self.reference.next_frame(&mut samples) {
+                canceller.hear_reference(&frame);
             }
         }
         Ok(())
@@ -188,39 +181,42 @@ impl Sender {
     fn delay_us(&self) -> i64 {
         self.microphone.delay_us()
             + self.canceller.as_ref().map_or(0, |_| echo::DELAY_US)
+            + self.suppressor.as_ref().map_or(0, |_| suppressor::DELAY_US)
             + FRAME_DURATION.0.cast_signed()
             + encoder::LOOKAHEAD_US
     }
 
-    fn filter(&mut self, block: &mut Block) -> Content {
-        if self.settings.is_muted {
-            block.fill(0.0);
-        }
+    fn filter(&mut self, samples: &mut FrameSamples) -> Option<Detection> {
+        // The canceller keeps following the room while the player is muted.
         if let Some(canceller) = &mut self.canceller {
-            canceller.apply(block);
+            canceller.apply(samples);
         }
-        // The estimates of the room and the voice are kept for when the player returns.
         if self.settings.is_muted {
-            return Content::Background;
+            samples.fill(0.0);
+            return None;
         }
-        if self.settings.noise_suppression {
-            self.clicks
-                .apply(block, suppressor::severity(&self.analysis));
+        let speech_dbfs = self
+            .settings
+            .noise_suppression
+            .then(|| self.speech_level.dbfs());
+        let detection = self.suppressor.as_mut()?.apply(samples, speech_dbfs);
+        if !self.canceller.as_ref().is_some_and(Canceller::may_leak) {
+            self.speech_level.hear(detection);
         }
-        let content = self.analysis.hear(block);
-        if self.settings.noise_suppression {
-            self.suppressor.apply(block, &self.analysis);
+        if self.settings.gain_control {
+            self.gain.apply(samples, self.speech_level.dbfs());
         }
-        content
+        Some(detection)
     }
 
-    fn encode(&mut self, mut blocks: [Block; 2], content: Content, time: Micros) -> Option<Frame> {
-        let samples = blocks.as_flattened_mut();
-        if self.settings.gain_control {
-            self.gain.apply(samples, self.analysis.speech_dbfs());
-        }
+    fn encode(
+        &mut self,
+        samples: &FrameSamples,
+        detection: Option<Detection>,
+        time: Micros,
+    ) -> Option<Frame> {
         let dbfs = loudness::dbfs(samples);
-        let is_last = !self.gate.admits(content, dbfs, &self.settings);
+        let is_last = !self.gate.admits(detection, dbfs, &self.settings);
         if self.spurt_dbfs.take().is_none() {
             if is_last {
                 return None;

@@ -32,8 +32,8 @@ pub struct SenderSettings {
     pub noise_suppression: bool,
     /// Brings speech to the same level, however sensitive the microphone is.
     pub gain_control: bool,
-    /// Removes the loudspeakers' sound. It also harms speech, adds 8 ms of delay and allocates,
-    /// so leave it off with headphones.
+    /// Removes the loudspeakers' sound. It adds 5 ms of delay and allocates, so leave it off with
+    /// headphones.
     pub echo_cancellation: bool,
     /// Bits per second, clamped to [`BITRATES`].
     pub bitrate: u32,

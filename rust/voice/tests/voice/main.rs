@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod binaural;
 mod call;
 mod hostile;
 mod playout;

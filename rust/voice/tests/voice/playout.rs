@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use synced_protocol::{live::Loss, time::Micros, voice::Frame};
-use synced_voice::SAMPLE_RATE;
+use synced_voice::{SAMPLE_RATE, Sender};
 
 use crate::{
     call::{Listener, transmit},
@@ -17,6 +17,8 @@ const NORMAL_MS: std::ops::RangeInclusive<u64> = 27..=35;
 pub(crate) fn monologue(seconds: usize) -> Vec<(Micros, Frame)> {
     static SENT: LazyLock<Vec<(Micros, Frame)>> = LazyLock::new(|| {
         let mut microphone = Microphone::new(unfiltered());
+        // Without a model, the sender adds no delay.
+        microphone.sender = Sender::new(SAMPLE_RATE, None).unwrap();
         microphone.sender.report_loss(Loss(500));
         microphone.hear(&speech(2000, SAMPLE_RATE))
     });

@@ -2,11 +2,13 @@
 
 use opus::{Channels, Decoder};
 use synced_protocol::{live::Loss, time::Micros, voice::Frame};
-use synced_voice::{Activation, SAMPLE_RATE, Sender, SenderSettings, VoiceError};
+use synced_voice::{Activation, NoiseModel, SAMPLE_RATE, Sender, SenderSettings, VoiceError};
 
 use crate::{
     call::{Listener, transmit},
-    sound::{Microphone, SAMPLES_PER_MS, START, dbfs, noise, silence, speech, unfiltered},
+    sound::{
+        Microphone, SAMPLES_PER_MS, START, WEIGHTS, dbfs, model, noise, silence, speech, unfiltered,
+    },
 };
 
 fn always() -> SenderSettings {
@@ -14,6 +16,10 @@ fn always() -> SenderSettings {
         activation: Activation::Always,
         ..unfiltered()
     }
+}
+
+fn scaled(sound: &[f32], gain: f32) -> Vec<f32> {
+    sound.iter().map(|sample| sample * gain).collect()
 }
 
 /// What was sent, placed by the frames' times.
@@ -61,7 +67,7 @@ fn a_talk_spurt_bridges_short_gaps_and_announces_its_end() {
     sent.extend(microphone.hear(&silence(1000)));
     assert_eq!(microphone.sender.level(), 0.0);
     let frames: Vec<Frame> = sent.iter().map(|(_, frame)| *frame).collect();
-    assert_eq!(frames[0].sequence, 25);
+    assert_eq!(frames[0].sequence, 26);
     assert!(
         frames
             .windows(2)
@@ -71,7 +77,7 @@ fn a_talk_spurt_bridges_short_gaps_and_announces_its_end() {
         frames.iter().position(|frame| frame.is_last),
         Some(frames.len() - 1)
     );
-    assert!((58..=64).contains(&frames.len()), "{}", frames.len());
+    assert!((53..=59).contains(&frames.len()), "{}", frames.len());
     assert_eq!(frames.iter().map(|frame| frame.loudness).max(), Some(109));
 }
 
@@ -171,12 +177,12 @@ fn a_frames_time_is_that_of_its_sound_at_any_rate_and_with_any_filter() {
 }
 
 #[test]
-fn mouth_to_ear_takes_at_most_35_ms_more_than_the_network() {
+fn mouth_to_ear_takes_at_most_48_ms_more_than_the_network() {
     let sound = [vec![0.0; 22_050], speech(200, 44_100), vec![0.0; 22_050]].concat();
     let sent = Microphone::with_rate(SenderSettings::default(), 44_100).hear(&sound);
     let heard = Listener::new(transmit(&sent, 0.0, 0, 0)).listen(1300);
     let delay_ms = center_ms(&heard) - 600.0 - 40.0;
-    assert!((27.0..=35.0).contains(&delay_ms), "{delay_ms}");
+    assert!((40.0..=48.0).contains(&delay_ms), "{delay_ms}");
 }
 
 #[test]
@@ -239,12 +245,58 @@ fn quiet_and_loud_microphones_come_out_alike_and_noise_alone_is_not_amplified() 
 }
 
 #[test]
-fn soft_clatter_is_ignored_after_a_while_but_the_consonant_after_it_is_sent() {
-    let mut microphone = Microphone::new(unfiltered());
-    let clatter = [silence(180), noise(20, 0.004)].concat().repeat(15);
-    assert!(!microphone.hear(&clatter).is_empty());
-    assert!(microphone.hear(&clatter).is_empty());
-    assert!(microphone.hear(&noise(100, 0.05)).len() >= 4);
+fn loud_clatter_does_not_open_the_gate_but_softer_speech_does() {
+    for settings in [unfiltered(), SenderSettings::default()] {
+        let mut microphone = Microphone::new(settings);
+        // A key is struck five times per second, and rings for 20 ms.
+        let clatter: Vec<f32> = noise(3000, 0.5)
+            .iter()
+            .enumerate()
+            .map(|(i, sample)| sample * (0.001 + (((i + 4800) % 9600) as f32 / -200.0).exp()))
+            .collect();
+        // The first strokes may be taken for consonants.
+        microphone.hear(&clatter);
+        assert_eq!(microphone.hear(&clatter).len(), 0);
+        assert!(
+            microphone
+                .hear(&scaled(&speech(400, SAMPLE_RATE), 0.2))
+                .len()
+                >= 15
+        );
+    }
+}
+
+#[test]
+fn a_constant_offset_does_not_hide_quiet_speech() {
+    let words = [silence(400), speech(600, SAMPLE_RATE)].concat().repeat(3);
+    let [without, with] = [0.0, 0.1].map(|offset| {
+        let sound: Vec<f32> = words.iter().map(|sample| 0.15 * sample + offset).collect();
+        dbfs(
+            &decoded(
+                &Microphone::new(SenderSettings::default()).hear(&sound),
+                3100,
+            )[2000 * SAMPLES_PER_MS..],
+        )
+    });
+    assert!((without - with).abs() < 2.0, "{without} and {with}");
+}
+
+#[test]
+fn gain_follows_a_change_of_level_within_three_seconds() {
+    let words = [silence(200), speech(800, SAMPLE_RATE)].concat().repeat(4);
+    for gains in [[1.0, 0.2], [1.0, 0.45], [0.2, 1.0]] {
+        let sound = gains.map(|gain| scaled(&words, gain)).concat();
+        let heard = decoded(
+            &Microphone::new(SenderSettings::default()).hear(&sound),
+            8100,
+        );
+        let [before, after] =
+            [3200, 7200].map(|ms| dbfs(&heard[ms * SAMPLES_PER_MS..][..200 * SAMPLES_PER_MS]));
+        assert!(
+            (before - after).abs() < 3.0,
+            "{gains:?}: {before} and {after}"
+        );
+    }
 }
 
 #[test]
@@ -303,14 +355,7 @@ fn echo_cancellation_removes_what_the_loudspeakers_play() {
             echo_cancellation,
             ..always()
         });
-        let mut sent = Vec::new();
-        for (played, echo) in played.chunks(528).zip(echo.chunks(528)) {
-            microphone
-                .sender
-                .echo_reference(played.as_chunks::<1>().0, SAMPLE_RATE)
-                .unwrap();
-            sent.extend(microphone.hear(echo));
-        }
+        let sent = microphone.hear_while_playing(&echo, &played);
         dbfs(&decoded(&sent, 3100)[2000 * SAMPLES_PER_MS..])
     };
     let (with, without) = (loudness(true), loudness(false));
@@ -318,9 +363,83 @@ fn echo_cancellation_removes_what_the_loudspeakers_play() {
 }
 
 #[test]
+fn speech_over_an_echo_keeps_its_level() {
+    let words = [silence(2000), speech(2000, SAMPLE_RATE)].concat();
+    let played = scaled(&noise(4000, 1.0), 0.2);
+    let heard = |echo_gain: f32, echo_cancellation| {
+        let echo = silence(60).into_iter().chain(scaled(&played, echo_gain));
+        let sound: Vec<f32> = words.iter().zip(echo).map(|(a, b)| a + b).collect();
+        let mut microphone = Microphone::new(SenderSettings {
+            echo_cancellation,
+            ..always()
+        });
+        decoded(&microphone.hear_while_playing(&sound, &played), 4100)
+    };
+    let alone = heard(0.0, false);
+    for echo_gain in [0.0, 0.3] {
+        let together = heard(echo_gain, true);
+        for ms in (2200..3800).step_by(200) {
+            let [expected, level] = [&alone, &together]
+                .map(|sound| dbfs(&sound[ms * SAMPLES_PER_MS..][..200 * SAMPLES_PER_MS]));
+            assert!(
+                (expected - level).abs() < 1.0,
+                "{echo_gain} at {ms}: {level} for {expected}"
+            );
+        }
+    }
+}
+
+#[test]
+fn silence_clipping_and_new_sample_rates_cause_no_burst() {
+    let mut microphone = Microphone::new(SenderSettings {
+        activation: Activation::Always,
+        echo_cancellation: true,
+        ..SenderSettings::default()
+    });
+    let words = speech(600, SAMPLE_RATE);
+    for (rate, gain) in [
+        (48_000, 0.05),
+        (44_100, 100.0),
+        (16_000, 0.05),
+        (96_000, 100.0),
+    ] {
+        microphone.sender.set_sample_rate(rate).unwrap();
+        let loudest =
+            |sent: Vec<(Micros, Frame)>| sent.iter().map(|(_, frame)| frame.loudness).max();
+        // The limiter allows -10 dBFS.
+        assert!(loudest(microphone.hear(&scaled(&words, gain))) <= Some(117));
+        microphone.hear(&silence(400));
+        microphone.sender.set_sample_rate(SAMPLE_RATE).unwrap();
+        assert!(loudest(microphone.hear(&silence(1000))) < Some(60));
+    }
+}
+
+#[test]
+fn a_damaged_model_is_refused_and_speech_is_sent_without_one() {
+    for damaged in [
+        &[],
+        &WEIGHTS[..WEIGHTS.len() / 2],
+        &WEIGHTS[4..],
+        &WEIGHTS[..WEIGHTS.len() - 128],
+    ] {
+        assert!(matches!(
+            NoiseModel::from_bytes(damaged),
+            Err(VoiceError::Data)
+        ));
+    }
+    let mut microphone = Microphone::new(unfiltered());
+    microphone.sender = Sender::new(SAMPLE_RATE, None).unwrap();
+    assert!(microphone.hear(&noise(500, 0.001)).is_empty());
+    assert!(microphone.hear(&speech(400, SAMPLE_RATE)).len() >= 19);
+}
+
+#[test]
 fn a_faulty_device_does_no_lasting_harm() {
     for rate in [0, 7_999, 384_001] {
-        assert!(matches!(Sender::new(rate), Err(VoiceError::SampleRate(_))));
+        assert!(matches!(
+            Sender::new(rate, None),
+            Err(VoiceError::SampleRate(_))
+        ));
     }
     let mut microphone = Microphone::with_rate(SenderSettings::default(), 44_100);
     microphone.hear(&[f32::NAN, f32::INFINITY, f32::MAX, 0.0].repeat(1000));
@@ -330,7 +449,7 @@ fn a_faulty_device_does_no_lasting_harm() {
 
 #[test]
 fn sending_does_not_allocate() {
-    let mut sender = Sender::new(44_100).unwrap();
+    let mut sender = Sender::new(44_100, Some(&model())).unwrap();
     let sound = [speech(400, 44_100), silence(500)].concat();
     let mut frames = 0;
     let mut talk = || sender.capture(sound.as_chunks::<1>().0, START, |_| frames += 1);

@@ -4,10 +4,17 @@ use std::f32::consts::{PI, TAU};
 
 use synced_protocol::{time::Micros, voice::Frame};
 use synced_testbed::{Purpose, Random};
-use synced_voice::{SAMPLE_RATE, Sender, SenderSettings};
+use synced_voice::{NoiseModel, SAMPLE_RATE, Sender, SenderSettings};
 
 pub(crate) const START: Micros = Micros::from_secs(100);
 pub(crate) const SAMPLES_PER_MS: usize = 48;
+
+pub(crate) const WEIGHTS: &[u8] =
+    include_bytes!("../../../../addons/synced_node/voice/rnnoise.bin");
+
+pub(crate) fn model() -> NoiseModel {
+    NoiseModel::from_bytes(WEIGHTS).unwrap()
+}
 
 /// Syllables of 200 ms with a gliding pitch, without pauses.
 pub(crate) fn speech(millis: usize, sample_rate: u32) -> Vec<f32> {
@@ -60,13 +67,29 @@ impl Microphone {
     }
 
     pub(crate) fn with_rate(settings: SenderSettings, sample_rate: u32) -> Self {
-        let mut sender = Sender::new(sample_rate).unwrap();
+        let mut sender = Sender::new(sample_rate, Some(&model())).unwrap();
         sender.set_settings(settings);
         Self {
             sender,
             now: START,
             sample_rate,
         }
+    }
+
+    /// Like [`Self::hear`], while the loudspeakers play.
+    pub(crate) fn hear_while_playing(
+        &mut self,
+        sound: &[f32],
+        played: &[f32],
+    ) -> Vec<(Micros, Frame)> {
+        let mut sent = Vec::new();
+        for (played, sound) in played.chunks(528).zip(sound.chunks(528)) {
+            self.sender
+                .echo_reference(played.as_chunks::<1>().0, SAMPLE_RATE)
+                .unwrap();
+            sent.extend(self.hear(sound));
+        }
+        sent
     }
 
     /// Captures a sound in blocks of about 1 ms. Returns each frame with the time of its sending.

@@ -97,6 +97,38 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     session.end([ben, ann])
 }
 
+#[test]
+fn a_voice_is_binaural_unless_the_listener_selects_panning() -> Outcome {
+    let session = GameSession::begin("voice-binaural")?;
+    let sound = SoundServer::start(session.folder())?;
+    sound.plug_in("microphone")?;
+    let mut ann = sound.open_player(session.godot(), "ann")?;
+    let mut ben = sound.open_player(session.godot(), "ben")?;
+    session.connect(&mut ann)?;
+    session.connect(&mut ben)?;
+    ann.run("world.enable_input(); world.add_voice()")?;
+    let _speech = sound.speak(SPEECH)?;
+    ben.until(HEARS_ANN)?;
+    // The listener stands to the right of the speaker, and then turns around.
+    for (is_binaural, yaw, lead_ms, side) in [
+        (true, "0", 0.71, 1.0),
+        (true, "PI", -0.71, -1.0),
+        (false, "0", 0.0, 1.0),
+    ] {
+        ben.run(&format!("SyncedSession.voice.binaural = {is_binaural}"))?;
+        ben.run(&format!(
+            "await world.compare_ears(1, Vector3.RIGHT, {yaw})"
+        ))?;
+        let (ms, db): (f64, f64) = ben.get("world.left_ear_lead")?;
+        assert!(
+            (ms - lead_ms).abs() < 0.15 && side * db > 1.5,
+            "{is_binaural}, {yaw}: {ms} ms, {db} dB"
+        );
+    }
+    ben.run("await world.leave()")?;
+    session.end([ben, ann])
+}
+
 /// Waits until the listener has been silent during one of the speaker's phrases.
 fn hears_nothing(listener: &mut Player, speaker: &mut Player) -> Outcome {
     const SILENT: &str = "not world.voice(1).is_speaking() and not world.is_audible()";

@@ -3,11 +3,15 @@ extends Node3D
 
 ## The block that the engine mixes at once.
 const MIX_FRAMES := 512
+## More than the frames that sound needs around a head.
+const EAR_LAG_MAX := 50
 
 ## The arguments of each `speaking_changed` signal of another player's voice.
 var heard: Array[bool] = []
 ## The code of each `microphone_failed` signal, and an empty string for each recovery.
 var faults: Array[String] = []
+## The milliseconds and the decibels by which the left ear has led in [method compare_ears].
+var left_ear_lead: Array[float] = []
 
 var _loop: AudioStreamGeneratorPlayback
 var _loop_capacity := 0
@@ -51,6 +55,33 @@ func speakers() -> int:
 ## Whether the loudspeakers play anything.
 func is_audible() -> bool:
 	return AudioServer.get_bus_peak_volume_left_db(0, 0) > -40.0
+
+
+## Listens to a player from an offset, until half a second of speech has been heard.
+func compare_ears(player_id: int, offset: Vector3, yaw: float) -> void:
+	var camera := Camera3D.new()
+	add_child(camera)
+	camera.global_transform = Transform3D(Basis(Vector3.UP, yaw), voice(player_id).global_position + offset)
+	camera.make_current()
+	await get_tree().create_timer(0.5).timeout
+	var capture := AudioEffectCapture.new()
+	AudioServer.add_bus_effect(0, capture)
+	var sound := PackedVector2Array()
+	while sound.size() < AudioServer.get_mix_rate() / 2:
+		await get_tree().process_frame
+		var part := capture.get_buffer(capture.get_frames_available())
+		if is_audible():
+			sound.append_array(part)
+	AudioServer.remove_bus_effect(0, 0)
+	var similarities: Array[float] = []
+	var energies := Vector2.ZERO
+	similarities.resize(2 * EAR_LAG_MAX)
+	for index in range(EAR_LAG_MAX, sound.size() - EAR_LAG_MAX, 5):
+		energies += sound[index] * sound[index]
+		for lag in similarities.size():
+			similarities[lag] += sound[index].x * sound[index + lag - EAR_LAG_MAX].y
+	var frames := similarities.find(similarities.max()) - EAR_LAG_MAX
+	left_ear_lead = [1000.0 * frames / AudioServer.get_mix_rate(), linear_to_db(sqrt(energies.x / energies.y))]
 
 
 ## Plays the microphone without a codec or a network, as quickly as a script can.

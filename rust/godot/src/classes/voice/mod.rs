@@ -33,7 +33,7 @@ const LAST_CHANNEL: i64 = CHANNELS as i64 - 1;
 ///
 /// The microphone is opened when this player first has a voice in a session with a network, and
 /// stays open until the game exits. See also [method SyncedSessionVoice.set_player_volume] and
-/// [member SyncedSessionVoice.max_speakers].
+/// [member SyncedSessionVoice.binaural].
 #[derive(GodotClass)]
 #[class(tool, init, base = Node3D)]
 pub(crate) struct SyncedVoice {
@@ -91,8 +91,8 @@ pub(crate) struct SyncedVoice {
     #[init(val = true)]
     gain_control: bool,
 
-    /// If `true`, the game's own sound is removed from the microphone. Enable it for loudspeakers
-    /// only, because it lowers the quality of speech.
+    /// If `true`, the game's own sound is removed from the microphone. Enable it for loudspeakers.
+    /// It adds 5 ms of delay.
     #[export]
     echo_cancellation: bool,
 

@@ -14,6 +14,7 @@ use crate::state::SessionState;
 pub(crate) struct Listening {
     channels: u32,
     speakers_max: u8,
+    is_binaural: bool,
     /// The session to which the fields below belong.
     session: u64,
     volumes: BTreeMap<PlayerId, f32>,
@@ -27,6 +28,7 @@ impl Default for Listening {
         Self {
             channels: defaults.channels,
             speakers_max: defaults.speakers_max,
+            is_binaural: true,
             session: 0,
             volumes: BTreeMap::new(),
             reported: None,
@@ -49,6 +51,14 @@ impl Listening {
 
     pub(crate) const fn set_speakers_max(&mut self, speakers_max: u8) {
         self.speakers_max = speakers_max;
+    }
+
+    pub(crate) const fn is_binaural(&self) -> bool {
+        self.is_binaural
+    }
+
+    pub(crate) const fn set_binaural(&mut self, is_binaural: bool) {
+        self.is_binaural = is_binaural;
     }
 
     /// The factor for a player's samples.

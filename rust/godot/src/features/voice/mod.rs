@@ -8,6 +8,8 @@
 //! The voice thread writes to the audio players' generators, so a long frame does not affect them.
 
 mod capture;
+mod data;
+mod ears;
 mod listening;
 mod microphone;
 mod output;

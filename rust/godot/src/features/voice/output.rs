@@ -1,5 +1,6 @@
 //! Plays one speaker's stream through an audio player.
 
+use glam::Vec3;
 use godot::{
     classes::{
         AudioStreamGenerator, AudioStreamGeneratorPlayback, AudioStreamPlayer, AudioStreamPlayer3D,
@@ -11,7 +12,10 @@ use godot::{
 use synced_voice::SAMPLE_RATE;
 
 use super::timeline::QUEUE_MAX;
-use crate::engine::generator::{GeneratorLease, GeneratorSlot};
+use crate::engine::{
+    generator::{GeneratorLease, GeneratorSlot},
+    viewpoint,
+};
 
 /// The distance in meters up to which a voice has its full volume, apart from the fade to its
 /// range.
@@ -40,6 +44,8 @@ pub(super) struct Output {
     player: Gd<Node>,
     /// Whether the player is not the game's.
     is_internal: bool,
+    /// The player's own panning strength, while the stream is binaural.
+    suspended_panning: Option<f32>,
     _lease: GeneratorLease,
 }
 
@@ -77,12 +83,55 @@ impl Output {
             placement,
             player,
             is_internal,
+            suspended_panning: None,
             _lease: slot.lend(playback),
         })
     }
 
     pub(super) fn is_at(&self, placement: &Placement) -> bool {
         self.placement == *placement && self.player.is_instance_valid()
+    }
+
+    /// Where the player is in the listener's space. `None` if it has no place in 3D, or if the game
+    /// has turned off its panning.
+    pub(super) fn direction(&self) -> Option<Vec3> {
+        let player = self.player_3d().filter(|player| player.is_inside_tree())?;
+        if self.suspended_panning.is_none() && player.get_panning_strength() == 0.0 {
+            return None;
+        }
+        let head = viewpoint::head(Some(&self.player));
+        let viewport = head
+            .as_ref()
+            .map_or(player.get_viewport(), |head| head.get_viewport())?;
+        let listener = match viewport.get_audio_listener_3d() {
+            Some(listener) => listener.get_global_transform(),
+            None => head?.get_global_transform(),
+        };
+        let offset = player.get_global_position() - listener.origin;
+        let axes = listener.basis.to_cols().map(Vector3::normalized_or_zero);
+        Some(axes.map(|axis| axis.dot(offset)).into())
+    }
+
+    /// Makes the player pass both channels on as they are. It still applies distance and areas.
+    pub(super) fn suspend_panning(&mut self) {
+        if let Some(mut player) = self.player_3d()
+            && player.get_panning_strength() != 0.0
+        {
+            self.suspended_panning = Some(player.get_panning_strength());
+            player.set_panning_strength(0.0);
+        }
+    }
+
+    pub(super) fn resume_panning(&mut self) {
+        if let Some(strength) = self.suspended_panning.take()
+            && let Some(mut player) = self.player_3d()
+        {
+            player.set_panning_strength(strength);
+        }
+    }
+
+    fn player_3d(&self) -> Option<Gd<AudioStreamPlayer3D>> {
+        Gd::try_from_instance_id(self.player.instance_id_unchecked()).ok()
     }
 
     /// A 2D node inherits no transform through a `SyncedVoice`, which is a 3D node.
@@ -98,6 +147,7 @@ impl Output {
 
 impl Drop for Output {
     fn drop(&mut self) {
+        self.resume_panning();
         if self.player.is_instance_valid() {
             self.player.call("stop", &[]);
             if self.is_internal {

@@ -1,7 +1,7 @@
 //! The main thread's work for voice in each frame.
 
 use godot::{
-    classes::{Engine, Input},
+    classes::{AudioServer, Engine, Input, audio_server::SpeakerMode},
     prelude::*,
 };
 use synced_protocol::{
@@ -14,6 +14,7 @@ use synced_voice::Activation;
 
 use super::{
     capture::Capture,
+    data,
     listening::Listening,
     microphone::MicrophoneFault,
     output::{Output, Placement},
@@ -34,6 +35,8 @@ pub(crate) struct VoicePass {
     /// Started when voice is first used in a session.
     worker: Option<Worker>,
     has_failed: bool,
+    /// Whether the voice thread can render binaurally.
+    has_ears: bool,
     /// The session to which the worker is connected.
     session: Option<u64>,
     capture: Capture,
@@ -110,6 +113,7 @@ impl VoicePass {
                 0.0
             }
         });
+        self.spatialize(listening);
         if let Some(worker) = self.worker.as_ref().filter(|_| me.is_some()) {
             worker.flush();
         }
@@ -125,7 +129,9 @@ impl VoicePass {
         if self.worker.is_some() || self.has_failed {
             return;
         }
-        match Worker::start() {
+        let hrtf = data::hrtf();
+        self.has_ears = hrtf.is_some();
+        match Worker::start(data::noise_model(), hrtf) {
             Ok(worker) => self.worker = Some(worker),
             Err(error) => {
                 self.has_failed = true;
@@ -226,6 +232,13 @@ impl VoicePass {
                         output: None,
                     });
                 }
+                Event::FellBack(reason) => {
+                    self.has_ears = false;
+                    godot_warn!(
+                        "SyncedVoice: {reason}, so voices are panned. Lower \
+                         SyncedSession.voice.max_speakers, or disable SyncedSession.voice.binaural."
+                    );
+                }
                 Event::Failed(error) => godot_error!("SyncedVoice: {error}"),
             }
         }
@@ -258,6 +271,23 @@ impl VoicePass {
             let status = stream.status();
             self.active
                 .extend(voice.map(|voice| (voice.instance_id_unchecked(), status)));
+        }
+    }
+
+    fn spatialize(&mut self, listening: &Shared<Listening>) {
+        // Headphones have two channels.
+        let is_binaural = !self.speakers.is_empty()
+            && self.has_ears
+            && listening.borrow().is_binaural()
+            && AudioServer::singleton().get_speaker_mode() == SpeakerMode::STEREO;
+        for Speaker { stream, output } in &mut self.speakers {
+            let Some(output) = output else { continue };
+            let direction = is_binaural.then(|| output.direction()).flatten();
+            match direction {
+                Some(_) => output.suspend_panning(),
+                None => output.resume_panning(),
+            }
+            stream.set_direction(direction);
         }
     }
 }

@@ -5,11 +5,13 @@ use std::sync::{
     atomic::{AtomicBool, AtomicU32, Ordering::Relaxed},
 };
 
+use glam::Vec3;
 use synced_protocol::{id::PlayerId, time::Micros};
 use synced_transport::clock;
-use synced_voice::Playout;
+use synced_voice::{Playout, Spatializer};
 
 use super::{
+    ears::Ears,
     timeline::{LEAD_MAX, Timeline, samples},
     voices::VoiceStatus,
 };
@@ -19,24 +21,34 @@ use crate::engine::generator::{Generator, GeneratorSlot};
 const START_PATIENCE: Micros = Micros::from_millis(120);
 /// The length of the buffer that [`StreamWriter::fill`] needs.
 pub(super) const BLOCK_SAMPLES: usize = samples(LEAD_MAX);
-static SILENCE: [f32; BLOCK_SAMPLES] = [0.0; BLOCK_SAMPLES];
+static SILENCE: [[f32; 2]; BLOCK_SAMPLES] = [[0.0; 2]; BLOCK_SAMPLES];
 
 #[derive(Debug, Default)]
 struct StreamState {
     is_radio: bool,
     slot: GeneratorSlot,
     volume_bits: AtomicU32,
+    /// A unit vector with a byte per axis, which is finer than the measured directions. Zero for
+    /// none.
+    direction_bits: AtomicU32,
     level_bits: AtomicU32,
     is_speaking: AtomicBool,
 }
 
+impl StreamState {
+    fn direction(&self) -> Option<Vec3> {
+        let bytes = self.direction_bits.load(Relaxed).to_le_bytes();
+        Vec3::from_slice(&bytes.map(|byte| byte.cast_signed().into())).try_normalize()
+    }
+}
+
 /// The voice thread's end.
-#[derive(Debug)]
 pub(super) struct StreamWriter {
     state: Arc<StreamState>,
     opened_at: Micros,
     /// `None` until the stream plays.
     timeline: Option<Timeline>,
+    spatializer: Option<Spatializer>,
 }
 
 /// The main thread's end.
@@ -60,6 +72,7 @@ pub(super) fn open(
         state: Arc::clone(&state),
         opened_at: now,
         timeline: None,
+        spatializer: None,
     };
     (writer, StreamControl { speaker, state })
 }
@@ -79,6 +92,7 @@ impl StreamWriter {
         playout: &mut Playout,
         lead: Micros,
         block: &mut [f32; BLOCK_SAMPLES],
+        ears: &mut Ears,
     ) {
         let state = &self.state;
         state.slot.try_with(|generator| {
@@ -97,7 +111,11 @@ impl StreamWriter {
             if let Some(generator) = generator {
                 let volume = f32::from_bits(state.volume_bits.load(Relaxed));
                 generator.push(&SILENCE[..transfer.silence], volume);
-                generator.push(&block[transfer.dropped..][..transfer.played], volume);
+                let played = &block[transfer.dropped..][..transfer.played];
+                generator.push(
+                    ears.render(&mut self.spatializer, state.direction(), played),
+                    volume,
+                );
             }
         });
         state.level_bits.store(playout.level().to_bits(), Relaxed);
@@ -125,6 +143,14 @@ impl StreamControl {
     /// Sets the factor for the samples.
     pub(super) fn set_volume(&self, volume: f32) {
         self.state.volume_bits.store(volume.to_bits(), Relaxed);
+    }
+
+    /// Sets the direction of the speaker in the listener's space, or `None` for mono samples.
+    pub(super) fn set_direction(&self, direction: Option<Vec3>) {
+        let unit = direction.map_or(Vec3::ZERO, |vector| vector.normalize_or(Vec3::NEG_Z));
+        let axes = (unit * f32::from(i8::MAX)).round().extend(0.0).to_array();
+        let bits = u32::from_le_bytes(axes.map(|axis| (axis as i8).cast_unsigned()));
+        self.state.direction_bits.store(bits, Relaxed);
     }
 
     /// The status of the samples that are being played.

@@ -19,9 +19,10 @@ use synced_protocol::{
     voice::{MAX_SPEAKERS, Scope, Source},
 };
 use synced_transport::clock;
-use synced_voice::{Playout, Sender, SenderSettings, VoiceError};
+use synced_voice::{Hrtf, NoiseModel, Playout, Sender, SenderSettings, VoiceError};
 
 use super::{
+    ears::Ears,
     stream::{self, BLOCK_SAMPLES, StreamControl, StreamWriter},
     timeline::{TICK, TickPace},
     voices::VoiceStatus,
@@ -70,6 +71,8 @@ pub(super) enum Event {
     /// A speaker has begun. The stream replaces any earlier one of that speaker.
     Opened(StreamControl),
     Failed(VoiceError),
+    /// Binaural rendering has stopped for good.
+    FellBack(VoiceError),
 }
 
 /// Values of which only the latest matters.
@@ -94,7 +97,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    pub(super) fn start() -> io::Result<Self> {
+    pub(super) fn start(model: Option<NoiseModel>, hrtf: Option<Hrtf>) -> io::Result<Self> {
         let (commands, commands_out) = RingBuffer::new(COMMANDS_MAX);
         let (samples, samples_out) = RingBuffer::new(CAPTURED_SAMPLES_MAX);
         let (events_in, events) = RingBuffer::new(2 * DECODERS_MAX);
@@ -107,6 +110,8 @@ impl Worker {
                 events: events_in,
                 gauges: shared,
                 port: None,
+                model,
+                ears: Ears::new(hrtf),
                 sender: None,
                 block: Vec::new(),
                 decoders: Vec::new(),
@@ -215,6 +220,8 @@ struct VoiceThread {
     events: Producer<Event>,
     gauges: Arc<Gauges>,
     port: Option<VoicePort>,
+    model: Option<NoiseModel>,
+    ears: Ears,
     sender: Option<Sender>,
     /// The samples of the present command.
     block: Vec<[f32; 2]>,
@@ -294,7 +301,7 @@ impl VoiceThread {
         };
         let sender = match &mut self.sender {
             Some(sender) => sender,
-            none => none.insert(Sender::new(rate)?),
+            none => none.insert(Sender::new(rate, self.model.as_ref())?),
         };
         sender.set_sample_rate(rate)?;
         sender.set_settings(speaking.settings);
@@ -361,8 +368,13 @@ impl VoiceThread {
             if now.since(decoder.heard_at) >= STREAM_LINGER {
                 decoder.stream = None;
             } else if let Some(stream) = &mut decoder.stream {
-                stream.fill(&mut decoder.playout, lead, block);
+                stream.fill(&mut decoder.playout, lead, block, &mut self.ears);
             }
+        }
+        if !self.events.is_full()
+            && let Some(reason) = self.ears.end_tick()
+        {
+            _ = self.events.push(Event::FellBack(reason));
         }
     }
 

@@ -13,6 +13,14 @@ use synced_protocol::voice::MAX_SPEAKERS;
 #[derive(GodotClass)]
 #[class(no_init, tool, base = Object)]
 pub(crate) struct SyncedSessionVoice {
+    /// If `true`, which is the default, voices in 3D are rendered for headphones, so that front,
+    /// behind and above sound different. If `false`, each [AudioStreamPlayer3D] gets mono sound and
+    /// pans it, which suits loudspeakers or another spatializer.
+    ///
+    /// Voices are also panned with surround sound, and on a device that is too slow.
+    #[var(get = is_binaural, set = set_binaural)]
+    binaural: PhantomVar<bool>,
+
     /// The voice channels that this player listens to, as a bit mask: bit `n` stands for
     /// [member SyncedVoice.channel] `n`. Any player can listen to any channel.
     #[var(get = get_channels, set = set_channels)]
@@ -28,6 +36,16 @@ pub(crate) struct SyncedSessionVoice {
 
 #[godot_api]
 impl SyncedSessionVoice {
+    #[func]
+    fn is_binaural(&self) -> bool {
+        Self::listening().borrow().is_binaural()
+    }
+
+    #[func]
+    fn set_binaural(&mut self, binaural: bool) {
+        Self::listening().with(|listening| listening.set_binaural(binaural));
+    }
+
     #[func]
     fn get_channels(&self) -> i64 {
         Self::listening().borrow().channels().into()
@@ -54,6 +72,7 @@ impl SyncedSessionVoice {
 impl SyncedSessionVoice {
     pub(in crate::classes::session) fn new_gd() -> Gd<Self> {
         Gd::from_init_fn(|base| Self {
+            binaural: PhantomVar::default(),
             channels: PhantomVar::default(),
             max_speakers: PhantomVar::default(),
             base,
