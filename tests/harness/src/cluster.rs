@@ -3,7 +3,8 @@
 use std::{
     collections::BTreeMap,
     env, fs,
-    net::SocketAddr,
+    net::{SocketAddr, UdpSocket},
+    ops::Range,
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -126,6 +127,23 @@ impl ClusterOptions {
     }
 }
 
+/// Finds a block of free ports, and returns its base port and a socket on its last port. The random
+/// ports of `--base-port 0` may be those of a parallel test whose server is not running yet.
+fn reserve_ports() -> Option<(u16, UdpSocket)> {
+    /// These lie between the default ports and those of `--base-port 0`.
+    const PORTS: Range<u16> = 5_400..10_000;
+    /// A server's peer port is 100 above its port for players.
+    const BLOCK: u16 = 200;
+    let bind = |port| UdpSocket::bind(("127.0.0.1", port)).ok();
+    PORTS.step_by(BLOCK.into()).find_map(|base| {
+        let last = base + BLOCK - 1;
+        let reservation = bind(last)?;
+        (base..last)
+            .all(|port| bind(port).is_some())
+            .then_some((base, reservation))
+    })
+}
+
 /// A cluster of server processes. Dropping it kills the running servers.
 #[derive(Debug)]
 pub struct SyncedCluster {
@@ -140,6 +158,8 @@ pub struct SyncedCluster {
     starts: u32,
     /// Fields are dropped in order, so the folder outlives the processes that use it.
     temporary: Option<TempDir>,
+    /// Keeps other clusters away from the ports, also while a server is down.
+    _reservation: Option<UdpSocket>,
 }
 
 impl SyncedCluster {
@@ -186,6 +206,10 @@ impl SyncedCluster {
 
     fn create_with(flags: &[&str], folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
         let directory = folder.join("cluster");
+        let (base_port, reservation) = (options.base_port == 0)
+            .then(reserve_ports)
+            .flatten()
+            .unzip();
         let mut cluster = Self {
             program: options.program.clone().map_or_else(server::program, Ok)?,
             invite: String::new(),
@@ -196,10 +220,12 @@ impl SyncedCluster {
             crashed: BTreeMap::new(),
             starts: 0,
             temporary: None,
+            _reservation: reservation,
         };
         let count = options.servers.to_string();
         let (game, version) = &options.game;
-        let (port, hosts) = (options.base_port.to_string(), options.hosts.join(","));
+        let port = base_port.unwrap_or(options.base_port).to_string();
+        let hosts = options.hosts.join(",");
         let mut arguments = [&["cluster", "init"], flags].concat();
         arguments.extend(["--base-port", &port]);
         if options.has_all_cores {
