@@ -26,6 +26,8 @@ const ENGINE_FAULTS: [&str; 2] = [
 
 /// An error that repeats more often than this is probably logged every frame.
 const REPEATS_MAX: usize = 100;
+/// Godot itself repeats these errors in every frame after the runtime has died.
+const REPEATED_BY_ENGINE: &str = "ERROR: OpenXR: ";
 
 /// Returns the problems in a log: each distinct error that contains none of the `expected` strings,
 /// each expected string that is missing, and each error that repeats endlessly.
@@ -41,6 +43,7 @@ pub fn faults(log: &str, expected: &[&str]) -> Vec<String> {
     let missing = missing.map(|text| format!("(expected error is missing: {text})"));
     let repeated = reported
         .iter()
+        .filter(|line| !line.contains(REPEATED_BY_ENGINE))
         .filter(|line| reported.iter().filter(|other| other == line).count() > REPEATS_MAX);
     let repeated = repeated.map(|line| format!("(repeated endlessly: {line})"));
     let mut seen = BTreeSet::new();
