@@ -224,8 +224,11 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
     ann.run("grab(\"Ball\").grab(synced(\"Hand1\"))")?;
     ann.until("journal.of_grab(grab(\"Ball\"), \"grab_confirmed\").size() == 1")?;
     ann.run("grab(\"Ball\").release(); thing(\"Ball\").linear_velocity = Vector3(0, 25, 0)")?;
-    ben.until("thing(\"Ball\").position.y > 4.0 and grab(\"Ball\").can_grab()")?;
-    ben.run("grab(\"Ball\").grab(synced(\"Hand2\"))")?;
+    ben.until("thing(\"Ball\").position.y > 4.0 and not grab(\"Ball\").is_held()")?;
+    // The ball flies on between two commands, and could leave the reach of a resting hand.
+    ben.run(
+        "thing('Hand2').position.y = thing('Ball').position.y; grab('Ball').grab(synced('Hand2'))",
+    )?;
     ben.until("journal.of_grab(grab(\"Ball\"), \"grab_confirmed\").size() == 1")?;
     let heights: Vec<f64> = ben.get("act(\"Flight\").shown.map(func(it): return it[2])")?;
     assert!(
