@@ -120,7 +120,7 @@ suites_find_end_to_end() {
     "$END_TO_END and test(/^headset_check::the_check/)
       or $godot and test(/^(voice::|avatars::talking|reports::the_operator)/)" scripts/setup audio
   suites_need "a compiler for mods (scripts/setup mods)" \
-    "$godot and test(/^(mods|vault_guide)::/)" scripts/setup mods
+    "$godot and test(/^(mods::|vault_guide::|player_data::a_mod)/)" scripts/setup mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
     "$godot and test(/^mods::.*_in_rust$/)" available has_rust_for_mods
   suites_need "network namespaces (scripts/setup network)" \

@@ -228,6 +228,21 @@ public record SyncedNode(Node Native)
     public event System.Action LeftView { add => Native.Connect("left_view", Callable.From(value)); remove => Native.Disconnect("left_view", Callable.From(value)); }
 }
 
+public record SyncedPlayerData(Node Native)
+{
+    public SyncedPlayerData() : this(ClassDB.Instantiate("SyncedPlayerData").As<Node>()) { }
+    public string Section { get => Native.Get("section").As<string>(); set => Native.Set("section", value); }
+    public string[] Properties { get => Native.Get("properties").As<string[]>(); set => Native.Set("properties", value); }
+    public long WriteAccess { get => Native.Get("write_access").As<long>(); set => Native.Set("write_access", value); }
+    public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
+    public Variant GetPlayerValue(long playerId, string property) => Native.Call("get_player_value", playerId, property).As<Variant>();
+    public bool IsLoaded() => Native.Call("is_loaded").As<bool>();
+    public event System.Action Loaded { add => Native.Connect("loaded", Callable.From(value)); remove => Native.Disconnect("loaded", Callable.From(value)); }
+    public event System.Action<string> Changed { add => Native.Connect("changed", Callable.From(value)); remove => Native.Disconnect("changed", Callable.From(value)); }
+    public event System.Action<string, string> WriteRejected { add => Native.Connect("write_rejected", Callable.From(value)); remove => Native.Disconnect("write_rejected", Callable.From(value)); }
+    public event System.Action<long> PlayerLoaded { add => Native.Connect("player_loaded", Callable.From(value)); remove => Native.Disconnect("player_loaded", Callable.From(value)); }
+}
+
 public record SyncedPortMapping(Node Native)
 {
     public static Dictionary Messages => GD.Load<GDScript>("res://addons/synced_node/port_mapping/port_mapping.gd").GetScriptConstantMap()["MESSAGES"].As<Dictionary>();
@@ -454,6 +469,7 @@ public record SyncedTrajectory(RefCounted Native)
 public record SyncedTransaction(RefCounted Native)
 {
     public SyncedTransaction() : this(ClassDB.Instantiate("SyncedTransaction").As<RefCounted>()) { }
+    public SyncedTransaction AddToPlayerData(SyncedPlayerData data, string property, Variant value, double sumMin = double.NegativeInfinity, double sumMax = double.PositiveInfinity, long playerId = 0) => Native.Call("add_to_player_data", data?.Native, property, value, sumMin, sumMax, playerId).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction AddToProperty(SyncedNode node, string property, Variant value, double sumMin = double.NegativeInfinity, double sumMax = double.PositiveInfinity) => Native.Call("add_to_property", node?.Native, property, value, sumMin, sumMax).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction CallMethod(SyncedNode node, StringName method, Array args = null) => Native.Call("call_method", node?.Native, method, args ?? new()).As<RefCounted>() is { } native ? new(native) : null;
     public long Commit() => Native.Call("commit").As<long>();
@@ -463,6 +479,7 @@ public record SyncedTransaction(RefCounted Native)
     public SyncedTransaction RequireExists(SyncedNode node) => Native.Call("require_exists", node?.Native).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction RequireOwner(SyncedNode node, long playerId) => Native.Call("require_owner", node?.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction RequireVersion(SyncedNode node, string property, long version) => Native.Call("require_version", node?.Native, property, version).As<RefCounted>() is { } native ? new(native) : null;
+    public SyncedTransaction SetPlayerData(SyncedPlayerData data, string property, Variant value, long playerId = 0) => Native.Call("set_player_data", data?.Native, property, value, playerId).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction SetProperty(SyncedNode node, string property, Variant value) => Native.Call("set_property", node?.Native, property, value).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction TransferOwnership(SyncedNode node, long playerId) => Native.Call("transfer_ownership", node?.Native, playerId).As<RefCounted>() is { } native ? new(native) : null;
     public SyncedTransaction TransferToRoom(SyncedNode node, string room, string parentPath = "", string password = "") => Native.Call("transfer_to_room", node?.Native, room, parentPath, password).As<RefCounted>() is { } native ? new(native) : null;

@@ -121,7 +121,7 @@ func _describe_level(node: Node, key: String) -> void:
 func _add_scene(instance: Node, key: String) -> Dictionary:
 	var text: String = Engine.get_singleton("SyncedSession").call("_describe_scene", instance)
 	var described: Dictionary = JSON.parse_string(RegEx.create_from_string(INTEGER_KEY + r"(\d+)").sub(text, '$1"$2"', true))
-	if not (described["nodes"].is_empty() and described["spawners"].is_empty()):
+	if not (described["nodes"].is_empty() and described["spawners"].is_empty()) or "player_data" in described:
 		_scenes[key] = described
 	return described
 

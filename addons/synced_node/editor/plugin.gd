@@ -16,7 +16,7 @@ const LEVELS := "synced_node/levels/scenes"
 ## The values of EditorToaster.Severity, which Godot has only since 4.4.
 const TOAST_INFO := 0
 const TOAST_ERROR := 2
-const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab", "SyncedVoice"]
+const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "SyncedGrab", "SyncedVoice", "SyncedPlayerData"]
 
 var _inspector_plugin: EditorInspectorPlugin
 var _debugger_plugin: EditorDebuggerPlugin

@@ -38,6 +38,7 @@ mod late_reporter;
 pub mod limits;
 pub mod messages;
 mod observers;
+pub mod player_data;
 mod player_reports;
 pub mod playout;
 mod presence;

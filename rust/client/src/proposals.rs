@@ -179,6 +179,11 @@ impl Proposals {
         self.queue.is_empty()
     }
 
+    /// Whether a proposal is still unsent behind a transaction between rooms.
+    pub(crate) fn waits_for_outcome(&self) -> bool {
+        self.between_rooms.is_some() && self.sent < self.queue.len()
+    }
+
     /// The wire sequence number of the newest proposal.
     pub(crate) const fn last_wire_seq(&self) -> ClientSeq {
         self.last_wire_seq

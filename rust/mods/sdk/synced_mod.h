@@ -142,6 +142,12 @@ static inline void print(const char *text) { synced_mod_call(500, (uint64_t)text
  * session. If its SyncedNode has been renamed, append that name to the path. */
 static inline NodeID get_node(const char *path) { return synced_mod_call(501, (uint64_t)path, 0, 0, 0); }
 
+/* Returns a section of a player's own data, for get_property() and set_property(), or 0 if it is
+ * not loaded. */
+static inline NodeID get_player_data(PlayerID player, const char *section) {
+	return synced_mod_call(515, player, (uint64_t)section, 0, 0);
+}
+
 /* Reads a property's confirmed value. If it does not exist, stores TYPE_NIL and returns false. */
 static inline bool get_property(NodeID node, const char *name, Variant *value) {
 	return synced_mod_call(502, node, (uint64_t)name, (uint64_t)value, 0);

@@ -355,6 +355,12 @@ pub fn get_node(path: &CStr) -> Option<NodeId> {
     Some(call(501, [path.as_ptr() as u64, 0, 0, 0])).filter(|node| *node != 0)
 }
 
+/// Finds a section of a player's own data, for [`get_property`] and [`set_property`]. Returns
+/// `None` if it is not loaded.
+pub fn get_player_data(player: PlayerId, section: &CStr) -> Option<NodeId> {
+    Some(call(515, [player.into(), section.as_ptr() as u64, 0, 0])).filter(|node| *node != 0)
+}
+
 /// Reads a property's confirmed value. Returns [`Variant::NIL`] if the node has no such property.
 pub fn get_property(node: NodeId, name: &CStr) -> Variant {
     let mut value = Variant::NIL;

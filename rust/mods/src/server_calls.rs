@@ -134,9 +134,14 @@ impl Host for ServerCalls<'_, '_> {
                 write_list(memory, first, second, players.map(|id| id.0.to_le_bytes()))
             }
             514 => {
-                let children = self.run.world.children(NodeId(first));
+                let children = self
+                    .run
+                    .world
+                    .children(NodeId(first))
+                    .filter(|id| !id.is_mirror());
                 write_list(memory, second, third, children.map(|id| id.0.to_le_bytes()))
             }
+            515 => self.find_player_data(guest, first, second),
             _ => None,
         }
     }
@@ -249,6 +254,16 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
         let path = str::from_utf8(path).unwrap_or_default();
         let found = self.run.world.authored_at(path).next().map(Node::id);
         Some((found.unwrap_or(NodeId::ROOT).0, LOOKUP_COST))
+    }
+
+    fn find_player_data(&self, memory: GuestMemory<'_>, player: u64, section: u64) -> Answer {
+        let section = memory.text(section, MAX_NAME_BYTES)?;
+        let mut mirrors = self
+            .run
+            .world
+            .mirrors_of(PlayerId(u32::try_from(player).ok()?));
+        let found = mirrors.find(|it| it.name().as_bytes() == section && it.is_loaded_mirror());
+        Some((found.map_or(NodeId::ROOT, Node::id).0, LOOKUP_COST))
     }
 
     fn has_role(&self, memory: GuestMemory<'_>, player: u64, role: u64) -> Answer {

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The protocol version, sent in the connection preface.
-pub const PROTOCOL_VERSION: u16 = 20;
+pub const PROTOCOL_VERSION: u16 = 21;
 /// The magic bytes that start a connection in both directions. They are the same in every version.
 pub const MAGIC: [u8; 4] = *b"SYND";
 

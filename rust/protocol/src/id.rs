@@ -181,6 +181,8 @@ impl NodeId {
     /// The root of the session. It is the ancestor of all synced nodes, but is not a synced node
     /// itself.
     pub const ROOT: Self = Self(0);
+    /// The 2^30 counters from this one on are reserved for [mirrors](crate::player_data).
+    pub const FIRST_MIRROR_COUNTER: u32 = 1 << 31;
 
     /// Returns the id of the `counter`th node spawned by `player`, counting from 1.
     ///
@@ -213,6 +215,12 @@ impl NodeId {
             Some(tag) => Self(derived & !PLAYER_TAG | PART_BIT | tag),
             None => Self(derived & !PART_BIT),
         }
+    }
+
+    /// Whether this is the id of a [mirror](crate::player_data) of a player's data.
+    #[must_use]
+    pub const fn is_mirror(self) -> bool {
+        !self.is_derived() && self.counter() >> 30 == Self::FIRST_MIRROR_COUNTER >> 30
     }
 
     /// Whether this is the id of a part of a spawned scene.

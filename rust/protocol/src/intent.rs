@@ -20,6 +20,7 @@ use crate::{
     limits::TRANSACTION_TIME_MAX,
     mutation::{Rejection, Spawn, Transaction},
     network::NetworkHash,
+    player_data::{SectionRef, SectionValues, SectionWrite},
     refusal::GameId,
     room_part::{Operation, PartPath},
     short_text::Role,
@@ -157,6 +158,10 @@ pub struct RemotePart {
     /// The transferred scenes.
     #[serde(deserialize_with = "bounded::list")]
     pub scenes: Vec<ExportedScene>,
+    /// The writes to players' records. A part with any has no operations and no scenes, and its
+    /// index is [`u8::MAX`].
+    #[serde(deserialize_with = "bounded::list")]
+    pub sections: Vec<SectionWrite>,
 }
 
 impl RemotePart {
@@ -374,6 +379,11 @@ pub enum MessageBody {
     Inquire,
     /// An older transaction waits for this one, so this one must not wait for any lock.
     Yield,
+    /// A room asks for a section of a player's data, once that differs from the room's mirror. This
+    /// message and the next belong to no transaction.
+    Watch(Box<SectionRef>),
+    /// The answer to [`Self::Watch`].
+    Section(Box<SectionValues>),
 }
 
 /// One voter's copy of an intent that its leader has found to be a vote for yes.

@@ -64,6 +64,7 @@ pub mod mutation;
 pub mod network;
 mod parent_ref;
 pub mod peer;
+pub mod player_data;
 pub mod player_report;
 pub mod push;
 pub mod rate_limit;

@@ -11,6 +11,7 @@ use crate::{
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     memory,
     network::Resource,
+    player_data::mirror_id,
     room_part::{RoomFault, RoomPart},
     short_text::{Reason, Role},
     simulation::SimulationClaim,
@@ -275,6 +276,9 @@ pub enum Origin {
     },
     /// The node is part of a spawned scene, and is instantiated with that scene.
     Part,
+    /// The node is the [mirror](crate::player_data) of the section that it is named after, and has
+    /// no Godot node. Its spawn must be the transaction's only step.
+    PlayerData,
 }
 
 /// The permissions and lifetime settings of a node.
@@ -303,6 +307,19 @@ pub struct Policy {
 impl Policy {
     /// The value of [`Self::saved`] for a node that the end of a round does not touch.
     pub const SAVED_NODE: u64 = u64::MAX;
+    /// Only the owner sees the node, only the server changes it, and it outlasts all rounds.
+    pub const PRIVATE: Self = Self {
+        write: Access::Server,
+        call: Access::Server,
+        transfer: Transfer::ByOwner,
+        on_owner_left: OnOwnerLeft::Release,
+        players_can_despawn: false,
+        visibility: Visibility {
+            is_public: false,
+            ..Visibility::OPEN
+        },
+        saved: Self::SAVED_NODE,
+    };
 
     /// Whether the property at this index outlasts a round.
     #[must_use]
@@ -551,12 +568,13 @@ impl Transaction {
         self.guards.len() * memory::ITEM_BYTES + steps
     }
 
-    /// Whether any step is addressed to a room.
+    /// Whether any step is addressed to a room, or writes a [player's data](crate::player_data).
     #[must_use]
     pub fn is_between_rooms(&self) -> bool {
-        self.steps
-            .iter()
-            .any(|step| matches!(step, Mutation::InRoom(_)))
+        let leaves_room = |step: &Mutation| {
+            matches!(step, Mutation::InRoom(_)) || step.written_mirror().is_some()
+        };
+        self.steps.iter().any(leaves_room)
     }
 
     /// Whether any step is an [`Addition`].
@@ -601,6 +619,19 @@ const _: () = assert!(size_of::<PropertySpec>() <= memory::PROPERTY_BYTES);
 const _: () = assert!(size_of::<PropertyShape>() <= memory::PROPERTY_BYTES);
 
 impl Mutation {
+    /// Returns the [mirror](crate::player_data) whose properties the step writes.
+    #[must_use]
+    pub const fn written_mirror(&self) -> Option<NodeId> {
+        match *self {
+            Self::SetProperties { node, .. } | Self::Add(Addition { node, .. })
+                if node.is_mirror() =>
+            {
+                Some(node)
+            }
+            _ => None,
+        }
+    }
+
     /// Returns the [id](SpawnerId::spawner) of the spawner if the step spawns a scene.
     #[must_use]
     pub const fn spawner(&self) -> Option<NodeId> {
@@ -648,6 +679,31 @@ impl Mutation {
 }
 
 impl Spawn {
+    /// Returns the [mirror](crate::player_data) of a player's section, as the player proposes it.
+    pub fn mirror(
+        player: PlayerId,
+        section: &str,
+        write: Access,
+        properties: impl Iterator<Item = (String, Value)>,
+    ) -> Self {
+        let lane = Lane::Confirmed;
+        Self {
+            node: mirror_id(player, section),
+            origin: Origin::PlayerData,
+            parent: ParentRef::at(NodeId::ROOT),
+            name: section.to_owned(),
+            policy: Policy {
+                write,
+                on_owner_left: OnOwnerLeft::Despawn,
+                ..Policy::PRIVATE
+            },
+            owner: player,
+            properties: properties
+                .map(|(path, value)| PropertySpec { path, lane, value })
+                .collect(),
+        }
+    }
+
     /// Returns the level in which the node is spawned. `level_of` returns that of a synced node.
     #[must_use]
     pub fn level(&self, level_of: impl FnOnce(NodeId) -> Option<SceneKey>) -> SceneKey {
@@ -721,6 +777,17 @@ pub enum Guard {
         spawner: NodeId,
         /// The number of scenes per player.
         limit: u32,
+    },
+    /// A property of a [mirror](crate::player_data) that the transaction writes has this value.
+    /// Unlike a version, a value is known before its write is confirmed. The leader evaluates and
+    /// removes this guard, which fails with [`RoomFault::Conflict`].
+    ValueIs {
+        /// The mirror.
+        node: NodeId,
+        /// The property, which no other guard of this kind may name.
+        property: PropertyId,
+        /// The [hash](crate::player_data::value_hash) of the expected value.
+        hash: u64,
     },
 }
 
@@ -886,6 +953,8 @@ limits! {
 ListedPlayers = "number of players for whom a node is visible individually (use a team)",
     /// The limit of a [spawner](Guard::SpawnLimit).
     Spawns = "number of scenes per player (despawn some, or raise the spawner's limit_per_player)",
+    /// The limits of a [player's data](crate::player_data).
+    PlayerData = "size of a player's data (16 KiB in all, 8 sections of 62 properties)",
 }
 
 impl Rejection {

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The version of these messages.
-pub const REPLICA_VERSION: u8 = 7;
+pub const REPLICA_VERSION: u8 = 8;
 
 /// A part of a replica's snapshot. The world comes first, then the player records, and `End` comes
 /// last.

@@ -244,6 +244,9 @@ pub enum RoomFault {
          same list of scenes"
     )]
     CannotSpawn(u8),
+    /// The player has no identity under which its data could be stored.
+    #[error("a player without an identity has no data on a server: remove `identity = false`")]
+    NoIdentity,
 }
 
 impl RoomFault {
@@ -271,6 +274,7 @@ impl RoomFault {
             Self::RequirementFailed(_) => "guard_failed",
             Self::NotTransferable(_) => "not_transferable",
             Self::CannotSpawn(_) => "cannot_spawn",
+            Self::NoIdentity => "no_identity",
         }
     }
 }

@@ -94,7 +94,7 @@ fn is_despawned_too(node: &Node, fate: Fate, is_despawned: impl Fn(NodeId) -> bo
     // A late joiner cannot instantiate a scene whose spawner no longer exists.
     let loses_spawner = match node.origin() {
         Origin::Scene { spawner, .. } => is_despawned(spawner.within),
-        Origin::Authored | Origin::Part => false,
+        Origin::Authored | Origin::Part | Origin::PlayerData => false,
     };
     match fate {
         Fate::Goes => true,

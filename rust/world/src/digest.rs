@@ -306,6 +306,7 @@ impl Hasher {
                 self.numbers([1, within.0, spawner.0, scene.into()]);
             }
             Origin::Part => self.number(2),
+            Origin::PlayerData => self.number(3),
         }
     }
 

@@ -188,6 +188,16 @@ impl Node {
         self.location
     }
 
+    /// Whether this is a [mirror](synced_protocol::player_data) that has its player's values.
+    #[must_use]
+    pub fn is_loaded_mirror(&self) -> bool {
+        self.id().is_mirror()
+            && self
+                .properties()
+                .last()
+                .is_some_and(|it| *it.value() != Value::Nil)
+    }
+
     /// Whether the node is a physics body, which players simulate while it is unowned.
     #[must_use]
     pub fn is_body(&self) -> bool {

@@ -227,6 +227,19 @@ impl<'a> Proposer<'a> {
         self.may(node.policy().write, node)
     }
 
+    /// Checks a write to the mirror of a player's data, which only that player and the server see.
+    /// The host role gives no right, because a player is the host of any room that it creates.
+    pub(crate) fn may_write_mirror(self, node: &Node) -> Result<(), Rejection> {
+        match node.policy().write {
+            _ if self.player == PlayerId::SERVER => Ok(()),
+            // Any other write would not reach the record.
+            _ if !self.is_deferred => Err(Rejection::NodeMissing(node.id())),
+            Access::Server | Access::Role(_) if self.sees_all => Ok(()),
+            Access::Server => Err(Rejection::ServerOnly(node.id())),
+            _ => self.may_write(node),
+        }
+    }
+
     pub(crate) fn may_despawn(self, node: &Node) -> Result<(), Rejection> {
         if is_protected(node) && !self.governs(node.policy()) {
             return Err(Rejection::NotDespawnable(node.id()));
@@ -261,7 +274,7 @@ impl<'a> Proposer<'a> {
         match node.origin() {
             Origin::Scene { .. } => !node.is_uninvited() && (!has_secrets || self.owns(node)),
             Origin::Part => true,
-            Origin::Authored => false,
+            Origin::Authored | Origin::PlayerData => false,
         }
     }
 

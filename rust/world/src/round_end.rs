@@ -164,7 +164,7 @@ impl RoundEnd<'_> {
                 .properties()
                 .iter()
                 .all(|property| property.lane().is_live()),
-            Origin::Part => false,
+            Origin::Part | Origin::PlayerData => false,
         };
         let is_litter = is_disposable
             && node.owner() == PlayerId::SERVER

@@ -17,7 +17,8 @@ pub(crate) fn check_id(spawn: &Spawn) -> Result<(), Rejection> {
     let fits = match spawn.origin {
         Origin::Authored => spawn.node.is_derived() && !spawn.node.is_part(),
         Origin::Part => spawn.node.is_part(),
-        Origin::Scene { .. } => spawn.node.spawner().is_some(),
+        Origin::Scene { .. } => spawn.node.spawner().is_some() && !spawn.node.is_mirror(),
+        Origin::PlayerData => spawn.node.is_mirror(),
     };
     if fits {
         Ok(())

@@ -118,7 +118,10 @@ impl Session {
             self.send_proposals(connection);
             self.send_player_reports(connection);
             self.send_chunks(connection);
-            if self.messenger.linger(self.now) {
+            if self
+                .messenger
+                .linger(self.now, self.proposals.waits_for_outcome())
+            {
                 return;
             }
         }

@@ -15,6 +15,7 @@ mod handles;
 pub(crate) mod node;
 mod optional;
 mod peer;
+mod player_data;
 mod poser;
 mod samples;
 pub(crate) mod session;

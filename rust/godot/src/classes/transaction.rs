@@ -4,11 +4,14 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     mutation::{Addition, Guard, Mutation, Receivers},
+    player_data::value_hash,
     room_part::{Action, Comparison, Operation},
     value::Value,
 };
 
-use super::{context, handles, node::SyncedNode, optional::OptionalArray};
+use super::{
+    context, handles, node::SyncedNode, optional::OptionalArray, player_data::SyncedPlayerData,
+};
 use crate::{
     engine::{
         directory::NodeDirectory,
@@ -16,13 +19,13 @@ use crate::{
         property_path::PropertyPath,
         variant::{self, Unsupported},
     },
-    scene::{report, shift, tree, unseen},
+    scene::{player_data, report, shift, tree, unseen},
     send::{
         call,
         room_parts::{self, RoomParts},
         written,
     },
-    state::{OptimisticChange, Proposal},
+    state::{OptimisticChange, Proposal, Urgency},
 };
 
 /// A group of changes that are applied atomically, and only if all requirements are met.
@@ -44,6 +47,8 @@ use crate::{
 pub(crate) struct SyncedTransaction {
     proposal: Proposal,
     rooms: RoomParts,
+    /// The guards of `set_player_data`. They come last, so that the script's keep their numbers.
+    data_guards: Vec<Guard>,
     /// The results of `in_room`. They keep this object alive, so it must not keep them alive.
     room_objects: Vec<(String, InstanceId)>,
     /// The first error. If set, the transaction is not sent.
@@ -139,25 +144,61 @@ impl SyncedTransaction {
         let Some(id) = property_id(&node, &property) else {
             return self.fail_property("add_to_property", &node, &property);
         };
-        let fault = match variant::to_value(&value, &NodeDirectory::default()) {
-            _ if (sum_min..=sum_max).is_empty() => "sum_min must not be greater than sum_max",
-            Ok(amount @ (Value::Int(_) | Value::Float(_))) => {
-                return self.step(&node, |node| {
-                    Mutation::Add(Addition {
-                        node,
-                        property: id,
-                        amount,
-                        sum_min,
-                        sum_max,
-                    })
-                });
-            }
-            _ => "the value must be an int or a float",
+        let fault = match addition(id, &value, sum_min, sum_max) {
+            Ok(build) => return self.step(&node, build),
+            Err(fault) => fault,
         };
         let path = report::path(&node.upcast());
         self.fail(format!(
             "add_to_property(\"{property}\") at {path}: {fault}"
         ))
+    }
+
+    /// Like [method add_to_property], for a property of a player's own data. `player_id` is `0` for
+    /// this player. Only a game server or a hosting game can name another.
+    #[func]
+    fn add_to_player_data(
+        &mut self,
+        data: Gd<SyncedPlayerData>,
+        property: GString,
+        value: Variant,
+        #[opt(default = f64::NEG_INFINITY)] sum_min: f64,
+        #[opt(default = f64::INFINITY)] sum_max: f64,
+        #[opt(default = 0)] player_id: i64,
+    ) -> Gd<Self> {
+        let step = SyncedPlayerData::find(&data, player_id, &property).and_then(|found| {
+            Ok(addition(found.property, &value, sum_min, sum_max)?(
+                found.node,
+            ))
+        });
+        self.data_step("add_to_player_data", &data, &property, step)
+    }
+
+    /// Sets a property of a player's own data. The transaction is rejected with `conflict` unless
+    /// the property still has the value that this game has now, so it never overwrites an unseen
+    /// change. `player_id` is the same as for [method add_to_player_data].
+    #[func]
+    fn set_player_data(
+        &mut self,
+        data: Gd<SyncedPlayerData>,
+        property: GString,
+        value: Variant,
+        #[opt(default = 0)] player_id: i64,
+    ) -> Gd<Self> {
+        let step = SyncedPlayerData::find(&data, player_id, &property).and_then(|found| {
+            let (node, property, hash) = (found.node, found.property, value_hash(&found.value));
+            let guard = Guard::ValueIs {
+                node,
+                property,
+                hash,
+            };
+            if !self.data_guards.contains(&guard) {
+                self.data_guards.push(guard);
+            }
+            let properties = vec![(property, player_data::to_value(&value)?)];
+            Ok(Mutation::SetProperties { node, properties })
+        });
+        self.data_step("set_player_data", &data, &property, step)
     }
 
     /// Transfers ownership of the node to a player. Use `0` to make it unowned.
@@ -312,6 +353,7 @@ impl SyncedTransaction {
             std::mem::take(&mut self.proposal),
             std::mem::take(&mut self.rooms),
         );
+        proposal.transaction.guards.append(&mut self.data_guards);
         let not_sent = |fault| format!("nothing was sent. {fault}");
         if let Some(fault) = self.fault.take() {
             return Err(not_sent(fault));
@@ -319,6 +361,9 @@ impl SyncedTransaction {
         let session = context::session();
         session.ensure();
         written::flush(&session, proposal.transaction.first_node());
+        if proposal.transaction.is_between_rooms() {
+            player_data::send(&session, Urgency::Now);
+        }
         rooms.add_to(&session, &mut proposal).map_err(not_sent)?;
         if proposal.transaction.steps.is_empty() {
             return Err("nothing was sent, because the transaction has no changes".to_owned());
@@ -342,6 +387,29 @@ impl SyncedTransaction {
             self.proposal.changes.push(OptimisticChange::Step(id));
         }
         self.to_gd()
+    }
+
+    fn data_step(
+        &mut self,
+        method: &str,
+        data: &Gd<SyncedPlayerData>,
+        property: &GString,
+        step: Result<Mutation, String>,
+    ) -> Gd<Self> {
+        match step {
+            Ok(step) => {
+                self.proposal
+                    .changes
+                    .extend(step.written_mirror().map(OptimisticChange::Step));
+                self.proposal.transaction.steps.push(step);
+                self.to_gd()
+            }
+            Err(_) if !data.is_instance_valid() => self.fail(FREED.to_owned()),
+            Err(fault) => {
+                let path = report::path(&data.clone().upcast());
+                self.fail(format!("{method}(\"{property}\") at {path}: {fault}"))
+            }
+        }
     }
 
     fn id_of(&mut self, node: &Gd<SyncedNode>) -> Option<NodeId> {
@@ -522,6 +590,28 @@ impl SyncedRoomTransaction {
         }
         drop(whole);
         self.to_gd()
+    }
+}
+
+/// Returns a function that builds the addition for a node.
+fn addition(
+    property: PropertyId,
+    value: &Variant,
+    sum_min: f64,
+    sum_max: f64,
+) -> Result<impl FnOnce(NodeId) -> Mutation + use<>, &'static str> {
+    match variant::to_value(value, &NodeDirectory::default()) {
+        _ if (sum_min..=sum_max).is_empty() => Err("sum_min must not be greater than sum_max"),
+        Ok(amount @ (Value::Int(_) | Value::Float(_))) => Ok(move |node| {
+            Mutation::Add(Addition {
+                node,
+                property,
+                amount,
+                sum_min,
+                sum_max,
+            })
+        }),
+        _ => Err("the value must be an int or a float"),
     }
 }
 

@@ -17,8 +17,8 @@ use super::{
 };
 use crate::{
     scene::{
-        audience, confirm, confirmed_write::show_confirmed, ending, host_check, levels, report,
-        view,
+        audience, confirm, confirmed_write::show_confirmed, ending, host_check, levels,
+        player_data, report, view,
     },
     state::{
         NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
@@ -41,6 +41,7 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
             OptimisticChange::EndRound(_, ref nodes) => {
                 session.with(|state| levels::show_survivors(state, nodes))
             }
+            OptimisticChange::PlayerData => answer_player_data(session, seq, Ok(())),
             OptimisticChange::FreedBelow(node) => restore(session, node),
             OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => {
                 hide_withheld(session, node)
@@ -58,6 +59,10 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
         return;
     }
     session.emit("mutation_confirmed", &[seq.0.cast_signed().to_variant()]);
+}
+
+fn answer_player_data(session: &SessionHandle, seq: ClientSeq, answer: Result<(), Rejection>) {
+    session.with(|state| state.player_data.on_answer(clock::now(), seq, answer));
 }
 
 /// Takes the nodes of a decided spawn or declaration out of the view, unless they have arrived.
@@ -82,6 +87,9 @@ pub(super) fn rejected(
     in_other_room: impl FnOnce(&[OptimisticChange]) -> Option<String>,
 ) {
     let changes = session.with(|state| state.resolve(seq));
+    if changes == [OptimisticChange::PlayerData] {
+        return answer_player_data(session, seq, Err(reason));
+    }
     // Another player declared this scene node first. The game does not need to be notified.
     if let [OptimisticChange::Declare(node)] = changes.as_slice() {
         declare_rejected(session, *node, reason);
@@ -113,7 +121,7 @@ pub(super) fn rejected(
     let meant = changes.iter().filter(is_meant);
     let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
     nodes.dedup();
-    let in_other_room = in_other_room(&changes);
+    let in_other_room = in_other_room(&changes).or_else(|| player_data::explain(reason));
     let is_here = in_other_room.is_none();
     let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
     let message = GString::from(&described);
@@ -211,6 +219,10 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
             })
         });
         match change {
+            // The request is repeated unless its mirror has arrived.
+            OptimisticChange::PlayerData => {
+                return answer_player_data(session, seq, Err(Rejection::TooMany));
+            }
             OptimisticChange::Spawn(_) | OptimisticChange::Declare(_) if is_confirmed => {}
             OptimisticChange::Ownership(_) | OptimisticChange::Grab(_) if is_granted => {}
             // The node may be missing only from the view, so it is declared again instead of freed.
@@ -355,6 +367,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         }
         OptimisticChange::Attachment(_)
         | OptimisticChange::Return(_)
+        | OptimisticChange::PlayerData
         | OptimisticChange::Locate
         | OptimisticChange::Anchor(_)
         | OptimisticChange::CatchUp

@@ -15,7 +15,7 @@ use crate::{
         attachments::dropping,
         authored, binding,
         confirm::{self, ConfirmedProperty, ReadBack},
-        shift,
+        player_data, shift,
     },
     state::{PropertyKey, SessionHandle, SessionState},
 };
@@ -74,7 +74,11 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
                     nodes::reparent_later(session, node, *parent);
                 }
             }
-            ScriptedEvent::Other(event) => apply(session, event),
+            ScriptedEvent::Other(event) => {
+                // A call or a confirmation must find the data that precedes it in the log.
+                player_data::follow_news(session);
+                apply(session, event);
+            }
         }
     }
     // At the end of the frame, this would overwrite what scripts have changed meanwhile.
@@ -83,7 +87,10 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
         reparents.caught_up();
     }
     session.with(|state| state.simulators().applied(clock::now()));
-    if session.with(|state| state.waiting.outdated_mut().take_postponed_join()) {
+    player_data::follow_news(session);
+    if session.with(|state| {
+        state.waiting.outdated_mut().take_postponed_join() || state.player_data.is_join_postponed()
+    }) {
         lifecycle::finish_join(session);
     }
     if let Some(reason) = session.with(|state| state.connection.silent_end()) {

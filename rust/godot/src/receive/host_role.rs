@@ -70,7 +70,9 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
 /// Emits `host_changed` for a new host. The first host is announced after `session_joined`.
 pub(super) fn announce_if_new(session: &SessionHandle) {
     let is_due = |state: &mut SessionState| {
-        state.roster.has_new_host() && !state.waiting.outdated().is_join_postponed()
+        state.roster.has_new_host()
+            && !state.waiting.outdated().is_join_postponed()
+            && !state.player_data.is_join_postponed()
     };
     if session.with(is_due) {
         announce(session);

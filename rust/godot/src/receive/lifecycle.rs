@@ -21,9 +21,9 @@ use crate::{
     scene::{
         arrival, authored,
         binding::{self, BindingTime},
-        levels, view,
+        levels, player_data, view,
     },
-    state::{ChangeStage, EndedSession, PeerEnding, SessionHandle, SessionState},
+    state::{ChangeStage, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
 };
 
 /// How long a player who has changed rooms waits for the ownership of the carried nodes.
@@ -41,6 +41,8 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
         levels::follow_host(state, !joined.resumed);
         levels::report(state);
     });
+    // The request precedes the declarations, which may be thousands.
+    player_data::send(session, Urgency::Now);
     binding::run(session, BindingTime::BetweenCommits);
     session.with(arrival::run);
     for player in unshown {
@@ -55,6 +57,9 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
 
 /// Tells the game that it has joined.
 pub(crate) fn finish_join(session: &SessionHandle) {
+    if session.with(|state| state.player_data.postpone_join(clock::now())) {
+        return;
+    }
     // A handler of `session_joined` must find a carried avatar owned, or it would spawn another.
     let is_postponed = session.with(|state| {
         let change = state.room_requests.change_mut();

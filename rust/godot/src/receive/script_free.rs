@@ -16,7 +16,7 @@ pub(super) fn apply(
     event: SessionEvent,
     now: Micros,
 ) -> Option<SessionEvent> {
-    match event {
+    match state.player_data.apply(event)? {
         SessionEvent::Clock(estimate) => state.clock.set_estimate(estimate),
         SessionEvent::Room(room) => state.connection.set_room(room),
         SessionEvent::Servers(servers) => state.roster.set_servers(servers),
@@ -72,7 +72,8 @@ pub(super) fn apply(
             state.contacts().commit_ended(end.log_index);
 
             state.frame_stats.commit_applied(now - end.received_at);
-            let runs_scripts = end.own.is_some() || state.roster.has_new_host();
+            let runs_scripts =
+                end.own.is_some() || state.player_data.has_news() || state.roster.has_new_host();
             return runs_scripts.then_some(SessionEvent::CommitEnd(end));
         }
         SessionEvent::Called(call) if call.method == Attachments::ACTION => {

@@ -28,6 +28,7 @@ pub(crate) fn note(state: &mut SessionState, spawn: &Spawn) {
         Origin::Scene { .. } => ending::is_spawned_by_guest(state, spawn.node),
         // The anchor is no evidence, so the scene is looked up when the part is bound.
         Origin::Part => true,
+        Origin::PlayerData => false,
     };
     if is_hosted && is_of_guest {
         let parent = spawn.parent.clone();

@@ -21,6 +21,7 @@ mod last_values;
 pub(crate) mod levels;
 pub(crate) mod owner_only;
 pub(crate) mod physics;
+pub(crate) mod player_data;
 pub(crate) mod pool;
 mod pool_name;
 pub(crate) mod report;

@@ -28,6 +28,7 @@ pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
             .filter_map(|node| rules(session, root, node))
             .collect(),
         spawners: spawners.collect(),
+        player_data: Vec::new(),
     }
 }
 

@@ -57,6 +57,20 @@ pub(crate) fn block_file(options: Option<&Options>, folder: &Path) -> PathBuf {
     folder.join(format!("blocked_{}.txt", hexadecimal::encode(&hash.0[..8])))
 }
 
+/// Returns the folder with the player's data of the profile that the options select. A player
+/// without an identity has this instance's own.
+pub(crate) fn data_folder(options: Option<&Options>, folder: &Path) -> PathBuf {
+    let name = chosen_name(options)
+        .ok()
+        .flatten()
+        .or_else(|| chosen_name(None).ok()?);
+    let hash = derive(
+        b"player data",
+        &profile(folder, &name.unwrap_or_default()).unwrap_or_default(),
+    );
+    folder.join(format!("player_{}", hexadecimal::encode(&hash.0[..8])))
+}
+
 /// Returns the name of the profile, which is empty for this instance's own.
 fn chosen_name(options: Option<&Options>) -> Result<Option<String>, &'static str> {
     let given = options.and_then(|it| Some((it, it.value("identity")?.try_to::<bool>())));

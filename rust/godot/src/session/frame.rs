@@ -35,7 +35,7 @@ use crate::{
         binding::{self, BindingTime},
         departure,
         physics::PhysicsScene,
-        reshape, returning, shift,
+        player_data, reshape, returning, shift,
     },
     send::{attach, change_detection::ChangeDetector, offsets, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
@@ -151,6 +151,7 @@ impl LateFrame {
     pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
         self.travelers.run(session);
         self.levels.load(session);
+        player_data::run(session);
         let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
             LevelPass::report(session);
             returning::run(session);

@@ -8,6 +8,7 @@
 mod diagnostics;
 mod link;
 mod nodes;
+mod player_data;
 mod session_handle;
 mod session_state;
 mod shared;
@@ -44,6 +45,7 @@ pub(crate) use nodes::transitions::{
 };
 pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, Stage};
 pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
+pub(crate) use player_data::{DataBinding, Urgency};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;

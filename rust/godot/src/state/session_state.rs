@@ -54,6 +54,7 @@ use super::{
         waiting::WaitingNodes,
         watch_list::{WatchList, WatchListSlot},
     },
+    player_data::PlayerData,
     values::{
         clock::SessionClock,
         live_streams::LiveStreams,
@@ -114,6 +115,7 @@ pub(crate) struct SessionState {
     /// The nodes that this player owns only because it has spawned them or has returned.
     inherited: HashSet<NodeId>,
     pub world_save: WorldSave,
+    pub player_data: PlayerData,
 }
 
 impl SessionState {
@@ -724,6 +726,7 @@ impl SessionState {
                 self.keep_last_owner(id);
             }
         }
+        self.player_data.end_session();
         self.arrivals.release_all();
         self.directory.forget_departed();
         let spawned = self

@@ -12,6 +12,7 @@ use synced_protocol::{
     message::{Change, ClientMessage, LogEntry, ServerMessage},
     mutation::{Mutation, Rejection},
     network::NetworkHash,
+    player_data::{SectionDigest, SectionRef, SectionValues, SectionWrite},
     refusal::GameId,
     replica::ReplicaPart,
     room::Password,
@@ -91,6 +92,19 @@ const fn commit(change: Change) -> LogEntry {
     }
 }
 
+fn section() -> SectionRef {
+    SectionRef {
+        mirror: NodeId(5),
+        identity: PlayerIdentity([0x1d; 16]),
+        keys: vec!["k".to_owned()],
+        known: Some(SectionDigest([0x1d; 32])),
+    }
+}
+
+fn section_bytes() -> String {
+    ["05", IDENTITY, "01 01 6b  01", IDENTITY, IDENTITY].concat()
+}
+
 fn remote_part() -> RemotePart {
     let node = ExportedNode {
         spawn: cup(),
@@ -112,6 +126,10 @@ fn remote_part() -> RemotePart {
             spawner_scene: "s".to_owned(),
             nodes: vec![node],
         }],
+        sections: vec![SectionWrite {
+            section: section(),
+            values: vec![None],
+        }],
     }
 }
 
@@ -127,6 +145,9 @@ fn remote_part_bytes() -> String {
         lists,
         CUP,
         "01 04 01 62  01 01 00 # part, is owned, is gift, is hidden\n",
+        "01",
+        &section_bytes(),
+        "01 00 # sections: values\n",
     ]
     .concat()
 }
@@ -275,7 +296,7 @@ fn each_record_matches_golden_bytes() {
             hlc: HlcTimestamp(6),
             change: Change::BetweenRooms(Box::new(record)),
         };
-        assert_replica(&entry, &["07 06 08", &golden.concat()].concat());
+        assert_replica(&entry, &["08 06 08", &golden.concat()].concat());
     }
 }
 
@@ -333,7 +354,7 @@ fn each_stored_intent_matches_golden_bytes() {
     for (item, golden) in items {
         assert_replica(
             &ReplicaPart::Intents(vec![item]),
-            &["07 04 01", &golden.concat()].concat(),
+            &["08 04 01", &golden.concat()].concat(),
         );
     }
 }
@@ -367,6 +388,17 @@ fn each_message_between_rooms_matches_golden_bytes() {
         (MessageBody::Resolved, "05"),
         (MessageBody::Inquire, "06"),
         (MessageBody::Yield, "07"),
+        (
+            MessageBody::Watch(Box::new(section())),
+            &["08", &section_bytes()].concat(),
+        ),
+        (
+            MessageBody::Section(Box::new(SectionValues {
+                section: section(),
+                values: vec![None],
+            })),
+            &["09", &section_bytes(), "01 00"].concat(),
+        ),
     ];
     for (body, golden) in bodies {
         let message = TransactionMessage {
@@ -375,6 +407,6 @@ fn each_message_between_rooms_matches_golden_bytes() {
             reply_to: ServerId(5),
             body,
         };
-        assert_replica(&message, &["07", ID, "04 05", golden].concat());
+        assert_replica(&message, &["08", ID, "04 05", golden].concat());
     }
 }

@@ -17,7 +17,7 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  14 00 # SYND, version 20\n";
+const PREFACE: &str = "53 59 4e 44  15 00 # SYND, version 21\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name

@@ -170,6 +170,7 @@ fn each_origin_matches_golden_bytes() {
             "01 00 fa fb fb00",
         ),
         (Origin::Part, "02"),
+        (Origin::PlayerData, "03"),
     ];
     for (origin, bytes) in origins {
         let spawn = Spawn { origin, ..cup() };

@@ -52,7 +52,7 @@ fn a_log_entry_matches_golden_bytes() {
             player: PlayerId(7),
         },
     };
-    assert_replica(&entry, "07 06 02 07 # version, hlc, left: player");
+    assert_replica(&entry, "08 06 02 07 # version, hlc, left: player");
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn each_agreement_message_matches_golden_bytes() {
         digest: 6,
         asks: true,
     };
-    assert_replica(&digest, "07 00 05 06 01");
+    assert_replica(&digest, "08 00 05 06 01");
     let key = SketchKey {
         seed: [7; 16],
         epsilon: Epsilon::DEFAULT,
@@ -106,12 +106,12 @@ fn each_agreement_message_matches_golden_bytes() {
         ),
         (
             ExchangeStep::Part(ReplicaPart::Intents(Vec::new())),
-            "07 04 00",
+            "08 04 00",
         ),
     ] {
         assert_replica(
             &AgreementMessage::Exchange(9, step),
-            &format!("07 01 09 {golden}"),
+            &format!("08 01 09 {golden}"),
         );
     }
 }
@@ -132,7 +132,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::World(part),
-        "07  00  0c 03 00 00 00 01 05 00 00 00 00 01",
+        "08  00  0c 03 00 00 00 01 05 00 00 00 00 01",
     );
     let players = vec![PlayerRecord {
         player: PlayerId(1),
@@ -149,7 +149,7 @@ fn each_replica_part_matches_golden_bytes() {
     }];
     assert_replica(
         &ReplicaPart::PlayerRecords { players },
-        "07  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
+        "08  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
          01 41414141 41414141 41414141 41414141 04  03  fb2c01 02 05",
     );
     let end = ReplicaPart::End {
@@ -157,10 +157,10 @@ fn each_replica_part_matches_golden_bytes() {
         touched_until: Micros(6),
         digest: 0x0123_4567_89ab_cdef,
     };
-    assert_replica(&end, "07  02  09 06 fd efcdab8967452301");
+    assert_replica(&end, "08  02  09 06 fd efcdab8967452301");
     let creators = vec![(NodeId(5), NetworkHash(8))];
-    assert_replica(&ReplicaPart::Creators { creators }, "07  03  01  05 08");
-    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "07  05  01  05");
+    assert_replica(&ReplicaPart::Creators { creators }, "08  03  01  05 08");
+    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "08  05  01  05");
     let ban = RoomBan {
         target: ClientMarks {
             network: NetworkHash(8),
@@ -174,7 +174,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::Bans(vec![ban]),
-        "07  06  01  00 00 08  01 02  09 00  07 00",
+        "08  06  01  00 00 08  01 02  09 00  07 00",
     );
 }
 
@@ -231,6 +231,6 @@ fn departures_and_mutes_match_golden_bytes() {
     let key = "00".repeat(16);
     assert_replica(
         &ReplicaPart::Moderation(records),
-        &format!("07  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
+        &format!("08  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
     );
 }

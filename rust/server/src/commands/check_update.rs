@@ -51,7 +51,8 @@ fn read_folder(folder: &Path) -> Result<Recovery, Failure> {
 }
 
 fn report_all(service: &Recovery, default_title: &str, rules: &SceneRules) -> Result<(), Failure> {
-    for room in service.rooms() {
+    let rooms = service.rooms().iter();
+    for room in rooms.filter(|it| !service.holds_player_data(it.group)) {
         let title = room
             .name
             .0

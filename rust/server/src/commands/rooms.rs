@@ -52,9 +52,7 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
             let text = serde_json::to_string_pretty(&all_rooms(target()?.client())?);
             output::print(&format!("{}\n", text.map_err(Failure::internal)?))
         }
-        RoomsCommand::List { json: false } => {
-            output::print(&table(&all_rooms(target()?.client())?))
-        }
+        RoomsCommand::List { json: false } => output::print(&list(all_rooms(target()?.client())?)),
         RoomsCommand::Create(options) => {
             let code = create(target()?.client(), creation(options))?;
             output::print(&format!("{code}\n"))
@@ -90,6 +88,22 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         RoomsCommand::Despawn(options) => repair::despawn(&options, target_dir),
         RoomsCommand::CheckUpdate(options) => check_update::run(&options),
     }
+}
+
+/// Sums up the healthy rooms with players' data, of which a game has up to 1,024.
+fn list(rooms: Vec<Room>) -> String {
+    let (data, others): (Vec<_>, Vec<_>) = rooms
+        .into_iter()
+        .partition(|room| room.data_room.is_some() && room.health == Some(RoomHealth::Healthy));
+    if data.is_empty() {
+        return table(&others);
+    }
+    let kilobytes = data.iter().map(|room| room.size_bytes).sum::<u64>() / 1_000;
+    format!(
+        "{}rooms with players' data: {}, {kilobytes} kB; --json lists them\n",
+        table(&others),
+        data.len()
+    )
 }
 
 fn table(rooms: &[Room]) -> String {
@@ -188,6 +202,7 @@ fn creation(options: CreateRoom) -> NewRoom {
         region: options.region.map(|region| region.0),
         replicas: options.replicas.map(|replicas| replicas.0),
         properties: Some(options.property.into_iter().collect()),
+        data_room: None,
     }
 }
 
@@ -278,6 +293,8 @@ fn ensure_room(
              --password \"\" for none",
         ));
     }
+    // A copy under another code is for inspection, and must not replace the players' data.
+    let is_original = saved.code == code;
     let version = options.game_version.clone();
     let settings = NewRoom {
         game: Some(saved.game),
@@ -291,6 +308,7 @@ fn ensure_room(
         region: Some(saved.region),
         replicas: Some(saved.replicas),
         properties: Some(saved.properties),
+        data_room: saved.data_room.filter(|_| is_original),
     };
     create(client, settings).map(drop)
 }

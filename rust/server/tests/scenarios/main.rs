@@ -13,6 +13,7 @@ mod creating;
 mod hostile_text;
 mod mods;
 mod operating;
+mod player_data;
 mod recovering;
 mod reports;
 mod rooms;

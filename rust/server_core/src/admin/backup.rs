@@ -190,7 +190,10 @@ pub fn room_backup(
 pub fn game_versions(service: &Recovery) -> Vec<(String, String)> {
     let rooms = service.rooms().iter();
     let rooms = rooms.filter_map(|it| describe(service.directory().room(it.group)?));
-    let mut versions: Vec<_> = rooms.map(|it| (it.game, it.game_version)).collect();
+    let mut versions: Vec<_> = rooms
+        .filter(|it| it.data_room.is_none())
+        .map(|it| (it.game, it.game_version))
+        .collect();
     versions.sort_unstable();
     versions.dedup();
     versions

@@ -19,6 +19,7 @@ use crate::{
         self,
         change::{DirectoryChange, RoomSearch},
         copies::{self, Copies},
+        data_rooms,
         record::{RoomRecord, listed_bytes},
     },
     lobby::open_request::open_request,
@@ -37,6 +38,8 @@ const REPLICAS_MAX: usize = 5;
 const NO_QUORUM: &str = "most of the room's copies are unreachable or damaged: restart their \
     servers, or add --force, which can lose or duplicate what is moving between this room and \
     others";
+const HOLDS_PLAYER_DATA: &str = "the room holds the data of many players: delete one player's \
+    data with `synced players delete-data`, or add --force to delete that of all of them";
 pub(super) const HAS_TRANSACTIONS: &str = "the room is finishing its transactions with other \
     rooms: if one of those has lost most of its servers, restart them or close that room first \
     with --force";
@@ -184,6 +187,7 @@ pub(super) fn describe(room: &RoomRecord) -> Option<Room> {
         public: info.is_public,
         has_password: info.has_password,
         persistent: info.is_persistent,
+        data_room: settings.data_room,
         players_max: info.players_max,
         region: info.region.clone(),
         replicas: settings.replicas,
@@ -216,6 +220,10 @@ pub(super) fn create(
         .and_then(|key| key.try_into().ok())
         .map(JoinKeyHash);
     let key = key.ok_or("the key must have 32 hexadecimal digits")?;
+    let game = carried_game(new.game.as_deref(), new.game_version.as_deref(), io)?;
+    let key = new
+        .data_room
+        .map_or(key, |number| data_rooms::request_key(&game.name, number));
     let state = io.directory.state();
     if let Some(info) = state.by_request(key).and_then(RoomRecord::info) {
         return Ok(Created {
@@ -247,12 +255,15 @@ pub(super) fn create(
             .map(property)
             .collect::<Result<_, _>>()?,
     };
-    let game = carried_game(new.game.as_deref(), new.game_version.as_deref(), io)?;
+
     let mut request = open_request(key, game, RoomSearch::None, options, io)
         .map_err(|error| error.to_string())?;
     let settings = &mut request.settings;
     settings.is_operators = true;
-    settings.is_named = !settings.info.name.is_empty();
+    settings.is_named = !settings.info.name.is_empty() && new.data_room.is_none();
+    settings.data_room = new.data_room;
+    settings.info.is_persistent |= new.data_room.is_some();
+    settings.info.is_public &= new.data_room.is_none();
     settings.info.code = code.unwrap_or(settings.info.code);
     if request.servers.is_empty() {
         return Err(RequestError::temporary(
@@ -303,6 +314,7 @@ pub(super) fn close(
 ) -> Result<Empty, RequestError> {
     let code = refuse_default_room(&request.room)?;
     match find(&request.room, io) {
+        Ok(room) if room.holds_player_data() && !request.force => Err(HOLDS_PLAYER_DATA.into()),
         Ok(room) => {
             let until = if request.force {
                 Micros(u64::MAX)

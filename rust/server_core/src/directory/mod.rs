@@ -6,6 +6,7 @@
 
 pub(crate) mod change;
 pub(crate) mod copies;
+pub(crate) mod data_rooms;
 mod placement;
 pub(crate) mod record;
 mod ring;

@@ -52,6 +52,8 @@ pub(crate) struct RoomSettings {
     pub(crate) request: JoinKeyHash,
     /// `None` for an operator, and for a player on a server's own machine.
     pub(crate) creator: Option<Requester>,
+    /// The number of a room that holds [players' data](super::data_rooms), and has no players.
+    pub(crate) data_room: Option<u16>,
 }
 
 /// The state of a room, as its leader reports it.
@@ -158,6 +160,12 @@ impl RoomRecord {
         RoomName(self.settings.as_ref().map(|settings| settings.info.code))
     }
 
+    pub(crate) fn holds_player_data(&self) -> bool {
+        self.settings
+            .as_ref()
+            .is_some_and(|it| it.data_room.is_some())
+    }
+
     pub(crate) fn is_persistent(&self) -> bool {
         self.settings
             .as_ref()
@@ -169,6 +177,7 @@ impl RoomRecord {
         let used_at = self.created_at.max(self.visited_at);
         self.settings.is_some()
             && self.is_persistent()
+            && !self.holds_player_data()
             && self.status.players == 0
             && used_at.is_some_and(|at| now.since(at) >= lifetime)
     }

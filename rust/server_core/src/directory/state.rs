@@ -85,12 +85,14 @@ struct RoomIndex {
     /// Persistent rooms are counted separately, so that they never prevent a temporary one.
     by_creator: BTreeSet<(Requester, bool, GroupId)>,
     public: BTreeSet<GroupId>,
+    data_rooms: usize,
 }
 
 impl RoomIndex {
     fn insert(&mut self, id: GroupId, settings: &RoomSettings) {
         self.by_code.insert(settings.info.code, id);
         self.by_request.insert(settings.request, id);
+        self.data_rooms += usize::from(settings.data_room.is_some());
         self.by_name
             .extend(settings.is_named.then(|| (settings.info.name.clone(), id)));
         self.by_creator.extend(
@@ -104,6 +106,7 @@ impl RoomIndex {
     fn remove(&mut self, id: GroupId, settings: &RoomSettings) {
         self.by_code.remove(&settings.info.code);
         self.by_request.remove(&settings.request);
+        self.data_rooms -= usize::from(settings.data_room.is_some());
         self.by_name.remove(&(settings.info.name.clone(), id));
         if let Some(creator) = settings.creator {
             self.by_creator
@@ -168,6 +171,11 @@ impl DirectoryState {
 
     pub(crate) fn by_code(&self, code: RoomCode) -> Option<&RoomRecord> {
         self.room(*self.index.by_code.get(&code)?)
+    }
+
+    /// Like [`Self::by_code`], for a player, to whom the rooms with players' data are unknown.
+    pub(crate) fn joinable(&self, code: RoomCode) -> Option<&RoomRecord> {
+        self.by_code(code).filter(|room| !room.holds_player_data())
     }
 
     pub(crate) fn by_request(&self, request: JoinKeyHash) -> Option<&RoomRecord> {
@@ -426,7 +434,7 @@ impl DirectoryState {
                 .count()
         });
         if servers.is_empty()
-            || self.room_count() >= request.rooms_max as usize
+            || self.room_count() - self.index.data_rooms >= request.rooms_max as usize
             || owned.is_some_and(|owned| owned >= request.rooms_per_creator_max as usize)
             || self.next_room.0 == u32::MAX
         {

@@ -181,7 +181,7 @@ impl Inquiry {
             // A wrong token gets the same answer as a wrong code, so no code can be guessed here.
             ClientEvent::LateReport(_, report) => report
                 .room
-                .and_then(|code| io.directory.state().by_code(code))
+                .and_then(|code| io.directory.state().joinable(code))
                 .filter(|room| is_resume_token(io.secret.for_room(room.id), report.token))
                 .map(|room| Answer::Room(room.id))
                 .ok_or_else(|| RoomRefusal::Closed.into()),
@@ -215,7 +215,7 @@ impl Inquiry {
             // A player of the room is no guesser, whatever its neighbors on the network have done.
             // The room checks its hello like any other.
             if let Some(room) = state
-                .by_code(*code)
+                .joinable(*code)
                 .filter(|room| is_resume_token(io.secret.for_room(room.id), resume.token))
             {
                 return Ok(room);
@@ -261,7 +261,7 @@ impl Inquiry {
             game.zip(room.settings.as_ref())
                 .is_none_or(|(game, room)| game.name == room.game.name)
         };
-        if let Some(room) = state.by_code(code).filter(is_visible) {
+        if let Some(room) = state.joinable(code).filter(is_visible) {
             self.refund_guess(Attempt::Guess, io);
             return Ok(room);
         }

@@ -112,6 +112,7 @@ pub(crate) fn open_request(
             replicas,
             request: key,
             creator: None,
+            data_room: None,
         },
         servers: io.directory.servers_for_room(replicas, io.cluster),
         rooms_max: rooms.rooms_max,

@@ -292,6 +292,14 @@ impl Recovery {
         Some(&self.groups.get(&group)?.snapshot)
     }
 
+    /// Whether a room holds players' own data, which belongs to no version of its game.
+    #[must_use]
+    pub fn holds_player_data(&self, group: GroupId) -> bool {
+        self.directory
+            .room(group)
+            .is_some_and(|room| room.holds_player_data())
+    }
+
     pub(crate) const fn directory(&self) -> &DirectoryState {
         &self.directory
     }

@@ -57,6 +57,9 @@ pub struct Room {
     pub has_password: bool,
     /// Whether the room stays open without players.
     pub persistent: bool,
+    /// The number of a room that holds players' own data, and that nobody can join.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_room: Option<u16>,
     /// When the room was created, in RFC 3339. Null for the default room.
     pub created_at: Option<String>,
     /// When a player last joined or left, or a transaction last reached the empty room, to within a
@@ -173,6 +176,9 @@ pub struct NewRoom {
     pub replicas: Option<u8>,
     /// The properties for quick match: booleans, numbers and strings.
     pub properties: Option<BTreeMap<String, Value>>,
+    /// Makes this the room for players' data with this number. Only a restore needs this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_room: Option<u16>,
 }
 
 /// The directory has confirmed a new room.

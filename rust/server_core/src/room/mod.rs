@@ -13,6 +13,7 @@ mod live;
 pub(crate) mod log;
 pub(crate) mod maintenance;
 mod messages;
+mod player_data;
 mod players;
 mod proposals;
 mod publish;
@@ -178,6 +179,13 @@ impl Room {
         self.leader
             .as_ref()
             .is_some_and(|leader| leader.misses_game_server(now))
+    }
+
+    /// Whether this server leads a data room, and a player with a record in it is playing.
+    pub(crate) fn is_watched(&self, now: Micros) -> bool {
+        self.leader
+            .as_ref()
+            .is_some_and(|leader| leader.is_watched(now))
     }
 
     pub(crate) const fn has_failed(&self) -> bool {
@@ -1162,6 +1170,7 @@ impl Room {
             self.bill(&commit.entry.change, proposal, io),
             self.world.effort(),
         );
+        let unlocked = player_data::unlocked_by(&commit.entry.change, &self.world, io);
         match commit.entry.change {
             Change::BetweenRooms(record) => self.apply_record(commit.log_index, hlc, &record, io),
             _ => self.apply(commit, proposal, io),
@@ -1172,6 +1181,9 @@ impl Room {
         }
         if let Some((player, _)) = proposal {
             self.send_early_rejections(player, io);
+        }
+        for node in player_data::with_changed(unlocked, &self.effects, io) {
+            self.as_leader(io, |leader, context| leader.on_player_data(node, context));
         }
         self.log.on_applied(hlc, io);
     }
@@ -1460,6 +1472,12 @@ impl Room {
             && let Some((_, Some(outcome))) = self.world.intents().last_of(player)
         {
             if self.leader.is_some() {
+                if let (PlayerId::SERVER, Outcome::Aborted(abort)) = (player, outcome) {
+                    tracing::warn!(
+                        "a change by the game's rules was rejected: {}",
+                        abort.reason
+                    );
+                }
                 self.log
                     .count_outcome(matches!(outcome, Outcome::Committed { .. }));
             }

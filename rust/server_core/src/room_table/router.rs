@@ -107,6 +107,9 @@ impl Router {
         if rooms.world(room).is_none() && rooms.open(room, io) != Availability::Loaded {
             return;
         }
+        if matches!(message.body, MessageBody::Watch(_)) && rooms.leader(room).is_none() {
+            hasten_election(room, io);
+        }
         rooms.act(room, io, |state, lifecycle, io| {
             if io.cluster.is_leader() {
                 return state.on_transaction_message(message, io);
@@ -179,5 +182,18 @@ impl Router {
             route: Route::Server(coordinator),
             message,
         })
+    }
+}
+
+/// Lets a data room's preferred leader campaign before its timeout, because a join may be waiting.
+fn hasten_election(room: GroupId, io: &mut ServerIo<'_>) {
+    let target = io
+        .directory
+        .state()
+        .room(room)
+        .map_or(&[][..], |it| &it.target);
+    let preferred = target.iter().find(|server| io.cluster.is_up(**server));
+    if preferred == Some(&io.cluster.replica().server()) {
+        io.cluster.consensus_mut().campaign(room, io.now);
     }
 }

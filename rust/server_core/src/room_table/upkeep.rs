@@ -55,7 +55,8 @@ struct Occupancy {
     has_local_players: bool,
     has_game_server: bool,
     has_connections: bool,
-    /// Whether the room has open transactions with other rooms, or had one a moment ago.
+    /// Whether the room has open transactions with other rooms, had one a moment ago, or is a
+    /// data room that expects one.
     has_transactions: bool,
 }
 
@@ -150,7 +151,7 @@ impl Upkeep {
             has_local_players: io.gateway.player_count() > usize::from(room.serves_game_server()),
             has_game_server: room.world().game_server().is_some(),
             has_connections: io.gateway.connections().len() > 0,
-            has_transactions: has_transactions(room, io),
+            has_transactions: has_transactions(room, io) || room.is_watched(io.now),
         };
         std::mem::replace(&mut self.occupancy, occupancy) != occupancy
             || self.check_at.is_some_and(|at| at <= io.now)
@@ -214,6 +215,10 @@ impl Upkeep {
             && is_visit_listed
             && !self.occupancy.has_connections
             && is_expired(record, io);
+        // Only the leader knows of watches, and a follower would compact after each write.
+        if record.holds_player_data() && !io.cluster.is_leader() && self.unload_at.is_none() {
+            return Residence::Loaded;
+        }
         if record.is_persistent() && !has_expired {
             return self.unload(empty_since, is_settled && is_visit_listed, io);
         }
@@ -435,7 +440,7 @@ impl Upkeep {
     /// Compacts an empty persistent room, and unloads it when its time has come.
     fn unload(&mut self, empty_since: Micros, is_settled: bool, io: &mut RoomIo<'_>) -> Residence {
         let (id, delay) = (io.cluster.id(), io.config.rooms.unload_after);
-        let delay = if self.was_visited {
+        let delay = if self.was_visited && !io.holds_player_data() {
             delay
         } else {
             delay.min(UNVISITED_TIME)

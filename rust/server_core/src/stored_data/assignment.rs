@@ -50,12 +50,14 @@ fn find(assignment: &Assignment, world: &World) -> Result<(NodeId, PropertyId, V
         Some(id) => node.id().0 == id,
         None => path.ends_with(node.name()) && json::path(world, node.id()) == path,
     };
-    let mut found = world.nodes().filter(is_named).filter_map(|node| {
-        let (index, property) = (0..)
-            .zip(node.properties())
-            .find(|(_, it)| json::property_name(it) == name)?;
-        Some((node.id(), PropertyId(index), property.value().clone()))
-    });
+    let mut found = super::identity::stored_nodes(world)
+        .filter(is_named)
+        .filter_map(|node| {
+            let (index, property) = (0..)
+                .zip(node.properties())
+                .find(|(_, it)| json::property_name(it) == name)?;
+            Some((node.id(), PropertyId(index), property.value().clone()))
+        });
     match (found.next(), found.next()) {
         (Some(only), None) => Ok(only),
         (Some(_), Some(_)) => Err(format!(

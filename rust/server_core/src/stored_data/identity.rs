@@ -4,6 +4,7 @@ use synced_events::json;
 use synced_protocol::{
     id::PropertyId,
     mutation::{Mutation, Transaction},
+    player_data::record_id,
     value::Value,
 };
 use synced_world::{Node, Property, World};
@@ -25,7 +26,14 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
         bytes: 0,
         found: IdentityData::default(),
     };
-    for node in world.nodes() {
+    for node in stored_nodes(world) {
+        if is_record_of(identity, node) {
+            for property in node.properties() {
+                let entry = search.describe(node, Some(property), property.value());
+                search.found.entries.extend(entry);
+            }
+            continue;
+        }
         for name in [node.name(), &node.parent().path] {
             if identity.is_in(name) {
                 search.visit(node, None, &Value::String(name.to_owned()));
@@ -44,6 +52,15 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
         player_name: player.map(|(_, player)| player.name().to_owned()),
         ..search.found
     }
+}
+
+/// Leaves out the mirrors of players' data, which follow their records.
+pub(super) fn stored_nodes(world: &World) -> impl Iterator<Item = &Node> {
+    world.nodes().filter(|node| !node.id().is_mirror())
+}
+
+fn is_record_of(identity: &IdentityText, node: &Node) -> bool {
+    identity.is_in(node.name()) && node.id() == record_id(node.name())
 }
 
 struct Search<'a> {
@@ -113,7 +130,16 @@ impl Search<'_> {
 
 /// Returns transactions that remove some of an identity's entries, or none if there are no entries.
 pub(super) fn plan_erasure(identity: &IdentityText, world: &World) -> Vec<Transaction> {
-    let properties = world.nodes().flat_map(|node| {
+    if let Some(record) = world.nodes().find(|node| is_record_of(identity, node)) {
+        // A despawn would leave a tombstone, and the player could never store anything again.
+        return vec![
+            Mutation::EndScene {
+                nodes: vec![record.id()],
+            }
+            .into(),
+        ];
+    }
+    let properties = stored_nodes(world).flat_map(|node| {
         (0..)
             .zip(node.properties())
             .map(|(index, it)| (node.id(), PropertyId(index), it.value()))

@@ -18,6 +18,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
         match guard {
             Guard::Exists { node }
             | Guard::OwnerIs { node, .. }
+            | Guard::ValueIs { node, .. }
             | Guard::VersionIs { node, .. } => locks.read.push(*node),
             // The limit counts the spawns of open intents instead.
             Guard::SpawnLimit { .. } => {}

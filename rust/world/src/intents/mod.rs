@@ -226,7 +226,8 @@ impl Intents {
     }
 
     /// Whether an open intent depends on the properties of a node, or on their size.
-    pub(crate) fn locks_properties(&self, node: NodeId) -> bool {
+    #[must_use]
+    pub fn locks_properties(&self, node: NodeId) -> bool {
         self.with_locks()
             .flat_map(|(_, locks)| [&locks.read, &locks.written])
             .any(|nodes| nodes.binary_search(&node).is_ok())

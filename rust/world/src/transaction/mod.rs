@@ -155,7 +155,8 @@ impl<'a> TransactionExecutor<'a> {
     ) -> Result<&Node, Rejection> {
         let is_hidden =
             |node: &Node| self.proposer.sight(node) == Sight::Hidden && !is_exempt(node);
-        if self.tree.has_private_nodes() && self.tree.lineage(id).any(is_hidden) {
+        // A mirror takes part in no step but a write, so that it stays with its player.
+        if id.is_mirror() || self.tree.has_private_nodes() && self.tree.lineage(id).any(is_hidden) {
             return Err(Rejection::NodeMissing(id));
         }
         self.tree.get(id)
@@ -170,6 +171,8 @@ impl<'a> TransactionExecutor<'a> {
             Guard::Exists { node } => self.get(node).is_ok(),
             // This guard concerns the state after the steps.
             Guard::SpawnLimit { .. } => true,
+            // The leader removes this guard where it is allowed.
+            Guard::ValueIs { .. } => false,
             Guard::OwnerIs { node, owner } => {
                 self.get(node).is_ok_and(|node| node.owner() == owner)
             }
@@ -434,9 +437,10 @@ impl<'a> TransactionExecutor<'a> {
         Ok(())
     }
 
-    /// An intent cannot name a player, who could leave before the outcome.
+    /// A player's intent cannot name another player, whose departure would have to wait for it.
     fn check_player(&self, player: PlayerId) -> Result<(), Rejection> {
-        let is_present = self.players.contains_key(&player) && !self.proposer.is_deferred;
+        let may_name = !self.proposer.is_deferred || self.proposer.player == PlayerId::SERVER;
+        let is_present = self.players.contains_key(&player) && may_name;
         is_present
             .then_some(())
             .ok_or(Rejection::PlayerMissing(player))

@@ -37,6 +37,14 @@ impl TransactionExecutor<'_> {
                 self.authorize_transit(target, parent)?;
                 self.check_anchor(parent.anchor)
             }
+            Mutation::SetProperties { node, .. } if node.is_mirror() => {
+                match self.tree.get(node)? {
+                    mirror if proposer.sight(mirror) == Sight::Full => {
+                        proposer.may_write_mirror(mirror)
+                    }
+                    _ => Err(Rejection::NodeMissing(node)),
+                }
+            }
             Mutation::SetProperties {
                 node,
                 ref properties,
@@ -200,7 +208,11 @@ impl TransactionExecutor<'_> {
                 Err(Rejection::ForeignId(spawn.node))
             }
             Origin::Part => self.check_invitation(anchor),
-            Origin::Authored | Origin::Scene { .. } => Ok(()),
+            // The leader checks and completes a mirror only if it is proposed alone.
+            Origin::PlayerData if self.proposer.is_deferred => {
+                Err(Rejection::TooLarge(Limit::Steps))
+            }
+            Origin::Authored | Origin::Scene { .. } | Origin::PlayerData => Ok(()),
         }
     }
 

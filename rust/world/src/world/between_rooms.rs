@@ -16,11 +16,12 @@ use synced_protocol::{
     },
     limits::MAX_TRANSACTION_LOCKS,
     message::{JoinKeyHash, PlayerEntry},
-    mutation::{Limit, Mutation, Receivers, Rejection, Transaction},
+    mutation::{Limit, Mutation, Receivers, Rejection, Spawn, Transaction},
     room::RoomRefusal,
     room_part::RoomFault,
     time::Micros,
     view::Team,
+    view::VisibilityChange,
 };
 
 use crate::{
@@ -176,6 +177,11 @@ impl World {
     pub fn blocker_of_departure(&self, player: PlayerId) -> Option<Blocker> {
         let names = |step: &Mutation| match *step {
             Mutation::TransferOwnership { to, .. }
+            | Mutation::Spawn(Spawn { owner: to, .. })
+            | Mutation::SetVisibility {
+                change: VisibilityChange::Player(to, _),
+                ..
+            }
             | Mutation::Call {
                 receivers: Receivers::Player(to),
                 ..
@@ -317,7 +323,9 @@ impl World {
     fn prepare(&mut self, now: Micros, intent: &Intent) {
         let player = intent.part.rights.player;
         match intent.role {
-            RoomRole::Home { seq, .. } if self.use_seq(player, seq) => {
+            RoomRole::Home { seq, .. }
+                if player == PlayerId::SERVER || self.use_seq(player, seq) =>
+            {
                 let outcome = self
                     .lock(now, intent)
                     .err()

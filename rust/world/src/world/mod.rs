@@ -135,6 +135,13 @@ impl World {
         self.tree.nodes()
     }
 
+    /// The [mirrors](synced_protocol::player_data) of a player's data.
+    pub fn mirrors_of(&self, player: PlayerId) -> impl Iterator<Item = &Node> {
+        let first = NodeId::spawned(player, NodeId::FIRST_MIRROR_COUNTER);
+        let nodes = self.tree.shared_nodes(first).map(|(_, node)| &**node);
+        nodes.take_while(move |node| node.id().is_mirror() && node.owner() == player)
+    }
+
     /// The number of scenes that the server has spawned and that still exist.
     #[must_use]
     pub fn count_spawned_by_server(&self) -> usize {

@@ -56,6 +56,7 @@ mod own_ways;
 mod peer_conformance;
 mod peer_lifetime;
 mod personal_space;
+mod player_data;
 mod prediction;
 mod public_api;
 mod quest_guide;

@@ -202,6 +202,7 @@ pub(super) fn scene_rules() -> SceneRules {
         (
             name.clone(),
             SceneEntry {
+                player_data: Vec::new(),
                 name,
                 nodes: nodes.to_vec(),
                 spawners,
@@ -240,6 +241,7 @@ pub(super) fn rules_of(world: &World, node: &Node) -> Option<&'static NodeRules>
     match node.origin() {
         Origin::Authored => LEVEL.iter().find(|it| authored(&it.root) == node.id()),
         Origin::Scene { .. } => Kind::of(node)?.nodes().first(),
+        Origin::PlayerData => None,
         Origin::Part => {
             let mut parts = Kind::of(world.node(node.home())?)?.nodes().iter().skip(1);
             parts.find(|it| NodeId::derived(node.home(), &it.path) == node.id())

@@ -30,6 +30,7 @@ use super::{
         Holdings, ITEMS_PATH, NUMBER, NUMBER_PATH, SHARED_ACCOUNT, account_id, account_path,
         endowment, is_item, number, slot_of,
     },
+    wallet,
 };
 use crate::{
     bug::InjectedBug,
@@ -115,6 +116,9 @@ impl Customer {
             password: Password::default(),
         };
         config.device = Some(DeviceKey(u128::from(self.journey.traveler).to_le_bytes()));
+        if self.plan.wallets > 0.0 {
+            config.device = Some(wallet::device_key(self.slot));
+        }
         if self.bug != Some(InjectedBug::ForgottenPast) {
             config.seen = self.past;
         }
@@ -219,18 +223,23 @@ impl Customer {
         else {
             return;
         };
-        let seq = self.last_seq.next();
+        let (seq, player) = (self.last_seq.next(), self.player());
+        let needs_wallet = self.plan.wallets > 0.0
+            && !self.rooms.is_empty()
+            && world.mirrors_of(player).next().is_none();
         let transaction = if world.nodes().len() == 0 && self.writes.is_empty() {
             endowment(self.journey.room, &self.plan, self.slots, last_spawned)
         } else if world.nodes().len() == 0 || self.writes.len() >= WRITES_MAX {
             return;
+        } else if needs_wallet && self.writes.is_empty() {
+            wallet::open(player)
         } else if random.chance(self.plan.ballast) {
             match ballast::upkeep(world).filter(|_| self.writes.is_empty()) {
                 Some(upkeep) => upkeep,
                 None => return session.command(now, ballast::disturbance(now, random)),
             }
         } else if random.chance(self.plan.local_writes) {
-            self.local_write(world, last_spawned.spawner().unwrap_or_default(), random)
+            self.local_write(world, player, random)
         } else if self.order.is_some()
             || self.rooms.len() + 1 < self.plan.rooms_per_transaction[0].into()
         {
@@ -253,6 +262,12 @@ impl Customer {
                 transaction: Box::new(transaction),
             },
         );
+    }
+
+    fn player(&self) -> PlayerId {
+        self.last_spawned
+            .and_then(NodeId::spawner)
+            .unwrap_or_default()
     }
 
     fn account(&self, random: &mut Random) -> u16 {
@@ -325,19 +340,16 @@ impl Customer {
         true
     }
 
-    /// Returns a transaction in which one room pays all others, and which may move an item.
-    fn order(
-        &mut self,
-        now: Micros,
-        id: OrderId,
-        world: &World,
-        random: &mut Random,
-    ) -> Transaction {
+    /// Returns the legs of random rooms, and perhaps one of the player's wallet. Their sum is zero.
+    fn legs(&self, world: &World, random: &mut Random) -> (Vec<Leg>, Option<Leg>) {
         let count = random.between(self.plan.rooms_per_transaction.map(u64::from)) as usize;
         let (mut rooms, mut others) = (vec![self.journey.room], self.rooms.clone());
         while rooms.len() < count && !others.is_empty() {
             rooms.push(others.swap_remove(random.index(others.len())));
         }
+        let has_wallet = world.mirrors_of(self.player()).any(Node::is_loaded_mirror)
+            && random.chance(self.plan.wallets);
+        rooms.extend(has_wallet.then(|| wallet::room_of(self.slot)));
         let mut legs: Vec<_> = rooms
             .iter()
             .map(|&room| Leg {
@@ -347,12 +359,26 @@ impl Customer {
             .collect();
         let total: i64 = legs.iter().map(|leg| leg.change.coins).sum();
         legs[random.index(rooms.len())].change.coins -= total;
+        let own = legs.pop_if(|_| has_wallet);
+        (legs, own)
+    }
 
+    /// Returns a transaction in which one room pays all others, and which may move an item.
+    fn order(
+        &mut self,
+        now: Micros,
+        id: OrderId,
+        world: &World,
+        random: &mut Random,
+    ) -> Transaction {
+        let (mut legs, own) = self.legs(world, random);
         let (mut transaction, mut parts) = (Transaction::default(), Vec::new());
         let arguments = vec![Value::Int(id.cast_signed())];
         for leg in &legs {
             let (account, coins) = (self.account(random), leg.change.coins);
-            let is_direct = leg.room == self.journey.room && legs.len() > 1 && random.chance(0.5);
+            let is_direct = leg.room == self.journey.room
+                && (legs.len() > 1 || own.is_some())
+                && random.chance(0.5);
             if is_direct && self.add_guarded(&mut transaction, world, account, coins) {
                 transaction
                     .steps
@@ -412,6 +438,12 @@ impl Customer {
                 .into_iter()
                 .map(|part| Mutation::InRoom(Box::new(part))),
         );
+        if let Some(own) = own {
+            transaction
+                .steps
+                .extend(wallet::pay(self.player(), id, own.change.coins));
+            legs.push(own);
+        }
         self.order = Some(PendingOrder {
             id,
             since: now,
@@ -429,8 +461,11 @@ fn amount(random: &mut Random) -> i64 {
 /// Returns the order that a room's part of a transaction belongs to.
 #[must_use]
 pub fn order_of(part: &Transaction) -> Option<OrderId> {
+    let stored = |record| wallet::stored(record, wallet::ORDER).map(i64::cast_unsigned);
     part.steps.iter().find_map(|step| match step {
         Mutation::Call { arguments, .. } => order_in(arguments),
+        Mutation::SetProperties { properties, .. } => stored(&properties.first()?.1),
+        Mutation::Spawn(spawn) => stored(&spawn.properties.first()?.value),
         _ => None,
     })
 }

@@ -6,6 +6,7 @@
 mod ballast;
 pub mod customer;
 pub mod nodes;
+pub mod wallet;
 
 use synced_protocol::{hlc::HlcTimestamp, id::LogIndex, room::RoomCode, time::Micros};
 

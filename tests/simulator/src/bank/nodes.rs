@@ -11,6 +11,7 @@ use synced_protocol::{
 use synced_testbed::builders::{authored_node, below, property, scene_instance, steps};
 use synced_world::{Node, World};
 
+use super::wallet;
 use crate::plan::{BANK_PLAYERS_MAX, BankPlan};
 
 /// The only property of each node: the coins of an account, or the serial number of an item.
@@ -59,6 +60,7 @@ impl Holdings {
     pub fn of(world: &World) -> Self {
         world
             .nodes()
+            .filter(|node| !node.id().is_mirror())
             .map(Self::of_node)
             .fold(Self::default(), Add::add)
     }
@@ -88,17 +90,18 @@ impl Neg for Holdings {
     }
 }
 
-/// Returns the coins of an account, or the serial number of an item.
+/// Returns the coins of an account or a wallet, or the serial number of an item.
 #[must_use]
 pub fn number(node: &Node) -> i64 {
     match node.property(NUMBER).map(|property| property.value()) {
         Some(Value::Int(number)) => *number,
-        _ => 0,
+        Some(record) => wallet::stored(record, wallet::COINS).unwrap_or(0),
+        None => 0,
     }
 }
 
 pub(super) fn is_item(node: &Node) -> bool {
-    node.origin() != Origin::Authored
+    matches!(node.origin(), Origin::Scene { .. })
 }
 
 /// Returns the player slot that an item was made for.

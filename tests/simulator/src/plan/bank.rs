@@ -30,6 +30,9 @@ pub struct BankPlan {
     /// Probability that an action concerns a node at its size limit, its live value or the host
     /// role. An order moves that node with the same probability.
     pub ballast: f64,
+    /// Probability that an order also involves the player's own data. If it is not zero, two
+    /// players at a time share each identity.
+    pub wallets: f64,
     /// Whether the servers use two-phase commit.
     pub two_phase: bool,
     /// The run ends early once this many transactions between rooms were proposed.
@@ -50,6 +53,7 @@ impl Default for BankPlan {
             local_writes: 0.2,
             room_changes: 0.04,
             ballast: 0.0,
+            wallets: 0.0,
             two_phase: false,
             transactions: None,
             is_traced: false,
@@ -81,6 +85,7 @@ impl BankPlan {
         within("bank.rooms_per_transaction", min, 1, max)?;
         within("bank.rooms_per_transaction", max, min, self.rooms.into())?;
         probability("bank.ballast", self.ballast)?;
+        probability("bank.wallets", self.wallets)?;
         probability("bank.contention", self.contention)?;
         probability("bank.local_writes", self.local_writes)?;
         probability("bank.room_changes", self.room_changes)

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use synced_protocol::link::Logic;
-use synced_world::World;
 
 use super::{
     cluster::Cluster, environment::Environment, players::Players, server::SimulatedServer,
 };
 use crate::{
+    bank::wallet::shared_digest,
     checker::{Invariant, Violation, unfinished_view},
     report::{MISMATCHES, ROOM_LEADERS},
     system::GROUP,
@@ -76,7 +76,7 @@ pub(super) fn divergence(
             if let Some(customer) = player.customer() {
                 let room = customer.journey().room;
                 let is_current = player.view().map(|(_, digest)| digest)
-                    == env.rooms.audit().world(room).map(World::digest);
+                    == env.rooms.audit().world(room).map(shared_digest);
                 return (customer.is_waiting() || !is_current).then(|| {
                     format!("player {number} in room {room} is waiting or behind: {customer:?}")
                 });

@@ -13,7 +13,7 @@ use synced_server_core::{Server, read_snapshot, recovery::RoomReport};
 use synced_testbed::{HostId, Random, SimulatedDisk};
 
 use crate::{
-    bank::{Journey, Receipt, customer::Customer},
+    bank::{Journey, Receipt, customer::Customer, wallet},
     checker::{Audit, Invariant, Violation},
     plan::{BankPlan, FaultPlan},
     report::{ABORTED, COMMITTED, PROPOSED, RunReport},
@@ -33,6 +33,7 @@ pub(super) struct Rooms {
 #[derive(Debug)]
 struct Room {
     code: RoomCode,
+    holds_wallets: bool,
     /// Known once a server has created the room.
     group: Option<GroupId>,
     /// The last index that the audit has.
@@ -58,7 +59,10 @@ impl Rooms {
             audit: Audit::new(plan.is_traced, faults.has_procedures()),
             ..Self::default()
         };
-        (0..plan.rooms).for_each(|_| rooms.create());
+        (0..plan.rooms).for_each(|_| rooms.create(None));
+        if plan.wallets > 0.0 {
+            (0..wallet::DATA_ROOMS).for_each(|number| rooms.create(Some(number)));
+        }
         rooms
     }
 
@@ -98,17 +102,27 @@ impl Rooms {
             .rooms
             .iter()
             .filter(|room| !room.is_closing || room.request.is_some());
-        used.map(|room| room.code)
+        // A data room that a player's request creates would have a code that the audit lacks.
+        let is_ready = self
+            .rooms
+            .iter()
+            .all(|room| !room.holds_wallets || room.committed > LogIndex::ZERO);
+        used.filter(move |room| is_ready && !room.holds_wallets)
+            .map(|room| room.code)
             .filter(|code| self.audit.is_endowed(*code))
     }
 
     /// Returns the room in which the players of a slot start. Rooms without accounts come first.
     pub(super) fn first_room(&self, slot: u16) -> Option<RoomCode> {
         let replacement = self.rooms.iter().skip(self.plan.rooms.into()).find(|room| {
-            !room.is_closing && room.group.is_some() && !self.audit.is_endowed(room.code)
+            !room.is_closing
+                && !room.holds_wallets
+                && room.group.is_some()
+                && !self.audit.is_endowed(room.code)
         });
         let room = replacement.or_else(|| {
             self.open()
+                .filter(|room| !room.holds_wallets)
                 .nth(usize::from(slot % u16::from(self.plan.rooms)))
         });
         room.map(|room| room.code)
@@ -141,20 +155,22 @@ impl Rooms {
         members.map(|voter| HostId(voter.server().0)).collect()
     }
 
-    fn create(&mut self) {
+    fn create(&mut self, data_room: Option<u16>) {
         let number = self.rooms.len() as u32 + 1;
-        let code = RoomCode::from(number);
+        let code = data_room.map_or(RoomCode::from(number), wallet::room_code);
         let request = CreateRoom {
             key: format!("{number:032x}"),
             settings: Box::new(NewRoom {
                 code: Some(code.to_string()),
                 persistent: Some(true),
+                data_room,
                 replicas: Some(self.plan.replicas),
                 ..NewRoom::default()
             }),
         };
         self.rooms.push(Room {
             code,
+            holds_wallets: data_room.is_some(),
             group: None,
             committed: LogIndex::ZERO,
             members: Members::default(),
@@ -178,14 +194,18 @@ impl Rooms {
 
     /// Closes a room, and creates another in its place.
     pub(super) fn close_room(&mut self, code: RoomCode) {
-        if let Some(room) = self.rooms.iter_mut().find(|room| room.code == code) {
+        if let Some(room) = self
+            .rooms
+            .iter_mut()
+            .find(|room| room.code == code && !room.holds_wallets)
+        {
             let request = CloseRoom {
                 room: code.into(),
                 force: false,
             };
             room.request = Some(request.into());
             room.is_closing = true;
-            self.create();
+            self.create(None);
         }
     }
 
@@ -310,7 +330,14 @@ impl Rooms {
                 .observe(now, journey, group.unwrap_or_default(), &receipt)
                 .map_err(locate)?;
             match receipt {
-                Receipt::Ordered(..) => {
+                Receipt::Ordered(_, legs) => {
+                    if legs.iter().any(|leg| {
+                        self.rooms
+                            .iter()
+                            .any(|it| it.holds_wallets && it.code == leg.room)
+                    }) {
+                        report.count("orders with a wallet");
+                    }
                     self.ordered += 1;
                     report.count(PROPOSED);
                 }

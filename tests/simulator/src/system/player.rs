@@ -24,7 +24,7 @@ use super::{
     workload::{LIVE, propose},
 };
 use crate::{
-    bank::customer::Customer,
+    bank::{customer::Customer, wallet::shared_digest},
     bug::InjectedBug,
     levels::Visitor,
     views::{Witness, workload::Turn},
@@ -151,7 +151,7 @@ impl Player {
     /// Returns the log index and the digest of the player's world, if the player has one.
     pub fn view(&self) -> Option<(LogIndex, u64)> {
         let world = self.session.world()?;
-        Some((world.log_index(), world.digest()))
+        Some((world.log_index(), shared_digest(world)))
     }
 
     /// Returns the player's estimate of session time at local time `now`.

@@ -27,6 +27,8 @@ fn the_bank_stays_intact_under_each_kind_of_fault() {
         ("bank-single", "power failures"),
         ("bank-moves", "room closures"),
         ("bank-restarts", "restarts of all servers"),
+        ("bank-wallets", "orders with a wallet"),
+        ("bank-wallets-operator", "cluster recoveries"),
     ] {
         let mut missing = vec![fault, COMMITTED, "room changes"];
         let has_all_happened = (1..=20).any(|seed| {

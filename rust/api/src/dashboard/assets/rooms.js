@@ -29,7 +29,9 @@ export function roomsPage() {
   });
   const update = (current) => {
     cluster = current;
-    table.update(cluster.rooms.filter((room) => `${room.code} ${room.name}`.toLowerCase().includes(filter)));
+    // A game has up to 1,024 rooms with players' data. The healthy ones appear only in a search.
+    const listed = cluster.rooms.filter((room) => filter || room.data_room === undefined || room.health !== "healthy");
+    table.update(listed.filter((room) => `${room.code} ${room.name}`.toLowerCase().includes(filter)));
   };
   const search = searchBox("Filter by code or name", (text) => {
     filter = text;

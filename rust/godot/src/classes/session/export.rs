@@ -5,7 +5,7 @@ use synced_protocol::control::PROTOCOL_VERSION;
 
 use super::SyncedSession;
 use crate::{
-    classes::{context, xr_tools::SyncedXrTools},
+    classes::{context, player_data::SyncedPlayerData, xr_tools::SyncedXrTools},
     engine::level_list,
     scene::scene_export,
 };
@@ -42,7 +42,17 @@ impl SyncedSession {
                 tools.bind_mut().add_spawner();
             }
         }
-        let described = serde_json::to_string(&scene_export::describe(&context::session(), &root));
+        let mut entry = scene_export::describe(&context::session(), &root);
+        let data = root
+            .find_children_ex("*")
+            .type_("SyncedPlayerData")
+            .owned(false)
+            .done();
+        entry.player_data.extend(
+            data.iter_shared()
+                .filter_map(|node| SyncedPlayerData::rules(&node.cast())),
+        );
+        let described = serde_json::to_string(&entry);
         GString::from(&described.unwrap_or_default())
     }
 }

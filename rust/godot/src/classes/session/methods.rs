@@ -14,7 +14,7 @@ use crate::{
     receive::lifecycle::{self, Remains},
     scene::{
         binding::{self, BindingTime},
-        ending,
+        ending, player_data,
     },
     send::written,
     session::{
@@ -24,7 +24,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::{ChangeStage, SessionState},
+    state::{ChangeStage, SessionState, Urgency},
     tracker,
 };
 
@@ -234,6 +234,7 @@ impl SyncedSession {
     pub(in crate::classes) fn leave(_this: Gd<Self>) {
         let session = context::session();
         session.with(|state| state.authored.abandon());
+        player_data::send(&session, Urgency::Now);
         if session.with(|state| state.connection.is_implicit()) {
             return session.with(Remains::of).clear(&session);
         }

@@ -72,6 +72,8 @@ pub(crate) enum OptimisticChange {
     Attachment(NodeId),
     /// Releases the ownership that an attachment has needed.
     Return(NodeId),
+    /// Opens a section of this player's data, or sends its assignments.
+    PlayerData,
 }
 
 /// What a script has asked of another room, for messages.
@@ -114,6 +116,7 @@ impl OptimisticChange {
                 | Self::Locate
                 | Self::Attachment(_)
                 | Self::Return(_)
+                | Self::PlayerData
         );
         is_automatic && !is_reset
     }
@@ -144,6 +147,7 @@ impl OptimisticChange {
             // No node has this id, so none counts as pending while locations are reported.
             Self::CatchUp
             | Self::Contacts
+            | Self::PlayerData
             | Self::Whereabouts
             | Self::Kick
             | Self::Locate
@@ -213,9 +217,13 @@ impl PendingProposals {
         changes
     }
 
-    /// Records that a transaction between rooms is certain to commit. Returns whether that is news.
+    /// Records that a transaction between rooms is certain to commit. Returns whether that is news
+    /// for a script.
     pub(crate) fn decide(&mut self, seq: ClientSeq) -> bool {
-        self.decided.replace(seq) != Some(seq)
+        let is_automatic = |(it, changes): &(_, Vec<_>)| {
+            *it == seq && changes[..] == [OptimisticChange::PlayerData]
+        };
+        self.decided.replace(seq) != Some(seq) && !self.queue.iter().any(is_automatic)
     }
 
     /// Whether a pending proposal changes the node.

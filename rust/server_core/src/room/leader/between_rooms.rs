@@ -26,6 +26,7 @@ use crate::{
         context::{LeaderContext, append, append_record},
         io::network_of,
         log::receipts::EditReceipt,
+        player_data::mirror,
         rules::Trigger,
         tally::reserve_part,
         transactions::{
@@ -103,6 +104,8 @@ impl LeaderState {
             MessageBody::Stored(copy) => self.coordinator.on_stored(id, from, copy, context),
             MessageBody::Resolved => self.coordinator.on_participant_resolved(id, from),
             MessageBody::Inquire => self.coordinator.on_inquiry(id, from, context),
+            MessageBody::Watch(section) => self.watchers.add((from, reply_to), *section, context),
+            MessageBody::Section(values) => self.mirrors.on_values(*values, context),
             MessageBody::Appended(_) => {}
         }
         self.continue_transactions(context);
@@ -186,7 +189,7 @@ impl LeaderState {
         }
     }
 
-    fn schedule_review(&mut self, context: &LeaderContext<'_, '_>) {
+    pub(super) fn schedule_review(&mut self, context: &LeaderContext<'_, '_>) {
         if !(self.coordinator.is_idle()
             && self.waiting.is_empty()
             && context.latest().intents().is_idle())
@@ -282,7 +285,8 @@ impl LeaderState {
         trigger: Trigger,
         context: &mut LeaderContext<'_, '_>,
     ) {
-        if let Err(blocker) = react(author, transaction, trigger, context) {
+        let reactions = reactions(author, transaction, trigger, context);
+        if let Err(blocker) = self.append_for_rules(reactions, context) {
             self.wait(
                 Waiter {
                     request: Request::Reaction(author.clone(), transaction.clone(), trigger),
@@ -415,14 +419,14 @@ impl LeaderState {
             // An edit must not take effect long after the operator has given up.
             Request::Edit(..) => Ok(()),
             Request::Reaction(author, transaction, trigger) => {
-                react(author, transaction, *trigger, context)
+                self.append_for_rules(reactions(author, transaction, *trigger, context), context)
             }
             Request::Tick => {
                 let session_time = context.session_time();
                 let actions = context
                     .rules
                     .tick(context.log.latest_world(context.world), session_time);
-                append_unless_locked(actions, ClientSeq::default(), context)
+                self.append_for_rules(actions, context)
             }
         };
         let work = price::effort(effort, context.latest().effort());
@@ -443,6 +447,33 @@ impl LeaderState {
             blocker,
             until,
         })
+    }
+
+    /// Appends the changes that the game's rules have just computed, or none of them.
+    fn append_for_rules(
+        &mut self,
+        changes: Vec<Transaction>,
+        context: &mut LeaderContext<'_, '_>,
+    ) -> Result<(), Option<Blocker>> {
+        if !changes.iter().any(Transaction::is_between_rooms) {
+            return append_unless_locked(changes, ClientSeq::default(), context);
+        }
+        // The locks of one mod's intent would reject the changes of the next.
+        let steps = changes
+            .into_iter()
+            .flat_map(|change| change.steps)
+            .collect();
+        let transaction = Transaction {
+            guards: Vec::new(),
+            steps,
+        };
+        if !context.log.speculate(context.world, context.io) {
+            return Err(None);
+        }
+        match blocker(PlayerId::SERVER, &transaction, context) {
+            None => self.begin_for_rules(transaction, context),
+            blocker => Err(blocker),
+        }
     }
 
     fn attempt_proposal(
@@ -591,24 +622,26 @@ fn blocker(
         .blocker(session_time, player, transaction)
 }
 
-fn react(
+fn reactions(
     author: &Rights,
     transaction: &Transaction,
     trigger: Trigger,
     context: &mut LeaderContext<'_, '_>,
-) -> Result<(), Option<Blocker>> {
+) -> Vec<Transaction> {
+    if mirror::is_opening(transaction) {
+        return Vec::new();
+    }
     let now = context.io.now;
     let mut react = |world: &World| {
         context
             .rules
             .react(now, world, author.player, transaction, trigger)
     };
-    let reactions = match context.log.speculative_world() {
+    match context.log.speculative_world() {
         Some(world) if author.player == PlayerId::VISITOR => world.with_visitor(author, react),
         Some(world) => react(world),
         None => react(context.world),
-    };
-    append_unless_locked(reactions, ClientSeq::default(), context)
+    }
 }
 
 fn append_edit(

@@ -5,6 +5,7 @@ mod between_rooms;
 mod game_server;
 mod host_role;
 mod levels;
+mod player_data;
 mod registry;
 mod seat;
 mod touches;
@@ -39,6 +40,7 @@ use super::{
     context::{LeaderContext, append, commit_final_values},
     io::{RoomIo, network_of},
     kicks,
+    player_data::{mirror, refresh::MirrorRefresh, watchers::Watchers},
     tally::reserve_growth,
     transactions::coordinator::Coordinator,
 };
@@ -66,6 +68,8 @@ pub(super) struct LeaderState {
     grace_timers: Timers<PlayerId>,
     local_replies: VecDeque<LeaderReply>,
     coordinator: Coordinator,
+    mirrors: MirrorRefresh,
+    watchers: Watchers,
     waiting: WaitList,
     /// The transactions that must not wait for a lock, the latest first.
     yielding: VecDeque<TransactionId>,
@@ -96,6 +100,8 @@ impl LeaderState {
             grace_timers,
             local_replies: VecDeque::new(),
             coordinator: Coordinator::new(world.intents()),
+            mirrors: MirrorRefresh::new(world, now),
+            watchers: Watchers::default(),
             waiting: WaitList::default(),
             yielding: VecDeque::new(),
             review_at: (!world.intents().is_idle() || world.intents().has_locks()).then_some(now),
@@ -109,6 +115,7 @@ impl LeaderState {
             self.host_role.deadline(),
             self.authorities.deadline(),
             self.seat.deadline(),
+            self.mirrors.deadline(),
             self.review_at,
         ])
     }
@@ -179,6 +186,7 @@ impl LeaderState {
     /// host who is absent.
     pub(super) fn run_timers(&mut self, context: &mut LeaderContext<'_, '_>) {
         self.review_transactions(context);
+        self.mirrors.run_timers(context);
         while let Some(player) = self.grace_timers.pop_due(context.io.now) {
             if self.registry.is_overdue(player, context.io.now) {
                 self.remove(player, context);
@@ -327,6 +335,9 @@ impl LeaderState {
             hosts = client.hosts,
             "player joined"
         );
+        if let Some(identity) = client.identity {
+            self.mirrors.preload(identity, client.network, context.io);
+        }
         self.sequences.insert(player, ProposalSequence::default());
         self.host_role.on_joined(player, client.hosts);
         let change = Change::PlayerJoined {
@@ -438,6 +449,9 @@ impl LeaderState {
         mut transaction: Transaction,
         context: &mut LeaderContext<'_, '_>,
     ) {
+        if mirror::is_opening(&transaction) {
+            return self.open_mirror(from, player, seq, &transaction, context);
+        }
         // A write must not pass for that of another property because its node is not committed yet.
         if context.rules.has_balances() {
             context.log.speculate(context.world, context.io);

@@ -61,10 +61,12 @@ impl Request {
             | Self::Server(transaction)
             | Self::Reaction(_, transaction, _) => transaction.memory_bytes(),
             Self::Vote(VoteRequest { part, .. }) => {
+                let values = part.sections.iter().flat_map(|it| &it.values).flatten();
                 let nodes = part.scenes.iter().flat_map(|scene| &scene.nodes);
                 nodes
                     .map(|node| node.spawn.memory_bytes())
                     .chain(part.operations.iter().map(Operation::memory_bytes))
+                    .chain(values.map(|value| value.memory_bytes()))
                     .sum()
             }
             Self::Edit(..) | Self::Join(..) | Self::Departure(_) | Self::Tick => 0,

@@ -109,7 +109,7 @@ fn look_up<'a>(name: &str, io: &RoomIo<'a>) -> Result<&'a RoomRecord, RoomFault>
     let (state, code) = (io.directory.state(), name.parse().ok());
     // A code is never taken for a name, or anyone could take the place of a room that has closed.
     let found = match code {
-        Some(code) => state.by_code(code),
+        Some(code) => state.joinable(code),
         None if name == "default" => state.room(GroupId::DEFAULT_ROOM),
         None => state.by_name(name, &io.game().name),
     };

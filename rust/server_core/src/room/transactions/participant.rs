@@ -24,6 +24,7 @@ use crate::{
     room::{
         context::{LeaderContext, append_record},
         log::AppendError,
+        player_data::record,
         tally::reserve_part,
     },
 };
@@ -56,6 +57,48 @@ pub(in crate::room) fn prepare(
     if context.latest().intents().get(request.id).is_some() {
         return Ok(());
     }
+    // The records of players belong to all versions of a game, and the home has run the rules.
+    if !context.io.holds_player_data() {
+        admit_visitor(request, has_slot, context)?;
+    }
+    let (ledger, network) = (context.io.gateway.ledger(), request.part.rights.network);
+    ledger
+        .check_work(context.io.now, network)
+        .map_err(Rejection::Exhausted)?;
+    let paths = request.part.operations.iter().map(|it| &it.path);
+    let parents = request.part.scenes.iter().map(|it| &it.parent);
+    ledger.charge(
+        context.io.now,
+        network,
+        price::room_part(paths.chain(parents)),
+    );
+    let intent = intent_for(request, contested, context)?;
+    reserve_part(&intent.part, context)?;
+    if context.io.holds_player_data() {
+        // A write of a few bytes copies the whole record.
+        let work = price::proposal(intent.part.transaction.memory_bytes() / 8);
+        context
+            .io
+            .gateway
+            .ledger()
+            .charge(context.io.now, network, work);
+    }
+    let index = context
+        .log
+        .append_intent(intent, context.world, context.io)
+        .map_err(|error| match error {
+            AppendError::Busy => Obstacle::Wait(None),
+            AppendError::TooLarge => Obstacle::Refused(Rejection::TooLarge(Limit::MutationBytes)),
+        })?;
+    ask_voters_to_report(request, index, context);
+    Ok(())
+}
+
+fn admit_visitor(
+    request: &VoteRequest,
+    has_slot: bool,
+    context: &LeaderContext<'_, '_>,
+) -> Result<(), Obstacle<Rejection>> {
     if request.part.game != context.io.game().id() {
         // The home's server may have learned of this room's new version before this one.
         return Err(Obstacle::Wait(None));
@@ -78,27 +121,6 @@ pub(in crate::room) fn prepare(
     if !has_slot {
         return Err(Rejection::Room(RoomFault::Full).into());
     }
-    let (ledger, network) = (context.io.gateway.ledger(), request.part.rights.network);
-    ledger
-        .check_work(context.io.now, network)
-        .map_err(Rejection::Exhausted)?;
-    let paths = request.part.operations.iter().map(|it| &it.path);
-    let parents = request.part.scenes.iter().map(|it| &it.parent);
-    ledger.charge(
-        context.io.now,
-        network,
-        price::room_part(paths.chain(parents)),
-    );
-    let intent = intent_for(request, contested, context)?;
-    reserve_part(&intent.part, context)?;
-    let index = context
-        .log
-        .append_intent(intent, context.world, context.io)
-        .map_err(|error| match error {
-            AppendError::Busy => Obstacle::Wait(None),
-            AppendError::TooLarge => Obstacle::Refused(Rejection::TooLarge(Limit::MutationBytes)),
-        })?;
-    ask_voters_to_report(request, index, context);
     Ok(())
 }
 
@@ -111,6 +133,7 @@ fn intent_for(
         rights,
         operations,
         scenes,
+        sections,
         ..
     } = &*request.part;
     let (now, session_time) = (context.io.now, context.session_time());
@@ -121,6 +144,7 @@ fn intent_for(
     let mut transaction = Transaction::default();
     let is_exported = |node| context.rules.is_exported(node);
     let arrivals = add_operations(world, operations, is_exported, &mut transaction)
+        .and_then(|()| record::add_writes(world, sections, &mut transaction))
         .and_then(|()| import_scenes(world, scenes, is_exported, &mut transaction));
     if let Some(blocker) = world.blocker_of_intent(session_time, rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));
@@ -136,7 +160,7 @@ fn intent_for(
     {
         return Err(Rejection::Room(RoomFault::CannotSpawn(index)).into());
     }
-    if !transaction.steps.is_empty() {
+    if !transaction.steps.is_empty() && sections.is_empty() {
         world.with_visitor(rights, |world| {
             context.rules.admit(
                 now,

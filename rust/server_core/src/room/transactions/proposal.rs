@@ -2,17 +2,20 @@
 
 use synced_protocol::{
     id::{ClientSeq, GroupId, NodeId, PlayerId},
-    intent::{
-        Abort, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole, TransactionId,
-    },
+    intent::{Abort, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole},
     limits::{MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_ROOMS},
+    message::NetworkHash,
     mutation::{Limit, Mutation, Rejection, Transaction},
     room_part::{RoomFault, RoomPart},
+    short_text::Role,
 };
-use synced_world::{Blocker, World, add_operations, export_scenes, resolve_additions};
+use synced_world::{Blocker, Player, World, add_operations, export_scenes, resolve_additions};
 
 use super::{Contested, Obstacle, access};
-use crate::{gateway::ledger::price, room::context::LeaderContext};
+use crate::{
+    gateway::ledger::price,
+    room::{context::LeaderContext, io::RoomIo, player_data::writes},
+};
 
 /// A part with the room that it names.
 #[derive(Debug, Clone, Copy)]
@@ -55,27 +58,7 @@ pub(in crate::room) fn intent_for(
         .map_err(at_home)?;
     let (mut transaction, parts) = split(proposal).map_err(at_home)?;
 
-    let operations = parts.iter().flat_map(|part| &part.operations);
-    let work = price::room_part(operations.map(|it| &it.path));
-    context
-        .io
-        .gateway
-        .ledger()
-        .charge(context.io.now, rights.network, work);
-    let grant = access::verify(&parts[0].token, &known, context.io)
-        .map_err(|obstacle| in_part(0, obstacle))?;
-    let mut addressed: Vec<Addressed<'_>> = Vec::with_capacity(parts.len());
-    for (index, part) in (0..).zip(parts) {
-        let room = access::find_room(part, &known, &grant, context.io)
-            .map_err(|obstacle| in_part(index, obstacle))?;
-        let is_moving = part.is_destination || !part.transfers.is_empty();
-        if addressed.iter().any(|other| other.room == room)
-            || room == context.io.cluster.id() && is_moving
-        {
-            return Err(in_part(index, RoomFault::SameRoom.into()));
-        }
-        addressed.push(Addressed { index, room, part });
-    }
+    let (mut addressed, roles) = address(&parts, &known, rights.network, context.io)?;
     let own = addressed
         .extract_if(.., |it| it.room == context.io.cluster.id())
         .next();
@@ -88,7 +71,9 @@ pub(in crate::room) fn intent_for(
         .log
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
-    let resolved = resolve_additions(world, player, &mut transaction).map_err(at_home);
+    let resolved = writes::check_request(world, player, &mut transaction)
+        .and_then(|()| resolve_additions(world, player, &mut transaction))
+        .map_err(at_home);
     let evaluated = own.map_or(Ok(()), |own| {
         add_operations(
             world,
@@ -126,7 +111,7 @@ pub(in crate::room) fn intent_for(
         player: PlayerId::VISITOR,
         acts_as_server: false,
         network: known.network(),
-        roles: grant.roles,
+        roles,
     };
     let mut parts = Vec::with_capacity(addressed.len());
     for Addressed { index, room, part } in addressed {
@@ -140,8 +125,10 @@ pub(in crate::room) fn intent_for(
             is_destination: part.is_destination,
             operations: part.operations.clone(),
             scenes,
+            sections: Vec::new(),
         });
     }
+    parts.extend(writes::parts_for(world, &transaction, context.io).map_err(at_home)?);
     let exported = parts
         .iter()
         .flat_map(|part| &part.scenes)
@@ -154,13 +141,9 @@ pub(in crate::room) fn intent_for(
     {
         return Err(at_home(Rejection::TooLarge(Limit::MutationBytes)).into());
     }
-    let cluster = &mut *context.io.cluster;
+
     Ok(Intent {
-        id: TransactionId {
-            started: cluster.stamp(now),
-            home: cluster.id(),
-            term: cluster.membership().term(),
-        },
+        id: context.io.begin_transaction(),
         part: LocalPart {
             rights,
             transaction,
@@ -169,7 +152,36 @@ pub(in crate::room) fn intent_for(
     })
 }
 
-/// Separates the home's guards and steps from the parts, of which there is at least one.
+/// Finds the room of each part, and returns the roles that the player has as a visitor.
+fn address<'a>(
+    parts: &[&'a RoomPart],
+    player: &Player,
+    network: NetworkHash,
+    io: &mut RoomIo<'_>,
+) -> Result<(Vec<Addressed<'a>>, Vec<Role>), Obstacle<Abort>> {
+    let Some(first) = parts.first() else {
+        return Ok(Default::default());
+    };
+    let operations = parts.iter().flat_map(|part| &part.operations);
+    let work = price::room_part(operations.map(|it| &it.path));
+    io.gateway.ledger().charge(io.now, network, work);
+    let grant =
+        access::verify(&first.token, player, io).map_err(|obstacle| in_part(0, obstacle))?;
+    let mut addressed: Vec<Addressed<'_>> = Vec::with_capacity(parts.len());
+    for (index, &part) in (0..).zip(parts) {
+        let room = access::find_room(part, player, &grant, io)
+            .map_err(|obstacle| in_part(index, obstacle))?;
+        let is_moving = part.is_destination || !part.transfers.is_empty();
+        if addressed.iter().any(|other| other.room == room) || room == io.cluster.id() && is_moving
+        {
+            return Err(in_part(index, RoomFault::SameRoom.into()));
+        }
+        addressed.push(Addressed { index, room, part });
+    }
+    Ok((addressed, grant.roles))
+}
+
+/// Separates the home's guards and steps from the parts.
 fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Rejection> {
     let (mut steps, mut parts) = (Vec::new(), Vec::new());
     for step in &proposal.steps {
@@ -190,7 +202,7 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             step => steps.push(step.clone()),
         }
     }
-    if !(1..=MAX_TRANSACTION_ROOMS).contains(&parts.len()) {
+    if parts.len() > MAX_TRANSACTION_ROOMS {
         return Err(Rejection::Room(RoomFault::TooManyRooms));
     }
     Ok((

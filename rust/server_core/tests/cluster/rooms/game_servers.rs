@@ -23,7 +23,7 @@ use crate::{
 
 const SOON: Micros = Micros::from_millis(300);
 
-fn cluster_with(mode: GameServerMode) -> Net {
+pub(super) fn cluster_with(mode: GameServerMode) -> Net {
     cluster(3, |net| {
         net.config.game_servers = vec![(game(), mode)];
         net.config.host_rights = true;
@@ -66,7 +66,7 @@ fn missing(net: &mut Net) -> Vec<Ticket> {
 }
 
 /// Opens a room, and returns its first player, its game server and the ticket.
-fn open(net: &mut Net, options: RoomOptions) -> (usize, usize, Ticket) {
+pub(super) fn open(net: &mut Net, options: RoomOptions) -> (usize, usize, Ticket) {
     let ann = net.begin_with(in_room("ann", create(options)), net.leader());
     net.run(SECOND);
     assert_eq!(net.client(ann).home(), None);

@@ -7,6 +7,7 @@ mod health;
 mod joining;
 mod lifecycle;
 mod placement;
+mod player_data;
 mod recovery;
 mod releases;
 mod reports;

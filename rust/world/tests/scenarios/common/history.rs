@@ -93,6 +93,7 @@ fn fit_transaction(
         match guard {
             Guard::Exists { node }
             | Guard::OwnerIs { node, .. }
+            | Guard::ValueIs { node, .. }
             | Guard::VersionIs { node, .. } => {
                 pick(node, known);
             }
@@ -155,7 +156,9 @@ fn fit_spawn(spawn: &mut Spawn, player: PlayerId, counter: u32) {
     let anchor = spawn.parent.anchor;
     (spawn.node, spawn.owner) = match spawn.origin {
         Origin::Scene { .. } => (NodeId::spawned(player, counter), player),
-        Origin::Part => (NodeId::derived(anchor, &spawn.name), PlayerId::SERVER),
+        Origin::PlayerData | Origin::Part => {
+            (NodeId::derived(anchor, &spawn.name), PlayerId::SERVER)
+        }
         Origin::Authored => (NodeId::derived(NodeId::ROOT, &spawn.name), PlayerId::SERVER),
     };
 }

@@ -15,6 +15,7 @@ use synced_protocol::{
     intent::{Outcome, Record, RoomRole, TransactionId},
     message::{Change, LogEntry},
     mutation::Mutation,
+    player_data::record_id,
     replica,
     room::RoomCode,
     store::{EntryKind, RaftEntry},
@@ -26,7 +27,11 @@ pub use self::history::Recovered;
 use self::{history::History, room_log::RoomLog};
 use super::violation::{Invariant, Violation, ensure};
 use crate::{
-    bank::{Journey, Leg, OrderId, Receipt, customer::order_of, nodes::Holdings},
+    bank::{
+        Journey, Leg, OrderId, Receipt,
+        customer::order_of,
+        nodes::{Holdings, number},
+    },
     trace::TransactionLine,
 };
 
@@ -404,6 +409,23 @@ impl Audit {
         Ok(())
     }
 
+    /// Describes a player whose room shows other coins than its record has.
+    fn outdated_wallet(&self) -> Option<String> {
+        self.rooms.iter().find_map(|(room, log)| {
+            log.world().players().find_map(|(id, player)| {
+                let mirror = log.world().mirrors_of(id).next()?;
+                let record = record_id(&player.identity()?.to_string());
+                let stored = self
+                    .rooms
+                    .values()
+                    .find_map(|it| it.world().node(record))
+                    .map_or(0, number);
+                (!mirror.is_loaded_mirror() || number(mirror) != stored)
+                    .then(|| format!("{id} in room {room} does not see its {stored} coins"))
+            })
+        })
+    }
+
     /// Describes a transaction that has not finished everywhere, or returns `None` if all have.
     #[must_use]
     pub fn unfinished(&self) -> Option<String> {
@@ -420,7 +442,7 @@ impl Audit {
                     .map(|(id, _)| format!("room {room} has not forgotten {id}"))
             })
         });
-        in_room.or_else(|| {
+        in_room.or_else(|| self.outdated_wallet()).or_else(|| {
             self.orders.iter().find_map(|(id, order)| {
                 Some(format!(
                     "room {} has not run its part of order {id:x}",

@@ -6,7 +6,10 @@ use synced_protocol::{hlc::HlcTimestamp, id::LogIndex, message::LogEntry};
 use synced_world::World;
 
 use crate::{
-    bank::nodes::{Holdings, number},
+    bank::{
+        nodes::{Holdings, number},
+        wallet::shared_digest,
+    },
     checker::violation::{Invariant, Violation, ensure},
 };
 
@@ -57,7 +60,7 @@ impl RoomLog {
             index: world.log_index(),
             hlc,
             digest: world.replica_digest(),
-            view: world.digest(),
+            view: shared_digest(&world),
         });
         self.world = world;
     }
@@ -95,7 +98,7 @@ impl RoomLog {
         if self.states.len() == STATES_MAX {
             self.states.pop_front();
         }
-        let view = self.world.digest();
+        let view = shared_digest(&self.world);
         self.states.push_back(State {
             index,
             hlc,
@@ -108,10 +111,16 @@ impl RoomLog {
             return Ok(());
         }
         let found = Holdings::of(&self.world);
+        // A data room has no endowment, and begins with a leg.
+        let first = if change == Holdings::default() {
+            found
+        } else {
+            change
+        };
         let expected = self
             .holdings
             .replace(found)
-            .map_or(found, |holdings| holdings + change);
+            .map_or(first, |holdings| holdings + change);
         ensure!(
             found == expected,
             Conservation,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::PROTOCOL_VERSION,
-    mutation::{Lane, Policy},
+    mutation::{Access, Lane, Policy},
     value::Value,
 };
 
@@ -48,6 +48,9 @@ pub struct SceneEntry {
     pub nodes: Vec<NodeRules>,
     /// The scene's `SyncedSpawner`s.
     pub spawners: Vec<SpawnerRules>,
+    /// The scene's `SyncedPlayerData` nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub player_data: Vec<SectionRules>,
 }
 
 /// The rules of a `SyncedNode`. Paths are relative to the scene's root.
@@ -61,6 +64,18 @@ pub struct NodeRules {
     /// The node's permissions.
     pub policy: Policy,
     /// The replicated properties, indexed by [`PropertyId`](synced_protocol::id::PropertyId).
+    pub properties: Vec<PropertyRules>,
+}
+
+/// A section of a player's own data.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SectionRules {
+    /// The name under which the section is stored.
+    pub name: String,
+    /// Who may change the section.
+    pub write: Access,
+    /// The properties, with the values of a new player.
     pub properties: Vec<PropertyRules>,
 }
 
@@ -117,22 +132,46 @@ impl SceneRulesFile {
         file.balances
             .iter()
             .try_for_each(|it| file.check_balance(it))?;
+        file.check_sections()?;
         Ok(file)
+    }
+
+    /// Only one definition of a section can be enforced.
+    fn check_sections(&self) -> Result<(), String> {
+        let mut first = BTreeMap::new();
+        for (file, scene) in &self.scenes {
+            for section in &scene.player_data {
+                let (known, other) = *first.entry(&section.name).or_insert((section, file));
+                if known != section {
+                    return Err(format!(
+                        "the player data {:?} differs between {other} and {file}: rename one \
+                         section, and export the scene rules again",
+                        section.name
+                    ));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// A misspelled or live balance would silently protect nothing.
     fn check_balance(&self, path: &str) -> Result<(), String> {
         let mut is_used = false;
         for (file, scene) in &self.scenes {
-            for node in &scene.nodes {
-                for property in node.properties.iter().filter(|it| it.path == path) {
+            let nodes = scene.nodes.iter().map(|it| (&it.path, &it.properties));
+            let sections = scene
+                .player_data
+                .iter()
+                .map(|it| (&it.name, &it.properties));
+            for (name, properties) in nodes.chain(sections) {
+                for property in properties.iter().filter(|it| it.path == path) {
                     if property.lane != Lane::Confirmed
                         || !matches!(property.value, Some(Value::Int(0..)))
                     {
                         return Err(format!(
                             "the balance {path:?} of {} in {file} must be a confirmed integer that \
                              is not negative",
-                            node.path
+                            name
                         ));
                     }
                     is_used = true;
@@ -212,6 +251,7 @@ mod tests {
             spawn_path: "..".to_owned(),
         };
         let entry = SceneEntry {
+            player_data: Vec::new(),
             name: "Main".to_owned(),
             nodes: vec![node],
             spawners: vec![spawner],

@@ -21,13 +21,17 @@ use synced_protocol::{
     log_throttle::LogThrottle,
     mutation::{Limit, Mutation, Origin, ParentRef, Rejection, Spawn, Transaction},
     time::Micros,
+    value::Value,
 };
 use synced_world::World;
 
 use self::correction::{Corrector, default_policy};
 pub(super) use self::{balances::Balances, update::log_proposed};
 pub use self::{
-    file::{NodeRules, OpenedScene, PropertyRules, SceneEntry, SceneRulesFile, SpawnerRules},
+    file::{
+        NodeRules, OpenedScene, PropertyRules, SceneEntry, SceneRulesFile, SectionRules,
+        SpawnerRules,
+    },
     spawners::{SpawnerPolicies, SpawnerPolicy},
     update::WorldUpdate,
 };
@@ -45,6 +49,8 @@ pub struct SceneRules {
     spawners: Arc<HashMap<NodeId, Vec<SpawnableScene>>>,
     /// The spawners of opened scenes, by path relative to `/root`.
     opened_spawners: Arc<HashMap<String, OpenedSpawner>>,
+    /// The sections of a player's data.
+    sections: Arc<[SectionRules]>,
     spawner_policies: SpawnerPolicies,
     balances: Balances,
     corrected: LogThrottle,
@@ -59,6 +65,7 @@ impl Clone for SceneRules {
             declared: Arc::clone(&self.declared),
             spawners: Arc::clone(&self.spawners),
             opened_spawners: Arc::clone(&self.opened_spawners),
+            sections: Arc::clone(&self.sections),
             spawner_policies: self.spawner_policies.clone(),
             balances: self.balances.clone(),
             ..Self::default()
@@ -106,6 +113,11 @@ impl SceneRules {
             .collect();
         let mut rules = Self {
             balances: Balances::new(mem::take(&mut file.balances)),
+            sections: file
+                .scenes
+                .values_mut()
+                .flat_map(|it| mem::take(&mut it.player_data))
+                .collect(),
             ..Self::default()
         };
         for (name, scene) in &file.scenes {
@@ -272,6 +284,31 @@ impl SceneRules {
                 steps.split_off_mut(..length).unwrap_or_default(),
                 rules,
             )?;
+        }
+        Ok(())
+    }
+
+    /// Gives the mirror of a player's data the access of its scene. It also gets the scene's
+    /// values, unless those of the player's device count.
+    pub(crate) fn correct_mirror(
+        &self,
+        mirror: &mut Spawn,
+        keeps_values: bool,
+    ) -> Result<(), Rejection> {
+        let rules = self.sections.iter().find(|rules| {
+            let paths = rules.properties.iter().map(|it| &it.path);
+            rules.name == mirror.name && paths.eq(mirror.properties.iter().map(|it| &it.path))
+        });
+        let rules = rules.ok_or_else(|| {
+            Rejection::against_rules(
+                "the scene rules lack this player data: save it in a scene, and export them again",
+            )
+        })?;
+        mirror.policy.write = rules.write;
+        if !keeps_values {
+            for (property, rules) in mirror.properties.iter_mut().zip(&rules.properties) {
+                property.value = rules.value.clone().unwrap_or(Value::Nil);
+            }
         }
         Ok(())
     }

@@ -58,7 +58,7 @@ impl WorldUpdate {
                         }
                     }
                 }
-                Origin::Part => {}
+                Origin::Part | Origin::PlayerData => {}
             }
         }
         update

@@ -1,0 +1,396 @@
+//! One section of this player's data, across all sessions of a running game.
+
+use std::collections::VecDeque;
+
+use synced_protocol::{
+    id::{ClientSeq, PlayerId, PropertyId},
+    mutation::{Access, Guard, Mutation, Rejection, Spawn, Transaction},
+    player_data::{mirror_id, value_hash},
+    room_part::RoomFault,
+    time::Micros,
+    value::Value,
+};
+
+use super::mirrors::{Mirror, Mirrors};
+
+/// The least time between two writes. Each is a transaction between rooms, and a script may assign
+/// in every frame.
+const WRITE_INTERVAL: Micros = Micros::from_millis(100);
+/// The time after which a request is repeated that the servers could not handle.
+const RETRY_INTERVAL: Micros = Micros::from_secs(1);
+const CONFLICT: Rejection = Rejection::Room(RoomFault::Conflict);
+
+/// A section as the game defines it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SectionSpec {
+    /// A [valid](synced_protocol::player_data::is_section_name) name.
+    pub name: String,
+    /// Who may change the section.
+    pub write: Access,
+    /// The path of each property, with the value of a new player.
+    pub properties: Vec<(String, Value)>,
+}
+
+/// The game's connection, as far as it decides where the data is stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Link {
+    /// The game has no session. The device's values count.
+    Offline,
+    /// The game is connecting, reconnecting or changing rooms. The present values stay.
+    Pending,
+    /// The player is in a hosted game, to which it brings the device's values.
+    Hosted(PlayerId),
+    /// The player is in a room of a service, whose values count.
+    Service(PlayerId),
+}
+
+/// Something that the game must show. An index counts the properties of the [`SectionSpec`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Notice {
+    /// The property has another [value](Section::value) than the game has assigned.
+    Changed(usize),
+    /// All values are now those of the device, or those of the service.
+    Loaded,
+    /// An assignment to the property was undone.
+    Rejected(usize, Rejection),
+    /// An assignment was made to the device's value while those of the service were loading.
+    TooEarly(usize),
+    /// The room refuses the section for the rest of the session.
+    Refused(Rejection),
+}
+
+/// The state of the section's mirror in the present session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Closed,
+    Opening(ClientSeq),
+    Open,
+    Refused,
+}
+
+#[derive(Debug)]
+struct Slot {
+    /// The value that the game has.
+    value: Value,
+    /// The value that the mirror has once all writes in flight are confirmed.
+    base: Value,
+    on_device: Value,
+}
+
+/// The state machine of a section. An assignment is a compare-and-set, so it never overwrites a
+/// change that the game has not seen, such as a purchase on another device.
+#[derive(Debug)]
+pub struct Section {
+    spec: SectionSpec,
+    slots: Vec<Slot>,
+    link: Link,
+    stage: Stage,
+    /// Whether the values are a service's, which never reach the device's file.
+    is_of_service: bool,
+    is_unsaved: bool,
+    /// Each undecided write, with the index and the former base of its properties.
+    in_flight: VecDeque<(ClientSeq, Vec<(usize, Value)>)>,
+    send_at: Micros,
+    notices: VecDeque<Notice>,
+}
+
+impl Section {
+    /// Creates a section with its default values.
+    #[must_use]
+    pub fn new(spec: SectionSpec) -> Self {
+        let slot = |(_, value): &(_, Value)| Slot {
+            value: value.clone(),
+            base: value.clone(),
+            on_device: value.clone(),
+        };
+        Self {
+            slots: spec.properties.iter().map(slot).collect(),
+            spec,
+            link: Link::Offline,
+            stage: Stage::Closed,
+            is_of_service: false,
+            is_unsaved: false,
+            in_flight: VecDeque::new(),
+            send_at: Micros::ZERO,
+            notices: VecDeque::new(),
+        }
+    }
+
+    /// The definition with which the section was created.
+    #[must_use]
+    pub const fn spec(&self) -> &SectionSpec {
+        &self.spec
+    }
+
+    /// Returns the value that the game must have.
+    ///
+    /// # Panics
+    /// Panics if the section has no property at this index.
+    #[must_use]
+    pub fn value(&self, index: usize) -> &Value {
+        &self.slots[index].value
+    }
+
+    /// Whether the values are the ones that count in the present session.
+    #[must_use]
+    pub fn is_loaded(&self) -> bool {
+        !matches!(self.link, Link::Service(_)) || self.stage == Stage::Open
+    }
+
+    /// Whether the values of a service are still expected.
+    #[must_use]
+    pub fn is_loading(&self) -> bool {
+        !self.is_loaded() && self.stage != Stage::Refused
+    }
+
+    /// Returns the next thing that the game must show.
+    pub fn poll_notice(&mut self) -> Option<Notice> {
+        self.notices.pop_front()
+    }
+
+    /// Takes the values of the device's file, which `stored` returns by their path.
+    pub fn load_from_device(&mut self, stored: impl Fn(&str) -> Option<Value>) {
+        for (slot, (path, default)) in self.slots.iter_mut().zip(&self.spec.properties) {
+            slot.on_device = stored(path).unwrap_or_else(|| default.clone());
+        }
+        if !self.is_of_service {
+            self.return_to_device();
+        }
+    }
+
+    /// Returns the path and the value of each property, if the device's file is outdated.
+    pub fn take_unsaved(&mut self) -> Option<impl Iterator<Item = (&str, &Value)>> {
+        let paths = self.spec.properties.iter().map(|(path, _)| path.as_str());
+        std::mem::take(&mut self.is_unsaved)
+            .then(|| paths.zip(self.slots.iter().map(|it| &it.on_device)))
+    }
+
+    /// Records that a script has assigned a value.
+    ///
+    /// # Panics
+    /// Panics if the section has no property at this index.
+    pub fn assign(&mut self, index: usize, value: Value) {
+        if self.is_loading() && !self.is_of_service {
+            self.notices.push_back(Notice::TooEarly(index));
+        }
+        self.set(index, value);
+    }
+
+    /// Follows the connection and the confirmed values. The game calls this in each frame and after
+    /// each commit, once it has reported its [assignments](Self::assign).
+    pub fn follow(&mut self, link: Link, mirrors: &Mirrors) {
+        self.link = link;
+        if self.is_of_service && matches!(link, Link::Offline | Link::Hosted(_)) {
+            self.return_to_device();
+        }
+        let Some(player) = self.player().filter(|_| self.stage != Stage::Refused) else {
+            return;
+        };
+        let paths = self.spec.properties.iter().map(|(path, _)| path);
+        match mirrors.get(player, &self.spec.name) {
+            // The world was reset.
+            None if self.stage == Stage::Open => self.stage = Stage::Closed,
+            Some(mirror) if !mirror.properties().map(|it| &it.path).eq(paths) => {
+                self.refuse(Rejection::against_rules(
+                    "the room has this section with other properties",
+                ));
+            }
+            Some(mirror) if mirror.is_loaded() => self.follow_mirror(mirror),
+            _ => {}
+        }
+    }
+
+    fn follow_mirror(&mut self, mirror: &Mirror) {
+        let is_first = matches!(self.link, Link::Service(_)) && !self.is_of_service;
+        self.is_of_service |= is_first;
+        for (index, confirmed) in mirror.properties().map(|it| &it.value).enumerate() {
+            let Slot { value, base, .. } = &self.slots[index];
+            let mut sent = self.in_flight.iter().flat_map(|(_, written)| written);
+            if is_first || confirmed != base && !sent.any(|(written, _)| *written == index) {
+                let is_overtaken = !is_first && value != base && value != confirmed;
+                self.replace(index, confirmed.clone());
+                self.notices
+                    .extend(is_overtaken.then_some(Notice::Rejected(index, CONFLICT)));
+            }
+        }
+        if std::mem::replace(&mut self.stage, Stage::Open) != Stage::Open && self.is_of_service {
+            self.notices.push_back(Notice::Loaded);
+        }
+    }
+
+    /// Passes the next request to `propose`, if one is due at the local time `now`.
+    pub fn send_if_due(
+        &mut self,
+        now: Micros,
+        propose: impl FnOnce(Transaction) -> Option<ClientSeq>,
+    ) {
+        if self.send_at <= now && self.in_flight.is_empty() {
+            self.send(now, propose);
+        }
+    }
+
+    /// Passes the next request to `propose` at once, so that it precedes a transaction or the
+    /// player's departure.
+    pub fn send(&mut self, now: Micros, propose: impl FnOnce(Transaction) -> Option<ClientSeq>) {
+        match (self.player(), self.stage) {
+            (Some(player), Stage::Closed) => self.open(player, propose),
+            (Some(player), Stage::Opening(_) | Stage::Open) if self.is_loaded() => {
+                self.write(now, player, propose)
+            }
+            _ => {}
+        }
+    }
+
+    fn open(&mut self, player: PlayerId, propose: impl FnOnce(Transaction) -> Option<ClientSeq>) {
+        let mut properties = self.spec.properties.clone();
+        if matches!(self.link, Link::Hosted(_)) {
+            for ((_, value), slot) in properties.iter_mut().zip(&mut self.slots) {
+                value.clone_from(&slot.value);
+                slot.base.clone_from(&slot.value);
+            }
+        }
+        let spawn = Spawn::mirror(
+            player,
+            &self.spec.name,
+            self.spec.write,
+            properties.into_iter(),
+        );
+        if let Some(seq) = propose(Mutation::Spawn(spawn).into()) {
+            self.stage = Stage::Opening(seq);
+        }
+    }
+
+    fn write(
+        &mut self,
+        now: Micros,
+        player: PlayerId,
+        propose: impl FnOnce(Transaction) -> Option<ClientSeq>,
+    ) {
+        let node = mirror_id(player, &self.spec.name);
+        let changed = (0..)
+            .map(PropertyId)
+            .zip(&self.slots)
+            .filter(|(_, it)| it.value != it.base);
+        let (guards, properties): (Vec<_>, Vec<_>) = changed
+            .map(|(property, slot)| {
+                let hash = value_hash(&slot.base);
+                (
+                    Guard::ValueIs {
+                        node,
+                        property,
+                        hash,
+                    },
+                    (property, slot.value.clone()),
+                )
+            })
+            .unzip();
+        if !guards.is_empty()
+            && let Some(seq) = propose(Transaction {
+                guards,
+                steps: vec![Mutation::SetProperties { node, properties }],
+            })
+        {
+            let changed = self
+                .slots
+                .iter_mut()
+                .enumerate()
+                .filter(|(_, it)| it.value != it.base);
+            let former = changed
+                .map(|(index, it)| (index, std::mem::replace(&mut it.base, it.value.clone())));
+            self.in_flight.push_back((seq, former.collect()));
+            self.send_at = now + WRITE_INTERVAL;
+        }
+    }
+
+    /// Handles the answer to any proposal of the session.
+    pub fn on_answer(&mut self, now: Micros, seq: ClientSeq, answer: Result<(), Rejection>) {
+        let position = self.in_flight.iter().position(|(sent, _)| *sent == seq);
+        let write = position.and_then(|position| self.in_flight.remove(position));
+        let Err(reason) = answer else { return };
+        let is_opening = self.stage == Stage::Opening(seq);
+        let is_temporary = match reason {
+            Rejection::TooMany
+            | Rejection::Locked(_)
+            | Rejection::NodeMissing(_)
+            | Rejection::Room(RoomFault::Unavailable) => true,
+            Rejection::Exhausted(_) => is_opening,
+            _ => false,
+        };
+        if is_temporary && (is_opening || write.is_some()) {
+            self.send_at = now + RETRY_INTERVAL;
+        }
+        match reason {
+            _ if !is_opening => {}
+            // The player has returned, and its mirror is still loading.
+            Rejection::NodeExists(_) => {}
+            _ if is_temporary => self.stage = Stage::Closed,
+            _ => self.refuse(reason),
+        }
+        for (index, former) in write.into_iter().flat_map(|(_, written)| written) {
+            let mut later = self.in_flight.iter_mut().flat_map(|(_, written)| written);
+            if let Some((_, base)) = later.find(|(written, _)| *written == index) {
+                // That write expects this one's value, so it fails too.
+                *base = former;
+            } else if is_temporary || reason == CONFLICT {
+                // The write is repeated, unless the mirror turns out to have another value.
+                self.slots[index].base = former;
+            } else {
+                self.replace(index, former);
+                self.notices.push_back(Notice::Rejected(index, reason));
+            }
+        }
+    }
+
+    /// Forgets the session. The next room gets the unsent assignments, if their values are
+    /// unchanged there.
+    pub fn end_session(&mut self) {
+        (self.link, self.stage, self.send_at) = (Link::Pending, Stage::Closed, Micros::ZERO);
+        self.in_flight.clear();
+    }
+
+    const fn player(&self) -> Option<PlayerId> {
+        match self.link {
+            Link::Hosted(player) | Link::Service(player) => Some(player),
+            Link::Offline | Link::Pending => None,
+        }
+    }
+
+    fn refuse(&mut self, reason: Rejection) {
+        self.stage = Stage::Refused;
+        self.notices.push_back(Notice::Refused(reason));
+    }
+
+    fn return_to_device(&mut self) {
+        for index in 0..self.slots.len() {
+            let Slot {
+                value,
+                base,
+                on_device,
+            } = &self.slots[index];
+            let is_lost = self.is_of_service && value != base;
+            self.replace(index, on_device.clone());
+            let reason = Rejection::Room(RoomFault::Unavailable);
+            self.notices
+                .extend(is_lost.then_some(Notice::Rejected(index, reason)));
+        }
+        self.is_of_service = false;
+        self.notices.push_back(Notice::Loaded);
+    }
+
+    fn replace(&mut self, index: usize, value: Value) {
+        self.slots[index].base.clone_from(&value);
+        if self.slots[index].value != value {
+            self.set(index, value);
+            self.notices.push_back(Notice::Changed(index));
+        }
+    }
+
+    fn set(&mut self, index: usize, value: Value) {
+        let slot = &mut self.slots[index];
+        if !self.is_of_service && slot.on_device != value {
+            slot.on_device.clone_from(&value);
+            self.is_unsaved = true;
+        }
+        slot.value = value;
+    }
+}

@@ -1,0 +1,244 @@
+//! Keeps the properties of each `SyncedPlayerData` in step with its section. Everything here can
+//! run scripts.
+
+use std::rc::Rc;
+
+use godot::prelude::*;
+use synced_client::player_data::{Link, Notice};
+use synced_protocol::{mutation::Rejection, room_part::RoomFault, value::Value};
+use synced_transport::clock;
+
+use super::report;
+use crate::{
+    engine::{
+        directory::NodeDirectory,
+        variant::{self, Unsupported},
+    },
+    state::{DataBinding, OptimisticChange, SessionHandle, SessionState, Urgency},
+};
+
+/// Gives a node that has entered the tree the values of its section.
+pub(crate) fn bind(session: &SessionHandle, binding: DataBinding) {
+    take_assignments(session);
+    let count = session.with(|state| {
+        state
+            .player_data
+            .section(binding.section())
+            .spec()
+            .properties
+            .len()
+    });
+    (0..count).for_each(|index| show(session, &binding, index));
+    session.with(|state| state.player_data.bind(Rc::new(binding)));
+    follow(session);
+}
+
+/// Runs at the end of each frame.
+pub(crate) fn run(session: &SessionHandle) {
+    send(session, Urgency::IfDue);
+    for binding in session.with(|state| state.player_data.take_entered()) {
+        binding.emit("loaded", &[]);
+    }
+}
+
+/// Sends and saves what scripts have assigned.
+pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
+    if !session.with(|state| state.player_data.is_used()) {
+        return;
+    }
+    follow(session);
+    let faults = session.with(|state| {
+        let SessionState {
+            player_data,
+            connection,
+            proposals,
+            ..
+        } = state;
+        player_data.send(clock::now(), urgency, |transaction| {
+            let seq = connection.channel()?.propose(transaction);
+            proposals.push(seq, vec![OptimisticChange::PlayerData]);
+            Some(seq)
+        });
+        player_data.save(clock::now())
+    });
+    for (section, fault) in faults {
+        for_each_node(session, section, |it| {
+            report::error_once(session, it.node(), &fault)
+        });
+    }
+}
+
+/// Like [`follow`], if the room has sent anything since.
+pub(crate) fn follow_news(session: &SessionHandle) {
+    if session.with(|state| state.player_data.has_news()) {
+        follow(session);
+    }
+}
+
+/// Shows the values that count now, and then emits the signals.
+pub(crate) fn follow(session: &SessionHandle) {
+    take_assignments(session);
+    let notices = session.with(|state| {
+        let link = link(state);
+        state.player_data.follow(link)
+    });
+    for &(section, notice) in &notices {
+        if let Notice::Changed(index) = notice {
+            for_each_node(session, section, |binding| show(session, binding, index));
+        }
+    }
+    for (section, notice) in notices {
+        for_each_node(session, section, |binding| {
+            announce(session, binding, notice)
+        });
+    }
+    while let Some((player, section)) = session.with(|state| {
+        state
+            .connection
+            .is_joined()
+            .then(|| state.player_data.poll_loaded())?
+    }) {
+        for_each_node(session, section, |it| {
+            it.emit("player_loaded", vslice![i64::from(player.0)])
+        });
+    }
+}
+
+/// Converts a value that is to be stored.
+pub(crate) fn to_value(value: &Variant) -> Result<Value, String> {
+    variant::to_value(value, &NodeDirectory::default()).map_err(describe_fault)
+}
+
+fn describe_fault(fault: Unsupported) -> String {
+    match fault {
+        Unsupported::UnsyncedNode => "a node cannot be stored. Store its scene's path".to_owned(),
+        fault => fault.to_string(),
+    }
+}
+
+/// Explains a rejection that concerns a mirror, which has no path in the tree.
+pub(crate) fn explain(reason: Rejection) -> Option<String> {
+    Some(match reason {
+        Rejection::ServerOnly(node) if node.is_mirror() => "write_access of the player's data is \
+            Server: change it in a mod, a game server or a hosting game"
+            .to_owned(),
+        Rejection::NotOwner { node, .. } if node.is_mirror() => {
+            "write_access of the player's data \
+            is Owner: set it to Anyone or Server to let a game server change it"
+                .to_owned()
+        }
+        _ => {
+            let mut is_mirror = false;
+            let text = report::replace_ids(&reason.to_string(), |node| {
+                is_mirror = node.is_mirror();
+                "the player's data".to_owned()
+            });
+            is_mirror.then_some(text)?
+        }
+    })
+}
+
+fn link(state: &SessionState) -> Link {
+    let (connection, me) = (&state.connection, state.connection.me());
+
+    if connection.is_replaying() || connection.is_idle() && state.room_requests.change().is_none() {
+        Link::Offline
+    } else if !connection.is_up() || state.roster.is_game_server(me) {
+        Link::Pending
+    } else if state.roster.is_hosted() {
+        Link::Hosted(me)
+    } else {
+        Link::Service(me)
+    }
+}
+
+fn take_assignments(session: &SessionHandle) {
+    for binding in session.with(|state| state.player_data.bindings()).iter() {
+        for (index, value) in binding.take_changes() {
+            match variant::to_value(&value, &NodeDirectory::default()) {
+                Ok(value) => {
+                    session.with(|state| state.player_data.assign(binding.section(), index, value));
+                    for_each_node(session, binding.section(), |other| {
+                        if !std::ptr::eq(other, &**binding) {
+                            show(session, other, index);
+                            announce(session, other, Notice::Changed(index));
+                        }
+                    });
+                }
+                Err(fault) => {
+                    show(session, binding, index);
+                    reject(
+                        session,
+                        binding,
+                        index,
+                        fault.code(),
+                        &describe_fault(fault),
+                    );
+                }
+            }
+        }
+    }
+}
+
+fn for_each_node(session: &SessionHandle, section: usize, mut visit: impl FnMut(&DataBinding)) {
+    for binding in session.with(|state| state.player_data.bindings()).iter() {
+        if binding.section() == section && binding.node().is_instance_valid() {
+            visit(binding);
+        }
+    }
+}
+
+fn show(session: &SessionHandle, binding: &DataBinding, index: usize) {
+    let value = session.with(|state| {
+        variant::to_engine(
+            state.player_data.section(binding.section()).value(index),
+            &NodeDirectory::default(),
+        )
+    });
+    binding.show(index, &value);
+}
+
+fn path(session: &SessionHandle, binding: &DataBinding, index: usize) -> String {
+    session.with(|state| {
+        state
+            .player_data
+            .section(binding.section())
+            .spec()
+            .properties[index]
+            .0
+            .clone()
+    })
+}
+
+fn announce(session: &SessionHandle, binding: &DataBinding, notice: Notice) {
+    let describe = |reason| explain(reason).unwrap_or_else(|| Rejection::to_string(&reason));
+    match notice {
+        Notice::Changed(index) => binding.emit("changed", vslice![path(session, binding, index)]),
+        Notice::Loaded => binding.emit("loaded", &[]),
+        Notice::Rejected(index, reason @ Rejection::Room(RoomFault::Conflict)) => {
+            let advice = "a transaction, the server or another device has changed it first. \
+                Change counters with SyncedTransaction.add_to_player_data()";
+            reject(session, binding, index, reason.code(), advice);
+        }
+        Notice::Rejected(index, reason) => {
+            reject(session, binding, index, reason.code(), &describe(reason))
+        }
+        Notice::TooEarly(index) => {
+            let advice = "the server's values have not arrived yet. Wait for the signal loaded";
+            reject(session, binding, index, "not_loaded", advice);
+        }
+        Notice::Refused(reason) => {
+            let message = format!("the room refuses this data: {}", describe(reason));
+            report::error_once(session, binding.node(), &message);
+        }
+    }
+}
+
+fn reject(session: &SessionHandle, binding: &DataBinding, index: usize, code: &str, reason: &str) {
+    let (node, path) = (binding.node(), path(session, binding, index));
+    let message = format!("the assignment to \"{path}\" is not stored: {reason}");
+    if node.is_instance_valid() && node.get_signal_connection_list("write_rejected").is_empty() {
+        report::error_once(session, node, &message);
+    }
+    binding.emit("write_rejected", vslice![code, message]);
+}

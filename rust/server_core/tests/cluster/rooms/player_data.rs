@@ -1,0 +1,311 @@
+//! A player's own data: its way between rooms and devices, and who may touch it.
+
+use serde_json::{Value as Json, json};
+use synced_client::SessionConfig;
+use synced_protocol::{
+    control::PROTOCOL_VERSION,
+    id::{NodeId, PropertyId},
+    intent::Outcome,
+    message::{DeviceKey, Refusal},
+    mutation::{Access, Addition, Limit, Mutation, ParentRef, Rejection, Spawn, Transaction},
+    player_data::{MAX_SECTIONS, mirror_id},
+    room::{RoomCode, RoomOptions, RoomRefusal, RoomRequest},
+    room_part::{RoomFault, RoomPart},
+    time::Micros,
+    value::Value::{self, Int},
+    view::VisibilityChange,
+};
+use synced_server_core::{
+    GameServerMode,
+    scene_rules::{SceneRules, SceneRulesFile},
+};
+use synced_testbed::builders::give;
+
+use super::{SECOND, by_code, cluster, create, game_servers, in_room};
+use crate::{
+    game,
+    messages::set,
+    net::{DELAY, Net},
+};
+
+const COINS: PropertyId = PropertyId(0);
+const TOO_LARGE: Rejection = Rejection::TooLarge(Limit::PlayerData);
+
+fn add(node: NodeId, coins: i64) -> Mutation {
+    Mutation::Add(Addition {
+        node,
+        property: COINS,
+        amount: Int(coins),
+        sum_min: 0.0,
+        sum_max: f64::INFINITY,
+    })
+}
+
+fn new_room() -> RoomRequest {
+    create(RoomOptions::default())
+}
+
+impl Net {
+    fn enter_on(&mut self, device: u8, room: RoomRequest) -> usize {
+        let config = in_room(&format!("Player {}", self.clients().len()), room);
+        self.attempt(SessionConfig {
+            device: Some(DeviceKey([device; 16])),
+            ..config
+        })
+    }
+
+    #[track_caller]
+    fn decide(
+        &mut self,
+        player: usize,
+        transaction: impl Into<Transaction>,
+    ) -> Result<(), Rejection> {
+        let seq = self.propose(player, transaction);
+        let answer = |net: &Self| {
+            let received = net.received(player);
+            match (received.outcomes.get(&seq), received.rejected.get(&seq)) {
+                (Some((_, Outcome::Aborted(abort))), _) => Some(Err(abort.reason)),
+                (_, Some(reason)) => Some(Err(*reason)),
+                (outcome, _) => {
+                    (outcome.is_some() || received.confirmed.contains_key(&seq)).then_some(Ok(()))
+                }
+            }
+        };
+        self.run_until(Micros::from_secs(5), |net| answer(net).is_some());
+        answer(self).unwrap()
+    }
+
+    /// Opens a section in which a new player has 10 coins, and waits for its values.
+    #[track_caller]
+    fn open_section(
+        &mut self,
+        player: usize,
+        name: &str,
+        write: Access,
+    ) -> Result<NodeId, Rejection> {
+        let id = self.client(player).id();
+        let spawn = Spawn::mirror(id, name, write, [("coins".to_owned(), Int(10))].into_iter());
+        self.decide(player, Mutation::Spawn(spawn))?;
+        let node = mirror_id(id, name);
+        self.run_until(Micros::from_secs(5), |net| {
+            net.client(player)
+                .world()
+                .node(node)
+                .unwrap()
+                .is_loaded_mirror()
+        });
+        Ok(node)
+    }
+
+    fn with_wallet(&mut self, device: u8, room: RoomRequest) -> (usize, NodeId) {
+        let player = self.enter_on(device, room);
+        (
+            player,
+            self.open_section(player, "wallet", Access::Anyone).unwrap(),
+        )
+    }
+
+    fn wallet(&self, (player, node): (usize, NodeId)) -> &Value {
+        self.client(player).world().node(node).unwrap().properties()[0].value()
+    }
+
+    fn data_room(&mut self) -> RoomCode {
+        let page = self.operate(&json!({"do": "rooms"}));
+        let room = page["rooms"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|it| it.get("data_room").is_some());
+        room.unwrap()["code"].as_str().unwrap().parse().unwrap()
+    }
+}
+
+#[test]
+fn two_devices_cannot_spend_the_same_coins_and_see_each_others_changes() {
+    let mut net = cluster(3, |_| ());
+    let devices = [(); 2].map(|()| net.with_wallet(1, new_room()));
+    let sent = devices.map(|(player, node)| (player, net.propose(player, add(node, -7))));
+    net.run(Micros::from_millis(50));
+    let is_committed = sent.map(|(player, seq)| {
+        matches!(
+            net.received(player).outcomes[&seq].1,
+            Outcome::Committed { .. }
+        )
+    });
+    assert_ne!(is_committed[0], is_committed[1]);
+    assert_eq!(devices.map(|it| net.wallet(it)), [&Int(3); 2]);
+    for (player, node) in devices {
+        assert_eq!(net.decide(player, add(node, 1)), Ok(()));
+        net.run(Micros::from_millis(10));
+    }
+    assert_eq!(devices.map(|it| net.wallet(it)), [&Int(5); 2]);
+}
+
+#[test]
+fn the_data_of_an_absent_player_is_unloaded_and_costs_the_next_join_one_commit() {
+    let mut net = cluster(3, |net| net.config.rooms.expire_after = Some(SECOND));
+    let (friend, cup) = net.open_with_cup(RoomOptions::default());
+    let (ann, wallet) = net.with_wallet(1, new_room());
+    net.decide(ann, add(wallet, 5)).unwrap();
+    let room = net.data_room();
+    net.run(Micros::from_secs(12));
+    assert_eq!(net.holders(room).len(), 3);
+    net.leave(ann);
+    net.run(Micros::from_secs(12));
+    assert_eq!(net.holders(room), []);
+
+    // The election fits into the round trip of any player outside the data center.
+    net.network().config_mut().players.conditions.delay = Micros::from_millis(3);
+
+    let ann = net.enter_on(1, by_code(net.code(friend)));
+    let joined = net.now();
+    let wallet = net.open_section(ann, "wallet", Access::Anyone).unwrap();
+    let loading = net.now() - joined;
+    assert_eq!(net.wallet((ann, wallet)), &Int(15));
+    net.run(SECOND);
+    let proposed = net.now();
+    net.paint(friend, cup, 2);
+    let commit = net.now() - proposed;
+    // The only further delay is the question to the data room.
+    assert!(
+        loading <= commit + Micros(2 * DELAY.0),
+        "{loading:?}, and {commit:?} for a commit"
+    );
+}
+
+#[test]
+fn no_player_reaches_anothers_data_or_moves_its_own() {
+    let mut net = cluster(1, |net| net.config.host_rights = true);
+    let host = net.enter_on(2, new_room());
+    let (ann, node) = net.with_wallet(1, by_code(net.code(host)));
+    assert!(net.client(host).world().node(node).is_none());
+    let missing = Err(Rejection::NodeMissing(node));
+    for step in [add(node, -11), set(node, COINS, Int(0))] {
+        assert_eq!(net.decide(host, step), missing);
+    }
+    for step in [
+        give(node, net.client(host).id()),
+        Mutation::Despawn { node },
+        Mutation::SetVisibility {
+            node,
+            change: VisibilityChange::Public(true),
+        },
+        Mutation::Reparent {
+            node,
+            parent: ParentRef::at(NodeId::ROOT),
+        },
+    ] {
+        assert_eq!(
+            [host, ann].map(|it| net.decide(it, step.clone())),
+            [missing; 2]
+        );
+    }
+    let property = PropertyId(2);
+    assert_eq!(
+        net.decide(ann, set(node, property, Int(0))),
+        Err(Rejection::PropertyMissing { node, property })
+    );
+    let room = net.data_room();
+    assert_eq!(
+        net.refusal(in_room("Eve", by_code(room))),
+        Refusal::Room(RoomRefusal::UnknownCode)
+    );
+    let visit = RoomPart {
+        room: room.to_string(),
+        ..RoomPart::default()
+    };
+    assert_eq!(
+        net.decide(host, Mutation::InRoom(Box::new(visit))),
+        Err(Rejection::Room(RoomFault::Unknown))
+    );
+    let nobody = net.enter("Nobody", new_room());
+    assert_eq!(
+        net.open_section(nobody, "wallet", Access::Owner),
+        Err(Rejection::Room(RoomFault::NoIdentity))
+    );
+}
+
+#[test]
+fn all_sections_share_one_size_limit() {
+    let mut net = cluster(1, |_| ());
+    let ann = net.enter_on(1, new_room());
+    let sections: Vec<_> = (0..=MAX_SECTIONS)
+        .map(|it| net.open_section(ann, &it.to_string(), Access::Owner))
+        .collect();
+    assert_eq!(sections[MAX_SECTIONS], Err(TOO_LARGE));
+    let fill = |index: usize| {
+        set(
+            sections[index].unwrap(),
+            COINS,
+            Value::PackedByteArray(vec![7; 9_000]),
+        )
+    };
+    assert_eq!(
+        [0, 1].map(|it| net.decide(ann, fill(it))),
+        [Ok(()), Err(TOO_LARGE)]
+    );
+    assert_eq!(net.wallet((ann, sections[1].unwrap())), &Int(10));
+}
+
+#[test]
+fn scene_rules_reserve_a_section_for_the_game_server() {
+    let mut net = game_servers::cluster_with(GameServerMode::Supervised);
+    let coins = json!([{"path": "coins", "lane": "Confirmed", "value": null}]);
+    let section = json!({"name": "wallet", "write": "Server", "properties": coins});
+    let scene = json!({"nodes": [], "spawners": [], "player_data": [section]});
+    let file = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {"a": scene}});
+    let scenes = SceneRules::new(SceneRulesFile::parse(&file.to_string()).unwrap());
+    for id in net.alive() {
+        net.act(id, |server, _| {
+            server.core.follow_scenes(&game(), scenes.clone())
+        });
+    }
+    let (first, game_server, _) = game_servers::open(&mut net, RoomOptions::default());
+    let (ann, node) = net.with_wallet(1, by_code(net.code(first)));
+    assert_eq!(net.wallet((ann, node)), &Value::Nil);
+    assert!(net.open_section(ann, "other", Access::Owner).is_err());
+    assert_eq!(
+        net.decide(ann, set(node, COINS, Int(99))),
+        Err(Rejection::ServerOnly(node))
+    );
+    assert_eq!(net.decide(game_server, set(node, COINS, Int(1))), Ok(()));
+    net.leave(ann);
+    net.run(SECOND);
+    let ann = net.with_wallet(1, by_code(net.code(first)));
+    assert_eq!(net.wallet(ann), &Int(1));
+}
+
+#[test]
+fn an_operators_edit_and_deletion_reach_a_player_who_is_online() {
+    let mut net = cluster(3, |_| ());
+    let ann @ (player, node) = net.with_wallet(1, new_room());
+    net.decide(player, add(node, 5)).unwrap();
+    net.run(SECOND);
+    let known = net.client(player).world().player(net.client(player).id());
+    let identity = known.unwrap().identity().unwrap().to_string();
+    let room = net.data_room().to_string();
+    let mut operate = |request: Json| {
+        let answer = net.operate(&request);
+        net.run(Micros::from_millis(10));
+        (answer, net.wallet(ann).clone())
+    };
+    let (found, _) = operate(json!({"do": "find_identity", "room": room, "identity": identity}));
+    assert!(
+        found["entries"][0]["value"].to_string().contains("15"),
+        "{found}"
+    );
+    let edit = json!({"node": identity, "property": "data", "keys": ["wallet:coins"], "value": 4});
+    assert_eq!(
+        operate(json!({"do": "set", "room": room, "key": 1, "assignment": edit})).1,
+        Int(4)
+    );
+    let erase = json!({"do": "erase_identity", "room": room, "key": 2, "identity": identity});
+    assert_eq!(operate(erase).1, Int(10));
+    assert_eq!(net.decide(player, add(node, 1)), Ok(()));
+    let close = json!({"do": "close_room", "room": room}).to_string();
+    assert!(
+        net.request(net.alive()[0], &close)
+            .to_string()
+            .contains("--force")
+    );
+}
