@@ -134,6 +134,7 @@ public record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)
     public RefCounted Host { get => Native.Get("host").As<RefCounted>(); }
     public Error CreateClient(string address, long port, long channelCount = 0, long inBandwidth = 0, long outBandwidth = 0, long localPort = 0) => Native.Call("create_client", address, port, channelCount, inBandwidth, outBandwidth, localPort).As<Error>();
     public Error CreateServer(long port, long maxClients = 32, long maxChannels = 0, long inBandwidth = 0, long outBandwidth = 0) => Native.Call("create_server", port, maxClients, maxChannels, inBandwidth, outBandwidth).As<Error>();
+    public SyncedPacketPeer GetPeer(long id) => Native.Call("get_peer", id).As<RefCounted>() is { } native ? new(native) : null;
     public long GetPeerId(long playerId) => Native.Call("get_peer_id", playerId).As<long>();
     public long GetPlayerId(long peerId) => Native.Call("get_player_id", peerId).As<long>();
     public Error JoinOrCreateRoom(string name, Dictionary options = null) => Native.Call("join_or_create_room", name, options ?? new()).As<Error>();
@@ -226,6 +227,14 @@ public record SyncedNode(Node Native)
     public event System.Action HolderChanged { add => Native.Connect("holder_changed", Callable.From(value)); remove => Native.Disconnect("holder_changed", Callable.From(value)); }
     public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }
     public event System.Action LeftView { add => Native.Connect("left_view", Callable.From(value)); remove => Native.Disconnect("left_view", Callable.From(value)); }
+}
+
+public record SyncedPacketPeer(RefCounted Native)
+{
+    public string GetRemoteAddress() => Native.Call("get_remote_address").As<string>();
+    public long GetRemotePort() => Native.Call("get_remote_port").As<long>();
+    public double GetStatistic(long statistic) => Native.Call("get_statistic", statistic).As<double>();
+    public bool IsActive() => Native.Call("is_active").As<bool>();
 }
 
 public record SyncedPlayerData(Node Native)

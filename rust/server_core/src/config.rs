@@ -244,7 +244,7 @@ pub struct ServerConfig {
     /// [`Access::Server`](synced_protocol::mutation::Access::Server).
     pub host_token: Option<ResumeToken>,
     /// Whether other players wait until the one with the `host_token` has joined, so that they get
-    /// higher ids and cannot take its player slot.
+    /// higher ids and cannot take its player slot. Nobody joins after it has left.
     pub waits_for_host: bool,
     /// Whether the player with the host role has
     /// [`Access::Server`](synced_protocol::mutation::Access::Server), and is the authority of

@@ -1,13 +1,13 @@
 //! The server: routes events between the lobby, the rooms, the directory and the cluster.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
 use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_events::{FeedEvent, Follower};
 use synced_protocol::{
-    id::{GroupId, LogIndex, ServerId},
-    link::{Event, Logic, Measurement, Output},
+    id::{GroupId, LogIndex, PlayerId, ServerId},
+    link::{ConnectionId, Event, Logic, Measurement, Output},
     message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,
@@ -27,7 +27,7 @@ use crate::{
     directory::{self, Directory, DirectoryEvent},
     feed::Feed,
     game_server::{GameServerDemand, GameServerStatus},
-    gateway::{admission::TokenVerifier, ledger::Statement, port::PlayerPort},
+    gateway::{Clients, admission::TokenVerifier, ledger::Statement, port::PlayerPort},
     lobby::Lobby,
     requests::{RequestError, RoomRef},
     room::{
@@ -171,6 +171,23 @@ impl Server {
     #[must_use]
     pub fn world(&self) -> &World {
         self.rooms.default_world()
+    }
+
+    /// Returns the default room's players who are connected to this server, each with its
+    /// connection and the address from which that was opened.
+    pub fn connected_players(&self) -> impl Iterator<Item = (PlayerId, ConnectionId, SocketAddr)> {
+        self.rooms
+            .default_clients()
+            .into_iter()
+            .flat_map(Clients::joined)
+    }
+
+    /// Returns a number that changes whenever [`Self::connected_players`] does.
+    #[must_use]
+    pub fn connected_players_version(&self) -> u64 {
+        self.rooms
+            .default_clients()
+            .map_or(0, Clients::joined_changes)
     }
 
     /// Returns the world of the room with this code, if this server has it loaded.

@@ -36,7 +36,7 @@ use super::{
 };
 use crate::{
     engine::heap::SessionMemory,
-    state::{HostedWorld, LocalSession, NetworkThreads, Route, SeenTimes},
+    state::{HostedWorld, LocalSession, NetworkThreads, ObservedServer, Route, SeenTimes},
 };
 
 /// Why a session could not start.
@@ -197,12 +197,13 @@ pub(crate) fn host(
         .map(|announcement| Announcer::start(announcement, server_log::warn))
         .transpose()
         .map_err(|error| format!("option \"lan_name\": {error}"))?;
+    let (server, guests) = ObservedServer::new(server);
     let server = endpoint.spawn(server, Waker::new())?;
     let invite = address(reachable_ip(listen.ip()), port)?.pinned(fingerprint);
     let near = address(loopback(listen.ip()), port)?.pinned(fingerprint);
     // There is no network between a host and its own server, so no conditions are emulated.
     let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
-    Ok(threads.with_server(server, announcer, invite, world))
+    Ok(threads.with_server(server, guests, announcer, invite, world))
 }
 
 /// Creates a server and its only client, which the main thread runs.

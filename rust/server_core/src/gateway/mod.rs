@@ -103,6 +103,20 @@ impl Clients {
         self.players
     }
 
+    /// See [`Gateway::joined_changes`].
+    pub(crate) const fn joined_changes(&self) -> u64 {
+        self.joined_changes
+    }
+
+    pub(crate) fn joined(&self) -> impl Iterator<Item = (PlayerId, ConnectionId, SocketAddr)> {
+        self.connections
+            .iter()
+            .filter_map(|(id, client)| match client.state() {
+                ConnectionState::Joined(player) => Some((player, id, client.remote())),
+                _ => None,
+            })
+    }
+
     pub(crate) fn add_budget_stats(&self, now: Micros, stats: &mut BudgetStats) {
         for client in self
             .connections

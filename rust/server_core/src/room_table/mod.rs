@@ -40,6 +40,7 @@ use crate::{
     },
     game_server::GameServerDemand,
     gateway::{
+        Clients,
         connection::Connection,
         event::{ClientDatagram, ClientEvent},
         ledger::Holding,
@@ -121,6 +122,10 @@ impl Rooms {
     pub(crate) fn trusted(&self, id: GroupId) -> Option<&Room> {
         let replica = &self.loaded.get(&id)?.replica;
         (!replica.group().is_diverged() && !replica.room().has_failed()).then(|| replica.room())
+    }
+
+    pub(crate) fn default_clients(&self) -> Option<&Clients> {
+        Some(self.loaded.get(&GroupId::DEFAULT_ROOM)?.replica.clients())
     }
 
     pub(crate) fn default_world(&self) -> &World {

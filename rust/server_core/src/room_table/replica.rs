@@ -90,6 +90,10 @@ impl Replica {
         replica
     }
 
+    pub(super) const fn clients(&self) -> &Clients {
+        &self.clients
+    }
+
     pub(super) const fn room(&self) -> &Room {
         &self.room
     }

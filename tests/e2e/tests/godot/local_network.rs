@@ -174,6 +174,61 @@ await SyncedSession.change_room("vault", [], {password = "a"})"#,
 }
 
 #[test]
+fn a_peer_joins_a_public_address_without_a_token_and_both_know_the_other_end() -> Outcome {
+    const OTHER: &str = "world.get_meta('other')";
+    let (folder, lan) = (folder::fresh("local-network-peer")?, Lan::new(2)?);
+    let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "game")?;
+    lan.configure(1, "ip", &format!("address add {PUBLIC}/32 dev lo"))?;
+    lan.configure(
+        2,
+        "ip",
+        &format!("route add {PUBLIC} via {}", lan.address(1)),
+    )?;
+    for player in [&mut ann, &mut ben] {
+        player.run(
+            "world.api.peer_authenticating.connect(func(id): \
+             var other: SyncedPacketPeer = world.api.multiplayer_peer.get_peer(id); \
+             world.set_meta('other', other); \
+             world.set_meta('end', [other.get_remote_address(), other.get_remote_port()]))",
+        )?;
+    }
+    ann.run("world.start('create_server', [7000])")?;
+    let join = |options: &str| {
+        format!(
+            "var peer := SyncedMultiplayerPeer.new(); peer.options = {{{options}}}; \
+             peer.create_client('{PUBLIC}', 7000); world.take(); world.use(peer)"
+        )
+    };
+    for options in ["token = 'a'", "allow_unverified = false"] {
+        ben.run(&join(options))?;
+        ben.until("world.has('connection_failed')")?;
+        assert_eq!(
+            ben.get::<String>("SyncedSession.get_error_code()")?,
+            "untrusted"
+        );
+    }
+
+    ben.run(
+        "SyncedSession.debug.set_network_conditions({round_trip_msec = 80, loss_percent = 2})",
+    )?;
+    ben.run(&join(""))?;
+    for player in [&mut ann, &mut ben] {
+        player.until("world.has('peer_connected')")?;
+        player.until(&format!(
+            "{OTHER}.get_statistic(ENetPacketPeer.PEER_ROUND_TRIP_TIME) >= 70"
+        ))?;
+    }
+    let end = |player: &mut Player| player.get::<(Ipv4Addr, u16)>("world.get_meta('end')");
+    assert_eq!(end(&mut ben)?, (PUBLIC, 7000));
+    let (address, port) = end(&mut ann)?;
+    assert!(address == lan.address(2) && port > 0, "{address}:{port}");
+    ben.quit()?;
+    ann.until(&format!("not {OTHER}.is_active()"))?;
+    assert!(ann.get::<bool>("world.api.multiplayer_peer.get_peer(1) == null")?);
+    ann.quit_expecting(&["peer 1 is not connected"])
+}
+
+#[test]
 fn forged_announcements_are_filtered_bounded_and_pinned() -> Outcome {
     let (folder, lan) = (folder::fresh("local-network-forged")?, Lan::new(2)?);
     let [mut ann, mut eve] = players(&lan, &folder, ["ann", "eve"], "lobby")?;

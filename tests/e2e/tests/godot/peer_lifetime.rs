@@ -104,3 +104,37 @@ fn a_room_gets_the_peer_1_that_was_asked_for_and_no_wait_is_endless() -> Outcome
     dan.until(&format!("{FAILED} and {}", has_ended("unreachable")))?;
     session.end([ann, ben, cat, dan])
 }
+
+#[test]
+fn an_attempt_fails_if_the_host_has_just_closed_or_if_it_ends_before_a_poll() -> Outcome {
+    let session = GameSession::begin_dedicated("peer-late")?;
+    let (mut ann, mut ben) = (session.open("ann", "game")?, session.open("ben", "game")?);
+    let port = free_udp_port()?;
+    ann.run(&format!("world.start('create_server', [{port}])"))?;
+    ann.until(SERVING)?;
+
+    ben.run(&format!(
+        "world.get_tree().multiplayer_poll = false\n\
+         var peer := SyncedMultiplayerPeer.new()\n\
+         peer.options = {{fingerprint = '0'.repeat(64)}}\n\
+         peer.create_client('127.0.0.1', {port})\n\
+         await SyncedSession.session_failed\n\
+         world.use(peer)\n\
+         world.get_tree().multiplayer_poll = true"
+    ))?;
+    ben.until(FAILED)?;
+
+    // The server runs on until the host's next frame, which is late if it loads a menu.
+    let frames = "world.get_node('/root/SyncedEarly').set_process";
+    ann.run(&format!(
+        "{frames}(false); world.api.multiplayer_peer.close()"
+    ))?;
+    ben.run(&format!(
+        "world.take(); SyncedSession.connect_to_server('127.0.0.1:{port}'); world.use_session()"
+    ))?;
+    ben.until(&format!("{FAILED} or SyncedSession.is_joined()"))?;
+    ann.run(&format!("{frames}(true)"))?;
+    ben.until(&format!("{FAILED} or {CUT_OFF}"))?;
+    assert!(ben.get::<bool>(FAILED)?);
+    session.end([ann, ben])
+}

@@ -1,6 +1,7 @@
 //! `SyncedMultiplayerPeer`.
 
 mod host;
+mod packet_peer;
 mod request;
 
 use std::net::IpAddr;
@@ -17,6 +18,7 @@ use synced_protocol::{id::PlayerId, limits::MAX_MESSAGE_BYTES};
 
 use self::{
     host::SyncedPeerHost,
+    packet_peer::SyncedPacketPeer,
     request::{Fault, Request},
 };
 use super::{context, optional::OptionalDictionary, session::SyncedSession};
@@ -61,6 +63,10 @@ pub(crate) struct SyncedMultiplayerPeer {
     bind_ip: Option<IpAddr>,
     /// Whether `server_started` has been emitted.
     has_served: bool,
+    /// The status while the session's state has none for this peer. An attempt that fails before
+    /// the first poll still shows as connecting, because Godot signals only a change that it sees.
+    #[init(val = ConnectionStatus::DISCONNECTED)]
+    closed_status: ConnectionStatus,
     target: i32,
     #[init(val = TransferMode::RELIABLE)]
     mode: TransferMode,
@@ -100,8 +106,11 @@ impl SyncedMultiplayerPeer {
 
     /// Connects to a game that has called [method create_server]. `address` is an IP address, a
     /// host name, or the host's [method SyncedSession.get_invite_url], whose port replaces `port`.
-    /// The host is trusted as by [method SyncedSession.connect_to_server]. The other arguments are
-    /// ENet's and have no effect.
+    /// The other arguments are ENet's and have no effect.
+    ///
+    /// The connection is encrypted, but a plain address does not verify the host: the option
+    /// `allow_unverified` of [method SyncedSession.connect_to_server] is `true` by default. With a
+    /// `token` in [member options], the attempt fails unless the host is verified.
     ///
     /// The peer has its id at once. [signal MultiplayerAPI.connected_to_server] or
     /// [signal MultiplayerAPI.connection_failed] follows. Returns [constant ERR_CANT_RESOLVE] for a
@@ -166,6 +175,22 @@ impl SyncedMultiplayerPeer {
             .map(|()| SyncedPeerHost::new_gd().upcast())
     }
 
+    /// Returns the address and the round-trip time of a peer. As with ENet, peer `1` can ask for
+    /// each guest, and a guest only for peer `1`. For any other id, prints an error and returns
+    /// `null`.
+    #[func]
+    fn get_peer(&self, id: i32) -> Option<Gd<SyncedPacketPeer>> {
+        let opened = self.opened.clone();
+        let peer = opened.and_then(|(session, owner)| SyncedPacketPeer::find(session, owner, id));
+        if peer.is_none() {
+            godot_error!(
+                "SyncedMultiplayerPeer.get_peer: peer {id} is not connected to this one. A guest \
+                 can ask only for peer 1"
+            );
+        }
+        peer
+    }
+
     /// Returns the player id of a peer, such as the result of
     /// [method MultiplayerAPI.get_remote_sender_id], also after that peer has disconnected. Returns
     /// `0` for an unknown peer, and if this peer is closed.
@@ -194,6 +219,7 @@ impl SyncedMultiplayerPeer {
         let (id, guest_id) = (peer.instance_id(), peer.bind().random_id());
         session.with(|state| state.peer().open_on_session(id, guest_id));
         peer.bind_mut().opened = Some((session, id));
+        peer.bind_mut().hold_attempt();
         peer
     }
 
@@ -210,7 +236,16 @@ impl SyncedMultiplayerPeer {
         if error != Error::OK {
             self.with(|peer| peer.release());
         }
+        self.hold_attempt();
         error
+    }
+
+    /// Makes an attempt to connect last until the next poll.
+    fn hold_attempt(&mut self) {
+        self.closed_status = match self.with(|peer| peer.status()) {
+            Some(ConnectionStatus::CONNECTING) => ConnectionStatus::CONNECTING,
+            _ => ConnectionStatus::DISCONNECTED,
+        };
     }
 
     /// Makes this the open peer, and leaves the running session.
@@ -310,6 +345,7 @@ impl SyncedMultiplayerPeer {
 #[godot_api]
 impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
     fn poll(&mut self) {
+        self.closed_status = ConnectionStatus::DISCONNECTED;
         let this = self.to_gd();
         match self.start_if_due() {
             Error::OK => {}
@@ -333,6 +369,7 @@ impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
     }
 
     fn close(&mut self) {
+        self.closed_status = ConnectionStatus::DISCONNECTED;
         let leaves = self.with(|peer| peer.ends_session());
         self.with(|peer| peer.release());
         self.is_refusing = false;
@@ -349,7 +386,7 @@ impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
 
     fn get_connection_status(&self) -> ConnectionStatus {
         let status = self.with(|peer| peer.status());
-        status.unwrap_or(ConnectionStatus::DISCONNECTED)
+        status.unwrap_or(self.closed_status)
     }
 
     fn get_unique_id(&self) -> i32 {

@@ -50,7 +50,11 @@ impl Request {
         Ok(Self { target, options })
     }
 
-    pub(super) fn client(address: &str, port: i64, options: VarDictionary) -> Result<Self, Fault> {
+    pub(super) fn client(
+        address: &str,
+        port: i64,
+        mut options: VarDictionary,
+    ) -> Result<Self, Fault> {
         let (address, port) = (address.trim(), to_port(port)?);
         let url = match address.parse::<IpAddr>() {
             Ok(ip) => format!("synced://{}", SocketAddr::new(ip.to_canonical(), port)),
@@ -59,6 +63,10 @@ impl Request {
         };
         if let Err(fault) = url.parse::<ServerAddress>() {
             return Err((Error::ERR_CANT_RESOLVE, format!("\"{url}\": {fault}")));
+        }
+        // The menus of ENet's games have no field for a fingerprint.
+        if !options.contains_key("allow_unverified") {
+            options.set("allow_unverified", true);
         }
         let target = Target::Url(GString::from(&url));
         Ok(Self { target, options })

@@ -177,10 +177,13 @@ impl SessionConnection {
         self.state() == ConnectionState::Connecting || self.replay().is_some_and(Replay::is_seeking)
     }
 
-    /// Runs the client and the server of a local session, which has no threads to do so.
+    /// Runs the client and the server of a local session, which has no threads to do so. In a
+    /// hosting game, takes the reports of the server's thread.
     pub(crate) fn step(&mut self) {
         if let Some(SessionLink::Local(local)) = &mut self.link {
             local.step();
+        } else if let Some(guests) = self.threads_mut().and_then(NetworkThreads::guests) {
+            guests.update();
         }
     }
 

@@ -1,6 +1,7 @@
 //! The connection to the session, its rooms and its players.
 
 pub(super) mod connection;
+pub(super) mod guest_paths;
 pub(super) mod levels;
 pub(super) mod local_session;
 pub(super) mod peer;

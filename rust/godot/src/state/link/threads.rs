@@ -7,10 +7,13 @@ use synced_client::{
     session_channel::{NetworkSession, SessionChannel},
 };
 use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, moderation::RoomBan, time::Micros};
-use synced_server_core::Server;
 use synced_transport::{ServerAddress, TransportStats, clock, lan::Announcer};
 
-use super::{route::Route, world_saves::HostedWorld};
+use super::{
+    guest_paths::{GuestPaths, ObservedServer},
+    route::Route,
+    world_saves::HostedWorld,
+};
 use crate::engine::heap::SessionMemory;
 
 /// How long an exiting game waits for its last message to be sent.
@@ -30,7 +33,8 @@ pub(crate) struct NetworkThreads {
 
 #[derive(Debug)]
 struct HostedServer {
-    server: synced_transport::DriverHandle<Server>,
+    server: synced_transport::DriverHandle<ObservedServer>,
+    guests: GuestPaths,
     announcer: Option<Announcer>,
     invite: ServerAddress,
     world: HostedWorld,
@@ -56,7 +60,8 @@ impl NetworkThreads {
     /// Adds the thread of a hosted server, which other players reach at `invite`.
     pub(crate) fn with_server(
         self,
-        server: synced_transport::DriverHandle<Server>,
+        server: synced_transport::DriverHandle<ObservedServer>,
+        guests: GuestPaths,
         announcer: Option<Announcer>,
         invite: ServerAddress,
         world: HostedWorld,
@@ -64,6 +69,7 @@ impl NetworkThreads {
         Self {
             host: Some(HostedServer {
                 server,
+                guests,
                 announcer,
                 invite,
                 world,
@@ -99,6 +105,10 @@ impl NetworkThreads {
 
     fn announcer(&self) -> Option<&Announcer> {
         self.host.as_ref()?.announcer.as_ref()
+    }
+
+    pub(super) fn guests(&mut self) -> Option<&mut GuestPaths> {
+        Some(&mut self.host.as_mut()?.guests)
     }
 
     pub(crate) fn hosted_world(&self) -> Option<&HostedWorld> {

@@ -134,7 +134,9 @@ impl Players {
             return None;
         }
         let hosts = hello.resume.map(|resume| resume.token) == io.config.host_token;
-        if io.config.waits_for_host && self.joined == 0 && !hosts {
+        // The server outlasts its host by a frame, in which a guest would get the host role.
+        let has_host = self.joined > 0 && world.is_hosted();
+        if io.config.waits_for_host && !has_host && !hosts {
             io.gateway.retry_hello(io.now, id, hello);
             return None;
         }

@@ -6,6 +6,7 @@
 mod ids;
 mod lifetime;
 mod patience;
+mod remote_end;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -27,6 +28,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
+pub(crate) use self::remote_end::RemoteEnd;
 use self::{ids::PeerIds, patience::Patience};
 use super::{connection::SessionConnection, roster::SessionRoster};
 use crate::engine::game_server;
