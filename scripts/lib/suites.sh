@@ -18,7 +18,7 @@ QUICK_MEASUREMENTS='(binary_id(synced-e2e::xr) and test(/^capture::/))
 SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-e2e::cluster) and test(/^backup_load::/))
   or (binary_id(synced-e2e::xr) and test(/^samples::samples_are_fresh/))
-  or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter/))
+  or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter|^carriers::hands_/))
   or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 15 seconds to a minute each, and shorter tests cover the same code.
@@ -27,7 +27,7 @@ LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
     or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)
-    or test(/^many_players::four_players|^hostile::(fuzz::arbitrary|memory::worlds)/)))
+    or test(/^many_players::four_players|^hostile::(fuzz::arbitrary|memory::worlds)|^carriers::the_demo/)))
   or (binary_id(synced-e2e::cluster) and test(/^health::disks_/))
   or (package(synced-server-core) and test(/^rooms::health::three_hundred/))
   or (binary_id(synced-e2e::cluster) and test(/^drills::many_/))
@@ -118,13 +118,13 @@ suites_find_end_to_end() {
     scripts/setup node
   suites_need "a sound server (scripts/setup audio)" \
     "$END_TO_END and test(/^headset_check::the_check/)
-      or $godot and test(/^(voice::|avatars::talking|reports::the_operator)/)" scripts/setup audio
+      or $godot and test(/^(voice::|carriers::.*speech|avatars::talking|reports::the_operator)/)" scripts/setup audio
   suites_need "a compiler for mods (scripts/setup mods)" \
     "$godot and test(/^(mods::|vault_guide::|player_data::a_mod)/)" scripts/setup mods
   suites_need "the Rust target riscv64imac-unknown-none-elf" \
     "$godot and test(/^mods::.*_in_rust$/)" available has_rust_for_mods
   suites_need "network namespaces (scripts/setup network)" \
-    "$END_TO_END and test(/^(partition::|lan::tests::|local_network::)/)" scripts/setup network
+    "$END_TO_END and test(/^(partition::|lan::tests::|local_network::|carriers::.*routers)/)" scripts/setup network
   suites_need "a UPnP router (scripts/setup upnp)" "$godot and test(/^local_network::.*router/)" scripts/setup upnp
   suites_need "Prometheus (scripts/setup prometheus)" \
     "$END_TO_END and test(/^monitoring::prometheus_/)" scripts/setup prometheus

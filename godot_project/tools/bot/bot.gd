@@ -7,6 +7,7 @@ extends Node
 ## It joins the room [code]--join CODE[/code], or creates one on the [code]--server[/code]. With
 ## [code]--port N[/code] instead, bot 1 hosts on this machine, and the others join it. With
 ## [code]--leaves[/code], it leaves in mid-throw. With [code]--bot 0[/code], it only watches.
+## With [code]--carrier[/code], the port is that of an ENet peer, which carries the session.
 
 enum Stage { ARRIVED, HAS_MINGLED, AT_TABLE, HAS_PLAYED, AT_TENNIS, AT_TOWER, RESTING, REPORTED }
 
@@ -116,10 +117,28 @@ func _enter_directly(port: int) -> void:
 	_main.menu.lobby.free()
 	_main.menu.lobby = null
 	await get_tree().process_frame
-	if number == 1:
+	if Arguments.has("--carrier"):
+		_enter_over_carrier(port)
+	elif number == 1:
 		SyncedSession.host({port = port, mods = Menu.MODS})
 	else:
 		SyncedSession.connect_to_server("synced://127.0.0.1:%d" % port)
+
+
+func _enter_over_carrier(port: int) -> void:
+	var peer := ENetMultiplayerPeer.new()
+	if number == 1:
+		peer.set_bind_ip("127.0.0.1")
+		peer.create_server(port)
+		SyncedSession.host({carrier = peer, mods = Menu.MODS})
+	else:
+		peer.create_client("127.0.0.1", port)
+		SyncedSession.connect_to_server("", {carrier = peer, allow_unverified = true})
+	var connection := peer.host
+	peer.peer_connected.connect(func(_id: int) -> void:
+		for remote in connection.get_peers():
+			remote.throttle_configure(5000, 2, 0)
+			remote.set_timeout(32, 30_000, 30_000))
 
 
 func _enter_by_lobby() -> void:

@@ -52,6 +52,10 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
         }
     }
 
+    fn on_main_loop_frame() {
+        SyncedSession::after_rendering();
+    }
+
     fn on_stage_deinit(stage: InitStage) {
         if stage == InitStage::MainLoop {
             SyncedSession::shut_down(SyncedSession::singleton());

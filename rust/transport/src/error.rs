@@ -47,6 +47,9 @@ pub enum TransportError {
     /// A server was given an operator's credentials.
     #[error("expected a server's credentials, but found the credentials of an operator")]
     NotAServer,
+    /// A second endpoint was given the same carrier.
+    #[error("a carrier leads only to the session of its host, and that session has ended")]
+    CarrierUsed,
     /// The endpoint's thread panicked. This is a bug, and the log has the location.
     #[error("the network thread panicked; this is a bug, please report it and attach the log")]
     Panicked,

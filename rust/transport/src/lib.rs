@@ -99,6 +99,7 @@
 //!
 //! Where UDP is blocked, the same packets travel as binary WebSocket messages over TLS, one packet
 //! per message. The client requests `/synced/PORT`, with the server's UDP port; see [`TcpRoute`].
+//! A hosting game and its guests can also exchange them through a [`Carrier`].
 //!
 //! Peers use `synced-peer/2` with two streams. The first byte of a stream, in each direction, is
 //! its type: 1 for the ordered stream and 2 for the bulk stream. Length-prefixed frames follow.
@@ -112,6 +113,7 @@
 //! receives the load of its thread. Connections between servers have a fixed window.
 
 mod address;
+mod carrier;
 pub mod clock;
 pub mod cluster;
 mod conditioner;
@@ -144,6 +146,11 @@ pub use address::{
     reachable_ip::reachable_ip,
     server_address::ServerAddress,
     tcp_route::TcpRoute,
+};
+pub use carrier::{
+    alias::CARRIER_HOST_NAME,
+    exchange::{Carrier, CarrierRole},
+    path::{CARRIER_HOST_ID, CarrierPath, CarrierStatus},
 };
 pub use conditioner::{conditions::NetworkConditions, control::NetworkConditioner, link::Link};
 pub use disk::{Disk, DiskReports, WriteOutcome};

@@ -154,6 +154,24 @@ pub const TUNNEL_PING_INTERVAL: Duration = Duration::from_millis(100);
 /// The rate limit for a tunnel's messages that are not packets, such as pings and pongs.
 pub const TUNNEL_CONTROL_MESSAGES: RateLimit = RateLimit::new(50, 100);
 
+/// The maximum size of a carrier's message, in bytes. Epic's relays accept 1170, and a carrier over
+/// UDP adds headers of its own.
+pub const CARRIER_MESSAGE_BYTES_MAX: usize = 1_100;
+/// The maximum number of half packets from one peer that wait for their other half.
+pub const CARRIER_HALVES_MAX: usize = 64;
+/// The maximum number of packets between a carrier and its endpoint, in each direction.
+pub const CARRIER_QUEUE_PACKETS_MAX: usize = 16_384;
+/// The maximum number of messages that a carrier accepts from one peer in one turn.
+pub const CARRIER_PEER_MESSAGES_MAX: usize = 2_048;
+/// The idle and stall timeout over a carrier, which is silent while either game loads a level.
+pub const CARRIER_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// A carrier has stalled if half of the window is in use, and unacknowledged for this long.
+pub const CARRIER_STALL_MIN: Duration = Duration::from_millis(400);
+/// The congestion window during and just after such a stall, which a stream cannot fill.
+pub const CARRIER_STALL_WINDOW_BYTES: u64 = CONGESTION_WINDOW_BYTES + SEND_WINDOW_BYTES;
+/// How long a host keeps its carrier open after the session, for guests that have not left it.
+pub const CARRIER_LINGER_MAX: Micros = Micros::from_secs(2);
+
 /// How many bytes the network conditioner holds in each direction of a socket; further packets are
 /// dropped.
 pub const CONDITIONER_QUEUE_BYTES_MAX: usize = 4 * 1024 * 1024;

@@ -9,6 +9,7 @@ use std::{
 
 use crate::{
     Failure, Outcome,
+    carrier::CarrierKind,
     conditions::Conditions,
     folder,
     godot::Godot,
@@ -188,7 +189,15 @@ impl GameSession {
             return self.host(player);
         };
         let address = self.behind_network(*address)?;
-        join_url(player, &format!("synced://{address}#{fingerprint}"))
+        let url = format!("synced://{address}#{fingerprint}");
+        if !self.conditions.has_carrier {
+            return join_url(player, &url);
+        }
+        CarrierKind::ENet.dial(player, address.port())?;
+        player.run(&format!(
+            "SyncedSession.connect_to_server({url:?}, {{carrier = carrier}})"
+        ))?;
+        player.until("SyncedSession.is_joined()")
     }
 
     /// Like [`connect`](Self::connect), through another address of the dedicated server, such as a
@@ -206,13 +215,22 @@ impl GameSession {
     }
 
     fn host(&self, player: &mut Player) -> Outcome {
-        player.run("SyncedSession.host({port = 0})")?;
+        let carrier_port = self
+            .conditions
+            .has_carrier
+            .then(|| CarrierKind::ENet.listen(player))
+            .transpose()?;
+        let option = carrier_port.map_or("port = 0", |_| "carrier = carrier");
+        player.run(&format!("SyncedSession.host({{{option}}})"))?;
         player.until("SyncedSession.is_joined()")?;
         let invite: String = player.get("SyncedSession.get_invite_url()")?;
         let parts = invite.trim_start_matches("synced://").split_once('#');
-        let host = parts
+        let mut host: (SocketAddr, _) = parts
             .and_then(|(address, fingerprint)| Some((address.parse().ok()?, fingerprint.into())))
             .ok_or_else(|| Failure::new(format!("cannot parse the invite URL {invite}")))?;
+        if let Some(port) = carrier_port {
+            host.0.set_port(port);
+        }
         self.host.get_or_init(|| host);
         Ok(())
     }

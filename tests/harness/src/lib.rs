@@ -27,6 +27,7 @@
 //! | [`voice`] | a sound server that feeds Godot's microphone and records its output |
 //! | [`apply`] | measures the main-thread time for applying changes |
 //! | [`accuracy`] | the distance of a displayed thing from where it is now |
+//! | [`carrier`] | Godot's peers as the carriers of a session |
 //! | [`distribution`] | medians and quantiles |
 //! | [`quotes`] | the figures that the documentation quotes from the benchmark report |
 //! | [`capture`] | captures the packets of a port |
@@ -37,6 +38,7 @@ pub mod apply;
 pub mod attack;
 pub mod bot;
 pub mod capture;
+pub mod carrier;
 pub mod clock;
 pub mod cluster;
 pub mod code_blocks;

@@ -65,12 +65,11 @@ impl INode for SyncedDriver {
     }
 
     fn process(&mut self, _delta: f64) {
-        let session = context::session();
+        let (session, features) = (context::session(), context::features());
+        features.carriers.exchange();
         match &mut self.passes {
-            Passes::Early(frame) => {
-                frame.run(&session, &context::features(), self.budget.get());
-            }
-            Passes::Late(frame) => frame.run(&session, &context::features()),
+            Passes::Early(frame) => frame.run(&session, &features, self.budget.get()),
+            Passes::Late(frame) => frame.run(&session, &features),
         }
     }
 

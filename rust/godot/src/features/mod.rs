@@ -1,6 +1,7 @@
 //! Optional features on top of replication. Each feature owns its state.
 
 pub(crate) mod blocking;
+pub(crate) mod carrier;
 pub(crate) mod contacts;
 pub(crate) mod debugger;
 pub(crate) mod grab;
@@ -28,6 +29,7 @@ pub(crate) struct Features {
     pub blocks: Shared<blocking::Blocks>,
     pub grabs: Shared<Grabs>,
     pub carried: Shared<travel::Luggage>,
+    pub carriers: carrier::Carriers,
     pub colliders: Shared<crate::features::contacts::Colliders>,
     pub sockets: Shared<sockets::Sockets>,
     pub jumps: Shared<jumps::Jumps>,

@@ -111,6 +111,8 @@ impl EarlyFrame {
     /// Runs in each physics tick. A frame can have any number of ticks, including none. `delta` is
     /// zero while physics is paused.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features, delta: f64) {
+        // What arrives now can be decrypted during the tick, and shown in this frame.
+        features.carriers.exchange();
         let meter = CostMeter::start();
 
         binding::bind_opened(session);

@@ -23,10 +23,11 @@ use synced_server_core::{
     write_snapshot,
 };
 use synced_transport::{
-    AddressError, ClientEndpoint, ClientEndpointConfig, DriverHandle, FirstContact,
+    AddressError, CarrierPath, ClientEndpoint, ClientEndpointConfig, DriverHandle, FirstContact,
     NetworkConditioner, ServerAddress, ServerEndpoint, ServerEndpointConfig, ServerIdentity,
     TransportError, Trust, UdpHistory, Waker, clock,
     lan::{Announcement, Announcer},
+    limits::CARRIER_PEER_MESSAGES_MAX,
     reachable_ip,
 };
 use synced_world::World;
@@ -74,6 +75,8 @@ pub(crate) struct HostOptions {
     /// The name under which the session is announced on the local network.
     pub lan_name: Option<String>,
     pub players_max: u32,
+    /// Whether guests can join over a carrier.
+    pub has_carrier: bool,
     /// How long a disconnected player stays in the session.
     pub resume_grace: Micros,
     /// The most that one player receives, in bytes per second.
@@ -143,6 +146,7 @@ fn endpoint(route: &Route) -> Result<ClientEndpoint, TransportError> {
     config.connect_timeout = route.timeout;
     config.conditioner = route.conditioner.clone();
     config.udp_history = route.udp_history.clone();
+    config.carrier = route.carrier.clone();
     ClientEndpoint::new(config)
 }
 
@@ -177,6 +181,7 @@ pub(crate) fn list_rooms(
 /// Starts a server in this process, and a client that joins it.
 pub(crate) fn host(
     options: HostOptions,
+    carrier: Option<CarrierPath>,
     identity_dir: &Path,
     mut session: SessionConfig,
 ) -> Result<NetworkThreads, StartFault> {
@@ -185,6 +190,7 @@ pub(crate) fn host(
     let identity = ServerIdentity::load_or_create(identity_dir)?;
     let mut endpoint = ServerEndpointConfig::new(listen, identity);
     endpoint.close_code = CloseCode::HostLeft;
+    endpoint.carrier = carrier.clone();
     let endpoint = ServerEndpoint::bind(endpoint)?;
     let (port, fingerprint) = (endpoint.local_addr().port(), endpoint.fingerprint());
     let announcement = lan_name.map(|name| Announcement {
@@ -203,7 +209,7 @@ pub(crate) fn host(
     let near = address(loopback(listen.ip()), port)?.pinned(fingerprint);
     // There is no network between a host and its own server, so no conditions are emulated.
     let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
-    Ok(threads.with_server(server, guests, announcer, invite, world))
+    Ok(threads.with_server(server, guests, announcer, carrier, invite, world))
 }
 
 /// Creates a server and its only client, which the main thread runs.
@@ -265,7 +271,7 @@ pub(crate) fn host_or_join(
     seen: &SeenTimes,
 ) -> Result<NetworkThreads, StartFault> {
     let listen = options.listen;
-    match host(options, identity_dir, session.clone()) {
+    match host(options, None, identity_dir, session.clone()) {
         Err(StartFault::PortTaken(_)) => {
             let near = address(loopback(listen.ip()), listen.port())?;
             connect(near_route(near, Some(conditioner), session), seen)
@@ -294,6 +300,7 @@ fn near_route(
         timeout: CONNECT_TIME_MAX,
         conditioner,
         udp_history: UdpHistory::default(),
+        carrier: None,
         config,
         mods: Vec::new(),
         cache_dir: None,
@@ -319,6 +326,10 @@ fn server_config(game: &Game, options: &HostOptions) -> ServerConfig {
     config.players_max = options.players_max;
     config.resume_grace = options.resume_grace;
     config.limits.player_bandwidth = options.player_bandwidth;
+    if options.has_carrier {
+        // After a stall, a carrier delivers a whole congestion window at once, which is no flood.
+        config.limits.datagrams.burst = CARRIER_PEER_MESSAGES_MAX as u32;
+    }
     config.epsilon = options.epsilon;
     config.rooms.is_enabled = false;
     config

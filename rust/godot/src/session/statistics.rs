@@ -33,6 +33,7 @@ pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
 /// Returns the name of the transport to the server, which is empty without a network.
 pub(crate) fn transport(state: &SessionState) -> &'static str {
     match state.connection.threads() {
+        Some(threads) if threads.route().carrier.is_some() => "carrier",
         Some(threads) if threads.transport_stats().is_tunneled() => "tcp",
         Some(_) => "udp",
         None => "",

@@ -5,7 +5,7 @@ use std::{
     mem,
     sync::{
         Arc,
-        atomic::{AtomicU32, AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering::Relaxed},
     },
     time::{Duration, Instant},
 };
@@ -17,13 +17,17 @@ use quinn_proto::{
 use synced_protocol::{limits::MAX_DATAGRAM_BYTES, time::Micros};
 
 use super::estimator::Estimator;
-use crate::limits::{INITIAL_WINDOW_BYTES, URGENT_DATAGRAM_BYTES_MAX};
+use crate::limits::{
+    CARRIER_STALL_MIN, CARRIER_STALL_WINDOW_BYTES, INITIAL_WINDOW_BYTES, URGENT_DATAGRAM_BYTES_MAX,
+};
 
 /// The kind of congestion control of a connection.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum CongestionControl {
     /// Follows queueing delay and loss.
     Adaptive,
+    /// The same, for a path that holds all packets back for seconds at times. See [`Flow`].
+    AdaptiveWithStalls,
     /// A window of this many bytes, for networks that the operator has sized for their traffic.
     FixedWindow(u64),
 }
@@ -32,6 +36,10 @@ impl ControllerFactory for CongestionControl {
     fn build(self: Arc<Self>, now: Instant, _: u16) -> Box<dyn Controller> {
         match *self {
             Self::Adaptive => Box::new(Adaptive::new(now)),
+            Self::AdaptiveWithStalls => Box::new(Adaptive {
+                flow: Some(Flow::Steady(now)),
+                ..Adaptive::new(now)
+            }),
             Self::FixedWindow(bytes) => Box::new(FixedWindow(bytes)),
         }
     }
@@ -47,6 +55,7 @@ pub(crate) struct PathCongestion {
     datagram_rate: AtomicU32,
     /// The size of the admitted datagrams that the controller has not counted yet.
     datagram_bytes: AtomicUsize,
+    is_stalled: AtomicBool,
 }
 
 impl PathCongestion {
@@ -67,6 +76,9 @@ impl PathCongestion {
     /// frames waiting too. Two may wait nevertheless, or a long transfer would silence them.
     pub(crate) fn admit_datagram(&self, bytes: usize, queued: usize) -> bool {
         let free = self.free_bytes.load(Relaxed);
+        if self.is_stalled.load(Relaxed) {
+            return false;
+        }
         let is_admitted = bytes <= URGENT_DATAGRAM_BYTES_MAX
             || queued + bytes <= free.max(2 * MAX_DATAGRAM_BYTES);
         if is_admitted {
@@ -74,6 +86,18 @@ impl PathCongestion {
         }
         is_admitted
     }
+}
+
+/// quinn sends no acknowledgement while data waits for the window. If a stall has filled both
+/// windows, each side would wait for the other's probe, whose timer the stall has inflated. So the
+/// window opens until the path has recovered, and datagrams must not fill it again meanwhile.
+///
+/// Each instant is that of the last acknowledgement.
+#[derive(Debug, Clone, Copy)]
+enum Flow {
+    Steady(Instant),
+    Stalled,
+    Recovering(Instant),
 }
 
 #[derive(Debug, Clone)]
@@ -86,6 +110,8 @@ struct Adaptive {
     /// quinn's smoothed round-trip time at the previous acknowledgement.
     smoothed: Option<Duration>,
     is_in_batch: bool,
+    /// `None` if a connection does not outlast a long stall.
+    flow: Option<Flow>,
 }
 
 impl Adaptive {
@@ -97,12 +123,16 @@ impl Adaptive {
             origin,
             smoothed: None,
             is_in_batch: false,
+            flow: None,
         };
         controller.publish();
         controller
     }
 
     fn publish(&self) {
+        self.path
+            .is_stalled
+            .store(matches!(self.flow, Some(Flow::Stalled)), Relaxed);
         let free = self.estimator.window().saturating_sub(self.in_flight);
         self.path.free_bytes.store(free as usize, Relaxed);
         self.path
@@ -116,8 +146,15 @@ impl Adaptive {
 }
 
 impl Controller for Adaptive {
-    fn on_sent(&mut self, _: Instant, bytes: u64, _: u64) {
+    fn on_sent(&mut self, now: Instant, bytes: u64, _: u64) {
         self.in_flight += bytes;
+        if let Some(Flow::Steady(acked_at) | Flow::Recovering(acked_at)) = self.flow
+            && now > acked_at + CARRIER_STALL_MIN
+            && self.in_flight >= self.estimator.window() / 2
+        {
+            self.flow = Some(Flow::Stalled);
+        }
+
         self.estimator.on_sent(bytes);
         self.publish();
     }
@@ -141,6 +178,12 @@ impl Controller for Adaptive {
             .on_datagram(self.path.datagram_bytes.swap(0, Relaxed));
         (self.in_flight, self.is_in_batch) = (in_flight, false);
         self.estimator.on_batch_end(self.time(now), in_flight);
+        self.flow = self.flow.map(|flow| match flow {
+            Flow::Stalled | Flow::Recovering(_) if in_flight >= self.estimator.window() / 2 => {
+                Flow::Recovering(now)
+            }
+            _ => Flow::Steady(now),
+        });
         self.publish();
     }
 
@@ -153,7 +196,10 @@ impl Controller for Adaptive {
     fn on_mtu_update(&mut self, _: u16) {}
 
     fn window(&self) -> u64 {
-        self.estimator.window()
+        match self.flow {
+            Some(Flow::Stalled | Flow::Recovering(_)) => CARRIER_STALL_WINDOW_BYTES,
+            _ => self.estimator.window(),
+        }
     }
 
     fn clone_box(&self) -> Box<dyn Controller> {

@@ -9,9 +9,10 @@ use super::{
     http_endpoint::{HttpEndpoint, HttpHandler},
     manager::ConnectionManager,
     policy::ConnectionPolicy,
-    quic_config::{PortConfig, endpoint_config},
+    quic_config::{PortConfig, carrier_transport, endpoint_config},
 };
 use crate::{
+    carrier::socket::{CarrierSocket, HostSocket},
     error::TransportError,
     socket::{
         bound::{BoundSocket, bind_or_ipv4},
@@ -57,13 +58,14 @@ impl Listener {
         self.local_addr
     }
 
-    /// Starts to accept connections, also through tunnels to `tcp`. Must be called within a
-    /// runtime.
+    /// Starts to accept connections, also through tunnels to `tcp` and over `carrier`. Must be
+    /// called within a runtime.
     pub(crate) fn start<I: Copy + Ord + Display>(
         mut self,
         policy: &'static ConnectionPolicy,
         connections_max: usize,
         tcp: Option<(TcpPort, Arc<Tunnels>)>,
+        carrier: Option<Arc<CarrierSocket>>,
         handler: Arc<dyn HttpHandler>,
         stats: Arc<TransportStats>,
     ) -> Result<ConnectionManager<I>, TransportError> {
@@ -75,6 +77,9 @@ impl Listener {
         let tunnels = tcp.as_ref().map(|(_, tunnels)| tunnels.clone());
         if let Some((port, tunnels)) = tcp {
             socket = DualSocket::new(socket, port, tunnels, stats.clone()).map_err(failed)?;
+        }
+        if let Some(carrier) = &carrier {
+            socket = HostSocket::new(socket, carrier.clone());
         }
         let http = self.config.http.map(|config| {
             let acceptor = Acceptor::new(policy, connections_max, tunnels.clone(), stats.clone());
@@ -88,6 +93,11 @@ impl Listener {
         });
         let acceptor = Acceptor::new(policy, connections_max, tunnels, stats.clone());
         let mut manager = ConnectionManager::new(policy, socket, self.endpoint, stats);
+        if carrier.is_some() {
+            let mut config = self.config.own.clone();
+            config.transport_config(carrier_transport(Side::Server));
+            manager.listen_on_carrier(config);
+        }
         manager.listen(self.config.own, acceptor, http.transpose().map_err(failed)?);
         Ok(manager)
     }

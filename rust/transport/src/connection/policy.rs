@@ -83,6 +83,15 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     max_ack_delay: limits::MAX_ACK_DELAY,
 };
 
+/// The policy for a player's connection over a carrier, which reports a lost peer by itself.
+pub(crate) const CARRIER_POLICY: ConnectionPolicy = ConnectionPolicy {
+    idle_timeout: limits::CARRIER_IDLE_TIMEOUT,
+    stall_timeout: limits::CARRIER_IDLE_TIMEOUT,
+    congestion: CongestionControl::AdaptiveWithStalls,
+    server_keeps_alive: true,
+    ..PLAYER_POLICY
+};
+
 /// The policy for connections between the servers of a cluster.
 pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     has_bulk_stream: true,

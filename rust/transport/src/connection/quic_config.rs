@@ -18,7 +18,7 @@ use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 
 use super::{
     http_endpoint::{ExceptHttp, H3},
-    policy::ConnectionPolicy,
+    policy::{CARRIER_POLICY, ConnectionPolicy},
 };
 use crate::{
     error::TransportError,
@@ -162,6 +162,11 @@ pub(crate) fn client_config(
     let mut config = quinn::ClientConfig::new(Arc::new(tls));
     config.transport_config(transport_config(policy, Side::Client, segmentation_offload));
     Ok(config)
+}
+
+/// Returns what replaces the transport settings of a player's connection over a carrier.
+pub(crate) fn carrier_transport(side: Side) -> Arc<TransportConfig> {
+    transport_config(&CARRIER_POLICY, side, false)
 }
 
 pub(crate) fn tls_error(error: impl std::fmt::Display) -> TransportError {

@@ -5,6 +5,7 @@ use std::{net::SocketAddr, sync::Arc};
 use synced_protocol::link::{CloseCode, Logic};
 
 use crate::{
+    carrier::{path::CarrierPath, socket::CarrierSocket},
     connection::{
         group::{ConnectionGroup, NoPeers},
         listener::Listener,
@@ -35,6 +36,8 @@ pub struct ServerEndpointConfig {
     pub listen: SocketAddr,
     /// The fallback for players whose network blocks UDP. A simulated network has none.
     pub tcp: Option<TcpConfig>,
+    /// A further way for players to connect.
+    pub carrier: Option<CarrierPath>,
     /// Receives the clients of HTTP/3 on the UDP port and of HTTP/1.1 on the TCP port. If `None`,
     /// they are refused.
     pub http: Option<HttpSender>,
@@ -60,6 +63,7 @@ impl ServerEndpointConfig {
         Self {
             listen,
             tcp: Some(TcpConfig::default()),
+            carrier: None,
             http: None,
             identity,
             connections_max: limits::CONNECTIONS_MAX,
@@ -75,6 +79,7 @@ impl ServerEndpointConfig {
 pub struct ServerEndpoint {
     listener: Listener,
     tcp: Option<TcpPort>,
+    carrier: Option<Arc<CarrierSocket>>,
     http: Option<HttpSender>,
     fingerprint: Fingerprint,
     certificate: ServedCertificate,
@@ -114,9 +119,11 @@ impl ServerEndpoint {
             )?,
             None => None,
         };
+        let carrier = config.carrier.map(|path| path.claim()).transpose()?;
         Ok(Self {
             listener,
             tcp,
+            carrier: carrier.map(CarrierSocket::of_host),
             http: config.http,
             fingerprint: config.identity.fingerprint(),
             certificate,
@@ -196,7 +203,7 @@ impl ServerEndpoint {
     ) -> Result<Driver<L, ServerConnections, P>, TransportError> {
         let players = ServerConnections::start(
             self.listener,
-            self.tcp,
+            (self.tcp, self.carrier),
             self.http,
             self.policy,
             self.connections_max,

@@ -64,6 +64,7 @@ impl<D: Disk> PeerConnections<D> {
                 &PEER_POLICY,
                 limits::PEER_CONNECTIONS_MAX,
                 None,
+                None,
                 acceptor.clone(),
                 stats,
             )?,

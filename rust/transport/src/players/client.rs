@@ -22,6 +22,7 @@ use super::{
     event,
 };
 use crate::{
+    carrier::socket::CarrierSocket,
     clock::{self, NEVER},
     connection::{
         event::ConnectionEvent,
@@ -56,6 +57,7 @@ struct ClientSocket {
     id: ConnectionId,
     manager: Box<ConnectionManager<ConnectionId>>,
     fallback: Option<Arc<FallbackSocket>>,
+    carrier: Option<Arc<CarrierSocket>>,
     /// Keeps `fallback` on its path until the server has completed the handshake too.
     unconfirmed: Option<oneshot::Sender<()>>,
 }
@@ -86,6 +88,11 @@ impl ClientSocket {
             if let ConnectionEvent::Served(id, event) = event {
                 events.push(event::served(id, event));
             }
+        }
+        if let Some(ip) = self.carrier.as_deref().and_then(CarrierSocket::take_lost)
+            && let Some(id) = self.manager.abort_one_to(ip)
+        {
+            events.push(event::closed(id, event::carrier_lost()));
         }
         // quinn has no event for the confirmation of a handshake (RFC 9001 section 4.1.2).
         self.unconfirmed.take_if(|_| {
@@ -158,6 +165,7 @@ impl ClientConnections {
             handle,
             remote,
             fallback,
+            carrier,
         } = established;
         manager.serve(handle, id);
         let unconfirmed = fallback.as_deref().map(FallbackSocket::allow_migration);
@@ -166,6 +174,7 @@ impl ClientConnections {
                 id,
                 manager,
                 fallback,
+                carrier,
                 unconfirmed,
             },
             self.sockets.lock(),

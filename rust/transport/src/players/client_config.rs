@@ -10,6 +10,7 @@ use std::{
 
 use crate::{
     address::server_address::ServerAddress,
+    carrier::path::CarrierPath,
     conditioner::control::NetworkConditioner,
     limits,
     socket::simulated::PacketNetwork,
@@ -37,6 +38,8 @@ pub struct ClientEndpointConfig {
     pub conditioner: Option<NetworkConditioner>,
     /// Share this between the endpoints of a game, so that each learns from the previous ones.
     pub udp_history: UdpHistory,
+    /// Replaces UDP and TCP. Of `server`, only the fingerprint then applies.
+    pub carrier: Option<CarrierPath>,
 }
 
 impl ClientEndpointConfig {
@@ -53,6 +56,7 @@ impl ClientEndpointConfig {
             network: None,
             conditioner: None,
             udp_history: UdpHistory::default(),
+            carrier: None,
         }
     }
 }

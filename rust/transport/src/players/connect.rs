@@ -24,22 +24,31 @@ use tokio::{
     time,
 };
 
-use super::{client_config::ClientEndpointConfig, event::close_reason, quic_config};
+use super::{
+    client_config::ClientEndpointConfig,
+    event::{carrier_lost, close_reason},
+    quic_config,
+};
 use crate::{
     address::{host_port::HostPort, tcp_route::TcpRoute},
+    carrier::{
+        alias::CARRIER_HOST_NAME,
+        path::{CarrierEnd, CarrierPath},
+        socket::CarrierSocket,
+    },
     clock,
     conditioner::socket::ConditionedSocket,
     connection::{
         event::{ConnectionEnd, ConnectionEvent, HandshakeEvent},
         manager::ConnectionManager,
-        policy::PLAYER_POLICY,
+        policy::{CARRIER_POLICY, PLAYER_POLICY},
         quic::{self, NO_APPLICATION_PROTOCOL},
-        quic_config::client_endpoint_config,
+        quic_config::{carrier_transport, client_endpoint_config},
     },
     error::TransportError,
     limits,
     sanitize::sanitize,
-    socket::bound::BoundSocket,
+    socket::{bound::BoundSocket, udp::Socket},
     stats::TransportStats,
     tls::trust::{TrustPolicy, TrustVerifier},
     tunnel::client::{
@@ -53,6 +62,7 @@ use crate::{
 pub(crate) struct Connector {
     config: ClientEndpointConfig,
     policy: TrustPolicy,
+    carrier: Option<Arc<CarrierEnd>>,
     /// How many connections to the configured servers have been attempted.
     attempt_count: AtomicUsize,
     stats: Arc<TransportStats>,
@@ -68,6 +78,7 @@ pub(super) struct EstablishedConnection {
     pub(super) remote: SocketAddr,
     /// `None` if the connection cannot run over TCP.
     pub(super) fallback: Option<Arc<FallbackSocket>>,
+    pub(super) carrier: Option<Arc<CarrierSocket>>,
 }
 
 /// The reason why connecting to one address failed. Variants are ordered from least to most
@@ -82,10 +93,28 @@ enum ConnectFailure {
     Untrusted(String),
 }
 
+impl ConnectFailure {
+    /// Returns `None` if the server has not responded.
+    fn reason(self) -> Option<CloseReason> {
+        match self {
+            Self::TimedOut => None,
+            Self::Untrusted(text) => Some(CloseReason::Untrusted(text)),
+            Self::Unreachable(text) | Self::Impossible(text) => {
+                Some(CloseReason::Unreachable(text))
+            }
+        }
+    }
+}
+
 impl Connector {
     pub(crate) fn new(config: ClientEndpointConfig) -> Result<Self, TransportError> {
         Ok(Self {
             policy: TrustPolicy::new(&config.trust, config.server.fingerprint())?,
+            carrier: config
+                .carrier
+                .as_ref()
+                .map(CarrierPath::claim)
+                .transpose()?,
             config,
             attempt_count: AtomicUsize::new(0),
             stats: Arc::default(),
@@ -104,8 +133,11 @@ impl Connector {
         server: IpAddr,
     ) -> Result<(quinn::ClientConfig, Arc<TrustVerifier>), TransportError> {
         let verifier = self.policy.for_host(host).verifier(server)?;
-        let config =
+        let mut config =
             quic_config::client_config(verifier.clone(), self.config.segmentation_offload)?;
+        if self.carrier.is_some() {
+            config.transport_config(carrier_transport(Side::Client));
+        }
         Ok((config, verifier))
     }
 
@@ -114,11 +146,56 @@ impl Connector {
         self: Arc<Self>,
         to: Target,
     ) -> Result<EstablishedConnection, CloseReason> {
+        if let Some(carrier) = &self.carrier {
+            return self.connect_over(carrier, to).await;
+        }
         let targets = self.targets(to)?;
         match time::timeout(self.config.connect_timeout, self.retry(&targets)).await {
             Ok(result) => result,
             Err(_) => Err(self.timeout_reason(&targets)),
         }
+    }
+
+    /// Opens no socket, so a host cannot learn a guest's address by referring it elsewhere.
+    async fn connect_over(
+        self: &Arc<Self>,
+        carrier: &Arc<CarrierEnd>,
+        to: Target,
+    ) -> Result<EstablishedConnection, CloseReason> {
+        if matches!(to, Target::At(_)) {
+            return Err(CloseReason::Unreachable(
+                "a carrier leads only to its host".to_owned(),
+            ));
+        }
+        let attempt = carrier.while_connected(async {
+            let (socket, address) = CarrierSocket::of_guest(carrier.clone());
+            let manager = Manager::new(
+                &CARRIER_POLICY,
+                self.conditioned(socket.clone()),
+                client_endpoint_config(),
+                self.stats(),
+            );
+            let established = self
+                .establish(Box::new(manager), address, CARRIER_HOST_NAME)
+                .await?;
+            Ok(EstablishedConnection {
+                carrier: Some(socket),
+                ..established
+            })
+        });
+        let timeout = self.config.connect_timeout;
+        let silence = || {
+            CloseReason::Unreachable(format!(
+                "no answer over the carrier within {timeout:?}; check that the other game hosts a \
+                 session with its end of the carrier"
+            ))
+        };
+        let ended = time::timeout(timeout, attempt)
+            .await
+            .map_err(|_| silence())?;
+        ended
+            .ok_or_else(carrier_lost)?
+            .map_err(|failure: ConnectFailure| failure.reason().unwrap_or_else(silence))
     }
 
     fn targets(&self, to: Target) -> Result<Vec<HostPort>, CloseReason> {
@@ -150,11 +227,7 @@ impl Connector {
                 .map(|target| self.clone().connect_to_host(target.clone()));
             match happy_eyeballs(attempts).await {
                 Ok(established) => return Ok(established),
-                Err(ConnectFailure::TimedOut) => {}
-                Err(ConnectFailure::Untrusted(text)) => return Err(CloseReason::Untrusted(text)),
-                Err(ConnectFailure::Unreachable(text) | ConnectFailure::Impossible(text)) => {
-                    return Err(CloseReason::Unreachable(text));
-                }
+                Err(failure) => failure.reason().map_or(Ok(()), Err)?,
             }
         }
     }
@@ -204,15 +277,29 @@ impl Connector {
         host: &str,
         fallback: Option<(Dialer, Option<OpenTunnel>)>,
     ) -> Result<EstablishedConnection, ConnectFailure> {
+        let (manager, fallback) = self
+            .manager_for(address, fallback)
+            .map_err(|error| ConnectFailure::Impossible(format!("{address}: {error}")))?;
+        let established = self.establish(manager, address, host).await?;
+        Ok(EstablishedConnection {
+            fallback,
+            ..established
+        })
+    }
+
+    /// Runs a handshake on the socket of `manager`, and verifies the server.
+    async fn establish(
+        self: &Arc<Self>,
+        mut manager: Box<Manager>,
+        address: SocketAddr,
+        host: &str,
+    ) -> Result<EstablishedConnection, ConnectFailure> {
         let impossible =
             |error: &dyn fmt::Display| ConnectFailure::Impossible(format!("{address}: {error}"));
         let (connector, name) = (self.clone(), host.to_owned());
         let (config, verifier) = spawn_blocking(move || connector.quic_config(&name, address.ip()))
             .await
             .map_err(|error| impossible(&error))?
-            .map_err(|error| impossible(&error))?;
-        let (mut manager, fallback) = self
-            .manager_for(address, fallback)
             .map_err(|error| impossible(&error))?;
         let handle = manager
             .connect(config, address, host, self.config.connect_timeout)
@@ -225,7 +312,8 @@ impl Connector {
             manager,
             handle,
             remote: quic::canonical(address),
-            fallback,
+            fallback: None,
+            carrier: None,
         })
     }
 
@@ -259,15 +347,20 @@ impl Connector {
         if let Some(both) = &fallback {
             socket = both.clone();
         }
-        if let Some(conditioner) = self.config.conditioner.clone()
-            && self.config.network.is_none()
-        {
-            socket = Arc::new(ConditionedSocket::new(socket, conditioner));
-        }
+        let socket = self.conditioned(socket);
         Ok((
             Box::new(Manager::new(&PLAYER_POLICY, socket, config, self.stats())),
             fallback,
         ))
+    }
+
+    fn conditioned(&self, socket: Arc<dyn Socket>) -> Arc<dyn Socket> {
+        match self.config.conditioner.clone() {
+            Some(conditioner) if self.config.network.is_none() => {
+                Arc::new(ConditionedSocket::new(socket, conditioner))
+            }
+            _ => socket,
+        }
     }
 
     fn timeout_reason(&self, targets: &[HostPort]) -> CloseReason {

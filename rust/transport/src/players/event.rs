@@ -33,6 +33,12 @@ pub(super) fn closed(connection: ConnectionId, reason: CloseReason) -> Event {
     Event::Closed { connection, reason }
 }
 
+pub(super) fn carrier_lost() -> CloseReason {
+    CloseReason::Unreachable(
+        "the carrier is disconnected; the other game has ended, or the network is down".to_owned(),
+    )
+}
+
 pub(super) fn close_reason(end: ConnectionEnd) -> CloseReason {
     match end {
         ConnectionEnd::Local(code) => CloseReason::ByUs(code),

@@ -10,6 +10,7 @@ use synced_protocol::{
 
 use super::event;
 use crate::{
+    carrier::socket::CarrierSocket,
     clock,
     connection::{
         event::{ConnectionEvent, Failure, HandshakeEvent, ServedEvent},
@@ -32,6 +33,7 @@ pub(crate) struct ServerConnections {
     manager: ConnectionManager<ConnectionId>,
     last_id: ConnectionId,
     tunnels: Option<Arc<Tunnels>>,
+    carrier: Option<Arc<CarrierSocket>>,
     shutdown_code: CloseCode,
 }
 
@@ -39,7 +41,7 @@ impl ServerConnections {
     /// Starts to accept connections. Must be called within a runtime.
     pub(crate) fn start(
         listener: Listener,
-        tcp: Option<TcpPort>,
+        (tcp, carrier): (Option<TcpPort>, Option<Arc<CarrierSocket>>),
         http: Option<HttpSender>,
         policy: &'static ConnectionPolicy,
         connections_max: usize,
@@ -56,11 +58,13 @@ impl ServerConnections {
                 policy,
                 connections_max,
                 tcp.zip(tunnels.clone()),
+                carrier.clone(),
                 handler,
                 stats,
             )?,
             last_id: ConnectionId(0),
             tunnels,
+            carrier,
             shutdown_code,
         })
     }
@@ -94,6 +98,11 @@ impl<L: Logic> ConnectionGroup<L> for ServerConnections {
         while let Some(event) = self.manager.next_event() {
             if let Some(event) = self.translate(event) {
                 logic.handle(clock::now(), event);
+            }
+        }
+        while let Some(ip) = self.carrier.as_deref().and_then(CarrierSocket::take_lost) {
+            while let Some(id) = self.manager.abort_one_to(ip) {
+                logic.handle(clock::now(), event::closed(id, event::carrier_lost()));
             }
         }
     }

@@ -12,6 +12,7 @@ mod between_rooms;
 mod bodies;
 mod cache;
 mod calls;
+mod carriers;
 mod carrying;
 mod combat;
 mod debugger;

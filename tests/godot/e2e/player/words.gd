@@ -9,6 +9,10 @@ var world: Node
 
 var me: int:
 	get: return SyncedSession.get_player_id()
+## The peer that carries the session, if a test has stored one.
+var carrier: MultiplayerPeer:
+	get: return player.get_meta(&"carrier")
+	set(peer): player.set_meta(&"carrier", peer)
 
 
 func _init(the_player: Node) -> void:

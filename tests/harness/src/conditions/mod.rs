@@ -14,7 +14,7 @@ use synced_transport::NetworkConditions;
 use crate::{Failure, Outcome};
 
 /// The environment variable with the conditions, as words separated by commas: `lag`, `72fps` (or
-/// another rate), `godot-physics`, `interpolation` and `hosted`.
+/// another rate), `godot-physics`, `interpolation`, `hosted` and `carrier`.
 pub const CONDITIONS_VARIABLE: &str = "SYNCED_NODE_CONDITIONS";
 
 /// The round-trip time between a player and the server with `lag`.
@@ -39,6 +39,8 @@ pub struct Conditions {
     pub has_interpolation: bool,
     /// Whether the first player to join hosts the session.
     pub is_hosted: bool,
+    /// Whether the guests of a hosted session join over ENet's peer.
+    pub has_carrier: bool,
 }
 
 impl Conditions {
@@ -98,12 +100,13 @@ impl FromStr for Conditions {
                 "godot-physics" => conditions.has_godot_physics = true,
                 "interpolation" => conditions.has_interpolation = true,
                 "hosted" => conditions.is_hosted = true,
+                "carrier" => conditions.has_carrier = true,
                 _ => {
                     let fps = word.strip_suffix("fps").and_then(|fps| fps.parse().ok());
                     conditions.fps = Some(fps.ok_or_else(|| {
                         Failure::new(format!(
                             "unknown condition \"{word}\": use lag, 72fps, godot-physics, \
-                             interpolation or hosted"
+                             interpolation, hosted or carrier"
                         ))
                     })?);
                 }
@@ -122,6 +125,7 @@ impl fmt::Display for Conditions {
             self.has_godot_physics.then_some("godot-physics"),
             self.has_interpolation.then_some("interpolation"),
             self.is_hosted.then_some("hosted"),
+            self.has_carrier.then_some("carrier"),
         ];
         f.write_str(&words.into_iter().flatten().collect::<Vec<_>>().join(","))
     }

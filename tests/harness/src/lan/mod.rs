@@ -122,6 +122,30 @@ impl Lan {
         steps.try_for_each(|(host, step)| self.configure(*host, "ip", step).map(drop))
     }
 
+    /// Moves `host` into a home of its own, for which this network is the internet. Its `router`
+    /// picks a random port for each destination, and lets only answers in.
+    ///
+    /// # Errors
+    /// Fails if `ip` or `nft` rejects a step.
+    pub fn put_behind(&self, host: u8, router: u8) -> Outcome {
+        let gateway = Ipv4Addr::new(192, 168, host, 1);
+        self.put_outside(host, router, gateway)?;
+        self.configure(host, "ip", &format!("route add default via {gateway}"))?;
+        self.enable_forwarding(router)?;
+        let rules = "add table ip home; \
+            add chain ip home out { type nat hook postrouting priority 100; }; \
+            add rule ip home out oifname eth0 masquerade fully-random; \
+            add chain ip home in { type filter hook forward priority 0; }; \
+            add rule ip home in iifname eth0 ct state new drop";
+        self.configure(router, "nft", rules).map(drop)
+    }
+
+    fn enable_forwarding(&self, host: u8) -> Outcome {
+        let mut forwarding = Command::new("sh");
+        forwarding.args(["-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"]);
+        run(&mut self.on(host, &forwarding))
+    }
+
     /// Drops all packets from `from` to `to`, in this direction only.
     ///
     /// # Errors

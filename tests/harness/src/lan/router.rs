@@ -51,9 +51,7 @@ impl UpnpRouter {
             fs::write(&path, text).map_err(Failure::of(path.display()))?;
             Ok::<_, Failure>(path)
         };
-        let mut forwarding = Command::new("sh");
-        forwarding.args(["-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"]);
-        run(&mut lan.on(host, &forwarding))?;
+        lan.enable_forwarding(host)?;
         let mut nft = Command::new(lan.namespaces.tool("nft"));
         nft.arg("-f")
             .arg(file("firewall", &format!("flush ruleset\n{FIREWALL}"))?);

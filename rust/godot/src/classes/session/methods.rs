@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use godot::{global::Error, prelude::*};
 use synced_protocol::{id::NodeId, room::RoomRequest, time::Micros};
+use synced_transport::CarrierRole;
 
 use super::{
     SyncedSession,
@@ -69,6 +70,10 @@ impl SyncedSession {
     /// `allow_unverified` (`false`). With a token or a password, an unverified server is always
     /// refused as `untrusted`.
     ///
+    /// The option `carrier` is a client [MultiplayerPeer] that leads to a hosting game (see
+    /// [method host]), and may still be connecting. Only the fingerprint of `url` is used then.
+    /// `url` may be empty with `fingerprint` or `allow_unverified`. `timeout_msec` is `15000`.
+    ///
     /// The option `identity` applies to a player without a token (see
     /// [method get_player_identity]). With `true`, the default, each running instance of the game
     /// on this device is its own player. A [String] selects a profile on this device by name. With
@@ -83,8 +88,16 @@ impl SyncedSession {
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Error {
         Self::begin(this, "connect_to_server", |session, streams| {
-            let options = Options::new(&options, &CONNECT_OPTIONS)?;
-            session.connect(&url.to_string(), &options, streams, RoomRequest::Default)
+            let options = Options::new(&options, &[&CONNECT_OPTIONS[..], &["carrier"]].concat())?;
+            let (url, carriers) = (url.to_string(), &session.features.carriers);
+            carriers.start(
+                options.value("carrier"),
+                CarrierRole::Guest,
+                |path| match path {
+                    Some(path) => session.connect_over(path, &url, &options, streams),
+                    None => session.connect(&url, &options, streams, RoomRequest::Default),
+                },
+            )
         })
     }
 
@@ -105,6 +118,11 @@ impl SyncedSession {
     /// [method SyncedSessionLAN.start_discovery], and join. `address` is `"0.0.0.0"` by default in
     /// that case. To be reachable from the internet, see [SyncedPortMapping].
     ///
+    /// The option `carrier` is a server [MultiplayerPeer], such as Steam's, over which guests can
+    /// join too. The session polls it, takes all its packets, and closes it at the end, so do not
+    /// assign it to [member MultiplayerAPI.multiplayer_peer]. Without `address` or `lan_name`,
+    /// `port` is `0` by default in that case.
+    ///
     /// The option `player_bandwidth` (`1000000`) is the most that one player receives, in bytes per
     /// second. Live data loses detail to stay within it.
     ///
@@ -122,14 +140,14 @@ impl SyncedSession {
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Error {
         Self::begin(this, "host", |session, streams| {
-            let options = Options::new(&options, &HOST_OPTIONS)?;
+            let options = Options::new(&options, &[&HOST_OPTIONS[..], &["carrier"]].concat())?;
             let config = session.config(&options, streams)?;
             session.open_blocks(Some(&options));
-            network::host(
-                host_options(&options, &session.state.borrow())?,
-                &identity_dir(),
-                config,
-            )
+            let hosting = host_options(&options, &session.state.borrow())?;
+            let carriers = &session.features.carriers;
+            carriers.start(options.value("carrier"), CarrierRole::Host, |path| {
+                network::host(hosting, path, &identity_dir(), config)
+            })
         })
     }
 
@@ -157,7 +175,7 @@ impl SyncedSession {
     /// Hosts a session, or joins the session that another game already hosts on this machine. To
     /// test a game, call this in every instance: the first one becomes the host. Use
     /// [method is_hosting] to find out which one that is. The options are the same as for
-    /// [method host].
+    /// [method host], except `carrier`.
     /// ```gdscript
     /// func _ready() -> void:
     ///     SyncedSession.quick_start()
@@ -247,6 +265,11 @@ impl SyncedSession {
 }
 
 impl SyncedSession {
+    /// Lets a carrier send the frame's changes, which were encrypted while it was rendered.
+    pub(crate) fn after_rendering() {
+        context::features().carriers.exchange();
+    }
+
     /// Leaves the session cleanly when the game exits, and joins its threads.
     pub(crate) fn shut_down(mut this: Gd<Self>) {
         monitors::remove();
@@ -271,7 +294,8 @@ impl SyncedSession {
         // Stops the capture threads, which are joined next.
         drop(state);
         tracker::shut_down();
-        connection.finish();
+        connection.finish(|| features.carriers.exchange());
+        features.carriers.finish();
         room_requests.finish();
         features.lan.with(std::mem::take).finish();
         features.blocks.with(std::mem::take);
@@ -280,11 +304,15 @@ impl SyncedSession {
 }
 
 pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, String> {
-    let port = options.integer(
-        "port",
-        u64::from(synced_transport::DEFAULT_PORT),
-        0..=65_535,
-    )? as u16;
+    // If guests come only over a carrier, no other program can be in the way.
+    let is_port_private =
+        options.has("carrier") && !options.has("address") && !options.has("lan_name");
+    let default_port = if is_port_private {
+        0
+    } else {
+        synced_transport::DEFAULT_PORT
+    };
+    let port = options.integer("port", default_port.into(), 0..=65_535)? as u16;
     let lan_name = options
         .has("lan_name")
         .then(|| options.text("lan_name", ""))
@@ -300,6 +328,7 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
     Ok(HostOptions {
         listen: (ip, port).into(),
         lan_name,
+        has_carrier: options.has("carrier"),
         resume_grace: Micros::from_millis(options.integer(
             "reconnect_msec",
             RECONNECT_MSEC,

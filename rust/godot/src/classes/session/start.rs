@@ -9,7 +9,9 @@ use synced_protocol::{
     room::RoomRequest,
     time::Micros,
 };
-use synced_transport::{Fingerprint, FirstContact, ServerAddress, Trust};
+use synced_transport::{
+    CARRIER_HOST_NAME, CarrierPath, Fingerprint, FirstContact, ServerAddress, Trust,
+};
 
 use super::SyncedSession;
 use crate::{
@@ -41,6 +43,9 @@ pub(super) const CONNECT_OPTIONS: [&str; 10] = [
     "reconnect_msec",
     "mods",
 ];
+
+/// Includes the time in which a store's service looks for a relay.
+const CARRIER_CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl SyncedSession {
     /// Starts a session by calling `start` with the validated settings. `method` is the name used
@@ -145,6 +150,32 @@ impl SyncedSession {
         network::connect(route, self.state.borrow().connection.seen_before())
     }
 
+    /// Starts a client for the game that hosts at the other end of a carrier.
+    pub(super) fn connect_over(
+        &self,
+        carrier: CarrierPath,
+        url: &str,
+        options: &Options,
+        streams: StreamSettings,
+    ) -> Result<NetworkThreads, StartFault> {
+        // A carrier can lead anywhere, so a local address in the URL earns no trust.
+        let is_pinned = !url.is_empty() && address(url)?.fingerprint().is_some();
+        let url = if is_pinned { url } else { CARRIER_HOST_NAME };
+        let mut route = self.route(url, options, streams, RoomRequest::Default)?;
+        if !is_pinned && !matches!(route.trust, Trust::Fingerprint(_) | Trust::FirstUse { .. }) {
+            return Err(StartFault::Other(
+                "the host behind a carrier cannot be verified without its fingerprint. Pass its \
+                 whole invite URL, or set the option \"allow_unverified\""
+                    .to_owned(),
+            ));
+        }
+        if !options.has("timeout_msec") {
+            route.timeout = CARRIER_CONNECT_TIMEOUT;
+        }
+        route.carrier = Some(carrier);
+        network::connect(route, self.state.borrow().connection.seen_before())
+    }
+
     pub(super) fn route(
         &self,
         url: &str,
@@ -167,6 +198,7 @@ impl SyncedSession {
             mods: options.texts("mods")?,
             conditioner: Some(self.emulated_network.begin_session()?),
             udp_history: self.udp_history.clone(),
+            carrier: None,
             cache_bytes: room_cache::size_bytes(self.cache_size_mb)?,
             cache_dir: Some(cache_dir()),
         })

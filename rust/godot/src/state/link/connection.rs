@@ -414,7 +414,7 @@ impl SessionConnection {
     /// Frees the worlds and the queues of earlier sessions whose threads have exited.
     pub(crate) fn release_retired(&mut self) {
         for threads in self.retired.extract_if(.., |it| it.is_finished()) {
-            threads.finish();
+            threads.finish(|| {});
         }
         self.retired_replays.retain(|thread| !thread.is_finished());
     }
@@ -454,11 +454,14 @@ impl SessionConnection {
     }
 
     /// Leaves the session and joins all threads. Only for use when the game exits.
-    pub(crate) fn finish(self) {
+    /// Calls `meanwhile` as long as it waits for the network.
+    pub(crate) fn finish(self, meanwhile: impl Fn()) {
         if let Some(SessionLink::Network(threads)) = self.link {
-            threads.finish();
+            threads.finish(&meanwhile);
         }
-        self.retired.into_iter().for_each(NetworkThreads::finish);
+        for threads in self.retired {
+            threads.finish(&meanwhile);
+        }
         for thread in self.retired_replays {
             _ = thread.join();
         }

@@ -4,7 +4,9 @@ use std::{collections::HashMap, path::PathBuf, time::Duration};
 
 use synced_client::config::SessionConfig;
 use synced_protocol::hlc::HlcTimestamp;
-use synced_transport::{FirstContact, NetworkConditioner, ServerAddress, Trust, UdpHistory};
+use synced_transport::{
+    CarrierPath, FirstContact, NetworkConditioner, ServerAddress, Trust, UdpHistory,
+};
 
 /// The arguments of a connection. They are kept, so that a room change can repeat them.
 #[derive(Debug, Clone)]
@@ -15,6 +17,8 @@ pub(crate) struct Route {
     pub timeout: Duration,
     pub conditioner: Option<NetworkConditioner>,
     pub udp_history: UdpHistory,
+    /// Replaces the hosts of `address`.
+    pub carrier: Option<CarrierPath>,
     /// Its device key is the profile's, from which the server's is yet to be derived.
     pub config: SessionConfig,
     /// The paths of the mods that predict the server's decisions.

@@ -7,7 +7,7 @@ use synced_client::{
     session_channel::{NetworkSession, SessionChannel},
 };
 use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, moderation::RoomBan, time::Micros};
-use synced_transport::{ServerAddress, TransportStats, clock, lan::Announcer};
+use synced_transport::{CarrierPath, ServerAddress, TransportStats, clock, lan::Announcer};
 
 use super::{
     guest_paths::{GuestPaths, ObservedServer},
@@ -36,6 +36,7 @@ struct HostedServer {
     server: synced_transport::DriverHandle<ObservedServer>,
     guests: GuestPaths,
     announcer: Option<Announcer>,
+    carrier: Option<CarrierPath>,
     invite: ServerAddress,
     world: HostedWorld,
 }
@@ -63,6 +64,7 @@ impl NetworkThreads {
         server: synced_transport::DriverHandle<ObservedServer>,
         guests: GuestPaths,
         announcer: Option<Announcer>,
+        carrier: Option<CarrierPath>,
         invite: ServerAddress,
         world: HostedWorld,
     ) -> Self {
@@ -71,6 +73,7 @@ impl NetworkThreads {
                 server,
                 guests,
                 announcer,
+                carrier,
                 invite,
                 world,
             }),
@@ -156,27 +159,36 @@ impl NetworkThreads {
         }
     }
 
-    /// Whether the threads have exited.
+    /// Whether the threads have exited, and a host's carrier is closed.
     pub(crate) fn is_finished(&self) -> bool {
         self.client.is_finished()
             && self.announcer().is_none_or(Announcer::is_finished)
-            && self
-                .host
-                .as_ref()
-                .is_none_or(|host| host.server.is_finished())
+            && self.host.as_ref().is_none_or(|host| {
+                host.server.is_finished()
+                    && host.carrier.as_ref().is_none_or(CarrierPath::is_closed)
+            })
     }
 
     /// Leaves the session, then stops and joins the client thread and the server thread, in that
-    /// order. Only for use when the game exits.
-    pub(crate) fn finish(mut self) {
+    /// order. Only for use when the game exits. Calls `meanwhile` as long as it waits.
+    pub(crate) fn finish(mut self, meanwhile: impl Fn()) {
+        let wait_until = |is_done: &dyn Fn() -> bool| {
+            while !is_done() {
+                meanwhile();
+                std::thread::sleep(Duration::from_millis(2));
+            }
+        };
+
         self.channel.leave();
         self.channel.flush();
         let begun = clock::now();
-        while !self.client.is_finished() && clock::now() - begun < LEAVE_TIME_MAX {
-            std::thread::sleep(Duration::from_millis(2));
-        }
+        wait_until(&|| self.client.is_finished() || clock::now() - begun >= LEAVE_TIME_MAX);
+        self.client.stop();
+        wait_until(&|| self.client.is_finished());
         let _ = self.client.join();
         if let Some(host) = self.host {
+            host.server.stop();
+            wait_until(&|| host.server.is_finished());
             let _ = host.server.join();
             if let Some(announcer) = host.announcer {
                 announcer.join();

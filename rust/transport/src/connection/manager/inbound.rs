@@ -15,12 +15,14 @@ use synced_protocol::{limits::MAX_UDP_PAYLOAD_BYTES, link::CloseCode, time::Micr
 
 use super::ConnectionManager;
 use crate::{
+    carrier::alias::is_alias,
     clock,
     connection::{
         accept::Admission,
         event::{ConnectionEnd, ConnectionEvent, Failure},
         framed::FramedConnection,
         http_endpoint::{Hello, is_for_http},
+        policy::CARRIER_POLICY,
         stream::Stream,
     },
     limits,
@@ -213,7 +215,11 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             Admission::Refuse => return Some(endpoint.refuse(incoming, buffer)),
         };
         let hello = self.http.is_some().then(|| Hello::new(meta, packet));
-        match endpoint.accept(incoming, now, buffer, None) {
+        let (policy, config) = match &self.carrier_config {
+            Some(config) if is_alias(remote) => (&CARRIER_POLICY, Some(config.clone())),
+            _ => (self.policy, None),
+        };
+        match endpoint.accept(incoming, now, buffer, config) {
             Ok((handle, quic)) => {
                 let (displaced, until) = (
                     acceptor.begin(handle, slot.client()),
@@ -221,14 +227,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
                 );
                 self.table.insert(
                     handle,
-                    FramedConnection::new(
-                        now,
-                        (handle, quic),
-                        self.policy,
-                        until,
-                        Some(slot),
-                        hello,
-                    ),
+                    FramedConnection::new(now, (handle, quic), policy, until, Some(slot), hello),
                 );
                 if let Some(oldest) = displaced {
                     self.abort_handshake(oldest, CloseCode::Done, "");

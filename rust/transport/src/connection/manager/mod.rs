@@ -12,7 +12,7 @@ mod tests;
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt::Display,
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     sync::Arc,
     time::Duration,
 };
@@ -61,6 +61,8 @@ pub(crate) struct ConnectionManager<I: Copy + Ord + Display> {
     /// `None` unless the socket accepts connections.
     acceptor: Option<Acceptor<ConnectionHandle>>,
     http: Option<HttpEndpoint>,
+    /// The configuration for connections that arrive over a carrier, if there is one.
+    carrier_config: Option<Arc<ServerConfig>>,
     stats: Arc<TransportStats>,
 }
 
@@ -86,6 +88,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             sample_at: Micros::ZERO,
             acceptor: None,
             http: None,
+            carrier_config: None,
             stats,
         }
     }
@@ -99,6 +102,10 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     ) {
         self.endpoint.set_server_config(Some(Arc::new(config)));
         (self.acceptor, self.http) = (Some(acceptor), http);
+    }
+
+    pub(super) fn listen_on_carrier(&mut self, config: ServerConfig) {
+        self.carrier_config = Some(Arc::new(config));
     }
 
     pub(crate) const fn stats(&self) -> &Arc<TransportStats> {
@@ -267,6 +274,16 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             .retain(|event| !matches!(event, ConnectionEvent::Served(other, _) if *other == id));
         self.abort_handshake(handle, code, code);
         true
+    }
+
+    /// [Aborts](Self::abort) a served connection whose path leads to `ip`, and returns its id.
+    pub(crate) fn abort_one_to(&mut self, ip: IpAddr) -> Option<I> {
+        let leads_there = |id: &I| {
+            self.quic(*id)
+                .is_some_and(|it| it.remote_address().ip() == ip)
+        };
+        let id = self.served.keys().copied().find(leads_there)?;
+        self.abort(id, CloseCode::TooSlow).then_some(id)
     }
 
     /// Like [`abort`](Self::abort), for a connection without an id. `reason` is sent to its peer.

@@ -38,7 +38,7 @@ impl SyncedSessionDebug {
     /// Returns how this game reaches its server: `"udp"`, or `"tcp"` where the network blocks UDP.
     /// Over TCP, a lost packet delays the following ones, so motion and voice are less smooth. The
     /// transport can change during a session. Returns an empty string without a session, and in
-    /// single player.
+    /// single player. Returns `"carrier"` for a guest that has joined with that option.
     #[func]
     fn get_transport(&self) -> GString {
         statistics::transport(&context::state().borrow()).into()
