@@ -111,6 +111,7 @@ public record SyncedLobby(PanelContainer Native)
     public bool LocalNetwork { get => Native.Get("local_network").As<bool>(); set => Native.Set("local_network", value); }
     public Dictionary HostOptions { get => Native.Get("host_options").As<Dictionary>(); set => Native.Set("host_options", value); }
     public bool ShowKeyboard { get => Native.Get("show_keyboard").As<bool>(); set => Native.Set("show_keyboard", value); }
+    public void AcceptInvitation(string invitation) => Native.Call("accept_invitation", invitation);
     public string GetPassword() => Native.Call("get_password").As<string>();
     public void Refresh() => Native.Call("refresh");
     public event System.Action<string> RoomEntered { add => Native.Connect("room_entered", Callable.From(value)); remove => Native.Disconnect("room_entered", Callable.From(value)); }
@@ -293,6 +294,7 @@ public static class SyncedSession
     public static long CacheSizeMb { get => Native.Get("cache_size_mb").As<long>(); set => Native.Set("cache_size_mb", value); }
     public static SyncedSessionVoice Voice { get => Native.Get("voice").As<GodotObject>() is { } native ? new(native) : null; }
     public static SyncedSessionModeration Moderation { get => Native.Get("moderation").As<GodotObject>() is { } native ? new(native) : null; }
+    public static SyncedSessionInvitations Invitations { get => Native.Get("invitations").As<GodotObject>() is { } native ? new(native) : null; }
     public static SyncedSessionLAN Lan { get => Native.Get("lan").As<GodotObject>() is { } native ? new(native) : null; }
     public static SyncedSessionReplay Replay { get => Native.Get("replay").As<GodotObject>() is { } native ? new(native) : null; }
     public static SyncedSessionDebug Debug { get => Native.Get("debug").As<GodotObject>() is { } native ? new(native) : null; }
@@ -379,6 +381,13 @@ public record SyncedSessionDebug(GodotObject Native)
     public string GetTransport() => Native.Call("get_transport").As<string>();
     public Error SetNetworkConditions(Dictionary conditions) => Native.Call("set_network_conditions", conditions).As<Error>();
     public Error SimulateOutage(double durationMsec) => Native.Call("simulate_outage", durationMsec).As<Error>();
+}
+
+public record SyncedSessionInvitations(GodotObject Native)
+{
+    public Error Accept(string invitation, Dictionary options = null) => Native.Call("accept", invitation, options ?? new()).As<Error>();
+    public Error AcceptFromCommandLine(Dictionary options = null) => Native.Call("accept_from_command_line", options ?? new()).As<Error>();
+    public string Create() => Native.Call("create").As<string>();
 }
 
 public record SyncedSessionLAN(GodotObject Native)

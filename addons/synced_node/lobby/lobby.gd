@@ -24,7 +24,8 @@ const _CODE_LETTERS := "BCDFGHJKLMNPQRSTVWXZ"
 ## What the player reads for each code of [method SyncedSession.get_error_code].
 const MESSAGES: Dictionary[String, String] = {
 	"malformed_code": "A code has six letters, and no vowels.",
-	"malformed_url": "Enter the host's IP address, or paste the whole invite URL.",
+	"malformed_url": "Enter the host's IP address, or paste the whole invitation.",
+	"malformed_invitation": "The invitation is incomplete or damaged. Copy all of it again.",
 	"cannot_host": "The game cannot be hosted on this device.",
 	"host_has_password": "A hosted game cannot have a password. Clear it, or create a room.",
 	"room_not_found": "No room has this code.",
@@ -116,7 +117,7 @@ func refresh() -> void:
 	if not %PlayerName.has_focus():
 		%PlayerName.text = "" if SyncedSession.player_name == _DEFAULT_NAME else SyncedSession.player_name
 	_show_page()
-	_code.placeholder_text = "Code, address or URL" if has_rooms else "Address or invite URL"
+	_code.placeholder_text = "Code, invitation or address" if has_rooms else "Invitation or address"
 	%HostRow.visible = local_network
 	%Internet.visible = ClassDB.class_exists("UPNP")
 	if %Refresh.disabled or not has_rooms:
@@ -135,6 +136,17 @@ func refresh() -> void:
 ## return to the room.
 func get_password() -> String:
 	return _password.text
+
+
+## Calls [method SyncedSessionInvitations.accept] with the [member connection_options] and the
+## entered password. If that fails, the player sees why, and can try again with [i]Join[/i].
+func accept_invitation(invitation: String) -> void:
+	_code.text = invitation
+	var error := SyncedSession.invitations.accept(invitation, {password = _password.text}.merged(connection_options))
+	if error != OK:
+		_show_error("malformed_invitation" if error == ERR_PARSE_ERROR else "invalid_option", "")
+	elif not _is_in_room:
+		_status.text = "Connecting…"
 
 
 func _on_name_changed(text: String) -> void:
@@ -207,7 +219,9 @@ func _create() -> void:
 
 
 func _join(code: String) -> void:
-	if "." in code or ":" in code:
+	if "://" in code:
+		accept_invitation(code)
+	elif "." in code or ":" in code:
 		_connect_directly(code.strip_edges())
 	elif %RoomSettings.visible:
 		_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))
@@ -269,11 +283,11 @@ func _direct_options() -> Dictionary:
 
 
 func _on_port_opened(url: String) -> void:
-	_show_invite(url, "Friends on the internet can join with this invite URL")
+	_show_invite(url, "Friends on the internet can join with this invitation")
 
 
 func _on_port_failed(_code: String, message: String) -> void:
-	_show_invite("", message)
+	_show_invite(SyncedSession.invitations.create(), message)
 
 
 func _show_invite(url: String, note: String) -> void:
@@ -322,6 +336,8 @@ func _update() -> void:
 		var verification := "" if code else SyncedSession.lan.get_verification_code()
 		%Verification.text = tr("Check that everyone sees %s") % verification
 		%Verification.visible = not verification.is_empty()
+		if not %InviteNote.visible:
+			_show_invite(SyncedSession.invitations.create(), "")
 		if not was_in_room:
 			room_entered.emit(code)
 	else:

@@ -69,7 +69,10 @@ impl INode for SyncedDriver {
         features.carriers.exchange();
         match &mut self.passes {
             Passes::Early(frame) => frame.run(&session, &features, self.budget.get()),
-            Passes::Late(frame) => frame.run(&session, &features),
+            Passes::Late(frame) => {
+                frame.run(&session, &features);
+                SyncedSession::follow_postponed_invitation(&session);
+            }
         }
     }
 

@@ -297,6 +297,7 @@ fn near_route(
             .unwrap_or_default(),
         address,
         trust: Trust::default(),
+        is_foreign: false,
         timeout: CONNECT_TIME_MAX,
         conditioner,
         udp_history: UdpHistory::default(),

@@ -34,6 +34,7 @@ mod host_role;
 mod hostile;
 mod hosting;
 mod humanoids;
+mod invitations;
 mod joining;
 mod jumps;
 mod leaving;

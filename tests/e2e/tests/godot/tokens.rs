@@ -113,6 +113,59 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
 }
 
 #[test]
+fn an_invitation_takes_a_token_only_to_the_games_own_server() -> Outcome {
+    let own = GuardedServer::start("tokens-invited")?;
+    let thief = GuardedServer::start("tokens-thief")?;
+    let [mut ann, mut eve] = own.players()?;
+    let accept = |invitation: &str, server_url: &str| {
+        format!(
+            "SyncedSession.invitations.accept({invitation:?}, \
+             {{server_url = {server_url:?}, token = {:?}}})",
+            own.token
+        )
+    };
+    let (own_host, own_pin) = own.url.split_once('#').unwrap();
+    let (thief_host, thief_pin) = thief.url.split_once('#').unwrap();
+    let both = format!("{thief_host},{}", own_host.trim_start_matches("synced://"));
+
+    // With the token, the thief's answer would be `token_invalid`.
+    for (invitation, server_url) in [
+        (thief.url.as_str(), own.url.as_str()),
+        (&thief.url, ""),
+        (thief_host, own_host),
+        (&format!("{both}#{thief_pin}"), &own.url),
+    ] {
+        ann.run(&accept(invitation, server_url))?;
+        ann.until("SyncedSession.get_error_code() == 'token_missing'")?;
+    }
+    for (invitation, server_url) in [
+        (own.url.as_str(), own.url.as_str()),
+        (&format!("{thief_host}#{own_pin}"), &own.url),
+        (&format!("{both}#{thief_pin}"), own_host),
+    ] {
+        ann.run(&accept(invitation, server_url))?;
+        ann.until("SyncedSession.is_joined()")?;
+        assert_eq!(
+            ann.get::<String>("SyncedSession.get_invite_url()")?,
+            server_url
+        );
+        ann.run("SyncedSession.leave(); await SyncedSession.session_left")?;
+    }
+
+    eve.run("SyncedSession.host({port = 0})")?;
+    ann.run(&accept(
+        &eve.get::<String>("SyncedSession.invitations.create()")?,
+        &own.url,
+    ))?;
+    ann.until("SyncedSession.is_joined()")?;
+    ann.run("SyncedSession.set_token('renewed')")?;
+    ann.wait_for_log("a token is not sent")?;
+    ann.quit_expecting(&["a token is not sent"])?;
+    thief.end([])?;
+    own.end([eve])
+}
+
+#[test]
 fn a_renewed_token_opens_another_room() -> Outcome {
     let server = GuardedServer::start("tokens-renewed")?;
     let [mut ann, mut ben] = server.players()?;

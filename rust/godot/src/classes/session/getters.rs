@@ -153,7 +153,7 @@ impl SyncedSession {
 
     /// Returns the URL that another game passes to [method connect_to_server] to join this session.
     /// Empty without a session. The URL leads to the default room: to invite a player to another
-    /// room, use [method get_room_code].
+    /// room, use [method SyncedSessionInvitations.create].
     #[func]
     fn get_invite_url(&self) -> GString {
         let state = self.state.borrow();

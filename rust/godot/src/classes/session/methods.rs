@@ -244,14 +244,18 @@ impl SyncedSession {
 
     /// Leaves the session. Spawned nodes are removed, and the scene's own nodes return to their
     /// state from before the session, unless they have [member SyncedNode.carry_over].
-    /// [signal session_left] is emitted afterwards. Also cancels [method change_room].
+    /// [signal session_left] is emitted afterwards. Also cancels [method change_room] and
+    /// [method SyncedSessionInvitations.accept].
     ///
     /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
     /// [signal session_left].
     #[func(gd_self)]
     pub(in crate::classes) fn leave(_this: Gd<Self>) {
         let session = context::session();
-        session.with(|state| state.authored.abandon());
+        session.with(|state| {
+            state.authored.abandon();
+            state.room_requests.take_invitation();
+        });
         player_data::send(&session, Urgency::Now);
         if session.with(|state| state.connection.is_implicit()) {
             return session.with(Remains::of).clear(&session);

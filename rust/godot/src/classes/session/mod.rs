@@ -4,6 +4,7 @@ mod enums;
 mod export;
 mod game_server;
 mod getters;
+mod invitations;
 mod levels;
 mod messages;
 mod methods;
@@ -21,8 +22,8 @@ use synced_transport::UdpHistory;
 use self::{
     enums::PrecisionValue,
     parts::{
-        SyncedSessionDebug, SyncedSessionLan, SyncedSessionModeration, SyncedSessionReplay,
-        SyncedSessionVoice,
+        SyncedSessionDebug, SyncedSessionInvitations, SyncedSessionLan, SyncedSessionModeration,
+        SyncedSessionReplay, SyncedSessionVoice,
     },
 };
 use crate::{
@@ -125,6 +126,11 @@ pub(crate) struct SyncedSession {
     #[var(no_set)]
     #[init(val = SyncedSessionModeration::new_gd())]
     moderation: Gd<SyncedSessionModeration>,
+
+    /// Invites friends to this session, and accepts their invitations.
+    #[var(no_set)]
+    #[init(val = SyncedSessionInvitations::new_gd())]
+    invitations: Gd<SyncedSessionInvitations>,
 
     /// Finds games on the local network.
     #[var(no_set)]
@@ -328,6 +334,7 @@ impl SyncedSession {
         let ids = [
             self.voice.instance_id_unchecked(),
             self.moderation.instance_id_unchecked(),
+            self.invitations.instance_id_unchecked(),
             self.lan.instance_id_unchecked(),
             self.replay.instance_id_unchecked(),
             self.debug.instance_id_unchecked(),

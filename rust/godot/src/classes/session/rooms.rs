@@ -79,7 +79,7 @@ impl SyncedSession {
     /// Options: `password`, `server_url`, and the options of [method connect_to_server]. The result
     /// is the same as for [method create_room].
     #[func(gd_self)]
-    fn join_room(
+    pub(super) fn join_room(
         mut this: Gd<Self>,
         code: GString,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
@@ -258,7 +258,8 @@ impl SyncedSession {
 
     /// Replaces this session's token with a renewed one. Other rooms check the token in each
     /// transaction and each [method change_room], so renew it before it expires. Does nothing
-    /// without a session, and prints an error if the server is not verified.
+    /// without a session, and prints an error if the server is not verified, or if an invitation
+    /// has led to another server than the game's own.
     #[func]
     fn set_token(&self, token: GString) {
         let checked = self.state.with(|state| {

@@ -85,6 +85,7 @@ impl SyncedSession {
                 let (remains, is_hosting) = context::session().with(|state| {
                     let remains = state.connection.is_implicit().then(|| Remains::of(state));
                     state.connection.begin(link);
+                    state.room_requests.take_invitation();
                     state.clock.begin(initial_delay(streams.playout));
                     state.clock.set_prediction_max(streams.prediction_max);
                     (remains, state.connection.is_hosting())
@@ -191,6 +192,7 @@ impl SyncedSession {
         config.room = room;
         Ok(Route {
             trust: trust(&address, options)?,
+            is_foreign: false,
             contact: FirstContact::default(),
             address,
             timeout,

@@ -66,6 +66,8 @@ pub(crate) struct EndedSession {
 pub(crate) struct SessionConnection {
     state: ConnectionState,
     link: Option<SessionLink>,
+    /// Whether this game has asked for the end of the session.
+    is_leaving: bool,
     /// Whether the host has left and its embedded server is shutting down.
     is_closing: bool,
     /// Threads of earlier sessions, which may still be sending their last message. They must exit
@@ -237,12 +239,17 @@ impl SessionConnection {
 
     /// Asks the server to end the session.
     pub(crate) fn leave(&mut self) {
+        self.is_leaving = self.link.is_some();
         if let Some(replay) = self.replay() {
             replay.stop();
         } else if let Some(channel) = self.channel() {
             channel.leave();
             channel.flush();
         }
+    }
+
+    pub(crate) const fn is_leaving(&self) -> bool {
+        self.is_leaving
     }
 
     /// The queues to and from the client.
@@ -434,6 +441,7 @@ impl SessionConnection {
             Some(SessionLink::Local(_)) | None => {}
         }
         self.sessions_ended += 1;
+        self.is_leaving = false;
         self.is_closing = false;
         self.notified_scene = None;
         self.room = None;

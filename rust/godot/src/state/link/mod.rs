@@ -2,6 +2,7 @@
 
 pub(super) mod connection;
 pub(super) mod guest_paths;
+pub(super) mod invitation;
 pub(super) mod levels;
 pub(super) mod local_session;
 pub(super) mod peer;

@@ -7,7 +7,10 @@ use synced_client::{LateReporter, RoomBrowser, event::EndReason};
 use synced_protocol::{link::CloseReason, player_report::ReportOutcome, room::RoomInfo};
 use synced_transport::DriverHandle;
 
-use super::room_change::{ChangeStage, RoomChange};
+use super::{
+    invitation::Invitation,
+    room_change::{ChangeStage, RoomChange},
+};
 
 const SIGNAL: &str = "answered";
 /// The maximum number of lists that are being fetched at once. Each takes a thread.
@@ -38,10 +41,22 @@ impl RoomAnswer {
     }
 }
 
+/// An invitation with the options of its connection.
+#[derive(Debug)]
+pub(crate) struct AcceptedInvitation {
+    pub invitation: Invitation,
+    pub options: VarDictionary,
+    /// Whether it leads elsewhere than to the game's own server.
+    pub is_foreign: bool,
+}
+
 /// The unanswered requests. Lists do not depend on a session.
 #[derive(Debug, Default)]
 pub(crate) struct RoomRequests {
     entry: Option<RoomAnswer>,
+    /// Waits for the end of the running session.
+    invitation: Option<AcceptedInvitation>,
+    has_read_command_line: bool,
     change: Option<(RoomAnswer, RoomChange)>,
     lists: Vec<(RoomAnswer, DriverHandle<RoomBrowser>)>,
     reports: Vec<(RoomAnswer, Receiver<ReportOutcome>)>,
@@ -56,6 +71,19 @@ impl RoomRequests {
 
     pub(crate) const fn take_entry(&mut self) -> Option<RoomAnswer> {
         self.entry.take()
+    }
+
+    pub(crate) fn postpone_invitation(&mut self, accepted: AcceptedInvitation) {
+        self.invitation = Some(accepted);
+    }
+
+    pub(crate) const fn take_invitation(&mut self) -> Option<AcceptedInvitation> {
+        self.invitation.take()
+    }
+
+    /// Returns `true` only once.
+    pub(crate) const fn claim_command_line(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_read_command_line, true)
     }
 
     pub(crate) fn begin_change(&mut self, answer: RoomAnswer, change: RoomChange) {

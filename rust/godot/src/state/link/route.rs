@@ -13,6 +13,8 @@ use synced_transport::{
 pub(crate) struct Route {
     pub address: ServerAddress,
     pub trust: Trust,
+    /// Whether an invitation has chosen the server. Its fingerprint is then a stranger's word.
+    pub is_foreign: bool,
     pub contact: FirstContact,
     pub timeout: Duration,
     pub conditioner: Option<NetworkConditioner>,
@@ -40,8 +42,15 @@ impl Route {
     /// Checks that the running session may send a secret, which `what` names.
     ///
     /// # Errors
-    /// Returns a message if the server is not verified.
+    /// Returns a message if the server is not verified, or not the game's choice.
     pub(crate) fn check_secret(&self, what: &str) -> Result<(), String> {
+        if self.is_foreign {
+            return Err(format!(
+                "{what} is not sent to {}, because an invitation has led there. If that is the \
+                 game's own server, pass it as the option \"server_url\"",
+                self.address
+            ));
+        }
         self.trust.verifies().then_some(()).ok_or_else(|| {
             format!(
                 "{what} is not sent to {}, because that server is not verified. Connect with its \

@@ -138,6 +138,11 @@ impl NetworkThreads {
         self.channel.seen()
     }
 
+    /// Sets [`Route::is_foreign`].
+    pub(crate) const fn set_foreign(&mut self, is_foreign: bool) {
+        self.route.is_foreign = is_foreign;
+    }
+
     /// Replaces the token for later transactions and room changes.
     pub(crate) fn set_token(&mut self, token: SignedToken) {
         self.channel.set_token(token.clone());
