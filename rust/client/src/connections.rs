@@ -130,7 +130,7 @@ impl Connections {
         is_new
     }
 
-    /// Handles the close of a served connection as superseded. Returns whether the cause may be a
+    /// Handles the close of a connection as superseded. Returns whether the cause may be a
     /// hello of this client, which a stalled server has handled late.
     pub(crate) fn superseded(&mut self, now: Micros) -> bool {
         self.is_superseded = true;

@@ -231,10 +231,12 @@ impl Session {
         // A client that may have superseded itself tries once more. If another client has replaced
         // it, its token is outdated, and the attempt displaces nobody.
         if reason == CloseReason::ByPeer(CloseCode::Superseded) {
+            let is_repeated = self.connections.is_superseded();
+            let may_be_own = self.connections.superseded(self.now);
             is_final = if self.is_served() {
-                !self.connections.superseded(self.now)
+                !may_be_own
             } else {
-                is_final || self.connections.is_superseded()
+                is_final || is_repeated
             };
         }
         if is_final && !is_retryable(&reason) {
