@@ -243,7 +243,7 @@ public record SyncedPlayerData(Node Native)
     public SyncedPlayerData() : this(ClassDB.Instantiate("SyncedPlayerData").As<Node>()) { }
     public string Section { get => Native.Get("section").As<string>(); set => Native.Set("section", value); }
     public string[] Properties { get => Native.Get("properties").As<string[]>(); set => Native.Set("properties", value); }
-    public long WriteAccess { get => Native.Get("write_access").As<long>(); set => Native.Set("write_access", value); }
+    public SyncedNode.Access WriteAccess { get => Native.Get("write_access").As<SyncedNode.Access>(); set => Native.Set("write_access", (long)value); }
     public string RequiredRole { get => Native.Get("required_role").As<string>(); set => Native.Set("required_role", value); }
     public Variant GetPlayerValue(long playerId, string property) => Native.Call("get_player_value", playerId, property).As<Variant>();
     public bool IsLoaded() => Native.Call("is_loaded").As<bool>();

@@ -31,6 +31,7 @@ const MESSAGES: Dictionary[String, String] = {
 	"room_not_found": "No room has this code.",
 	"room_closed": "The room has been closed.",
 	"wrong_password": "Enter the room's password, and try again.",
+	"foreign_server": "This invitation is for another server, which gets no password from this game.",
 	"kicked": "You were removed from the room.",
 	"banned": "You are banned.",
 	"full": "The room is full.",

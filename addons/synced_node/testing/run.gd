@@ -87,6 +87,7 @@ func _passes(test: String) -> bool:
 	var running: Array[int] = []
 	for player in range(1, int(_options["players"]) + 1):
 		OS.set_environment("SYNCED_TEST_PLAYER", str(player))
+		OS.set_environment("SYNCED_NODE_PLAYER_DATA", folder.get_current_dir().path_join("data %d" % player))
 		running.append(OS.create_process(_godot, arguments))
 	var failure := _wait(running)
 	for process in running:

@@ -192,3 +192,5 @@ pub const MESSAGE_UPLINK: RateLimit = RateLimit::new(8 << 20, 40 << 10);
 pub const MESSAGE_ACK_DELAY: Micros = Micros::from_millis(25);
 /// How long a leaving player waits until its reliable messages are acknowledged.
 pub const MESSAGES_LINGER_MAX: Micros = Micros::from_millis(300);
+/// How long a leaving player waits for each answer to its writes of players' data.
+pub const PLAYER_DATA_LINGER_MAX: Micros = Micros::from_secs(1);

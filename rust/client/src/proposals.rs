@@ -15,9 +15,9 @@ use synced_protocol::{
 
 use crate::{
     limits::{
-        PROPOSAL_BURST_BYTES_MAX, PROPOSAL_BURST_MAX, PROPOSAL_BYTES_PER_SECOND_MAX,
-        PROPOSALS_IN_FLIGHT_MAX, PROPOSALS_PENDING_BYTES_MAX, PROPOSALS_PENDING_MAX,
-        PROPOSALS_PER_SECOND_MAX,
+        PLAYER_DATA_LINGER_MAX, PROPOSAL_BURST_BYTES_MAX, PROPOSAL_BURST_MAX,
+        PROPOSAL_BYTES_PER_SECOND_MAX, PROPOSALS_IN_FLIGHT_MAX, PROPOSALS_PENDING_BYTES_MAX,
+        PROPOSALS_PENDING_MAX, PROPOSALS_PER_SECOND_MAX,
     },
     validation,
 };
@@ -40,6 +40,7 @@ pub(crate) struct PendingProposal {
     wire_seq: ClientSeq,
     frame: Bytes,
     is_declaration: bool,
+    writes_player_data: bool,
     /// The size with which the proposal counts in its backlog.
     bytes: usize,
 }
@@ -102,6 +103,9 @@ pub(crate) struct Proposals {
     /// The highest sequence number that was sent on any connection.
     last_sent: ClientSeq,
     between_rooms: Option<BetweenRooms>,
+    /// While the player leaves: the number of undecided writes of players' data, and the time at
+    /// which it stops waiting for the next answer.
+    linger: Option<(usize, Micros)>,
     rate_limit: TokenBucket,
     byte_rate_limit: TokenBucket,
 }
@@ -116,6 +120,7 @@ impl Default for Proposals {
             last_wire_seq: ClientSeq(0),
             last_sent: ClientSeq(0),
             between_rooms: None,
+            linger: None,
             rate_limit: TokenBucket::new(
                 RateLimit::new(PROPOSALS_PER_SECOND_MAX, PROPOSAL_BURST_MAX),
                 Micros::ZERO,
@@ -138,6 +143,10 @@ impl Proposals {
     ) -> Result<(), Rejection> {
         validation::check_transaction(&transaction)?;
         let is_between_rooms = transaction.is_between_rooms();
+        let writes_player_data = transaction
+            .steps
+            .iter()
+            .any(|it| it.written_mirror().is_some());
         let is_declaration = matches!(
             transaction.steps.first(),
             Some(Mutation::Spawn(spawn)) if spawn.origin == Origin::Authored
@@ -162,6 +171,7 @@ impl Proposals {
             wire_seq,
             frame,
             is_declaration,
+            writes_player_data,
             bytes,
         });
         Ok(())
@@ -179,9 +189,23 @@ impl Proposals {
         self.queue.is_empty()
     }
 
-    /// Whether a proposal is still unsent behind a transaction between rooms.
-    pub(crate) fn waits_for_outcome(&self) -> bool {
-        self.between_rooms.is_some() && self.sent < self.queue.len()
+    /// Returns whether a leaving player must wait for its writes of players' data. They are sent
+    /// one at a time, and in a hosted game the device's file needs their results.
+    pub(crate) fn linger(&mut self, now: Micros) -> bool {
+        let writes = self.queue.iter().filter(|it| it.writes_player_data).count();
+        let (before, until) = self.linger.unwrap_or((usize::MAX, now));
+        let until = if writes < before {
+            now + PLAYER_DATA_LINGER_MAX
+        } else {
+            until
+        };
+        let waits = writes > 0 && now < until;
+        self.linger = Some(if waits { (writes, until) } else { (0, now) });
+        waits
+    }
+
+    pub(crate) const fn is_lingering(&self) -> bool {
+        self.linger.is_some()
     }
 
     /// The wire sequence number of the newest proposal.
@@ -216,12 +240,17 @@ impl Proposals {
         Some(frame)
     }
 
-    /// Returns the time at which the next frame may be sent, or `None` if nothing is queued or the
-    /// next proposal waits for a decision.
+    /// Returns the time at which the next frame may be sent, or a leaving player stops waiting.
     pub(crate) fn poll_deadline(&self) -> Option<Micros> {
-        let next = self.next()?;
-        let bytes_at = self.byte_rate_limit.ready_at(next.frame.len());
-        Some(bytes_at.max(self.rate_limit.ready_at(1)))
+        let send_at = self.next().map(|next| {
+            let bytes_at = self.byte_rate_limit.ready_at(next.frame.len());
+            bytes_at.max(self.rate_limit.ready_at(1))
+        });
+        let leave_at = self
+            .linger
+            .filter(|(writes, _)| *writes > 0)
+            .map(|(_, until)| until);
+        send_at.into_iter().chain(leave_at).min()
     }
 
     /// Returns an undecided proposal, or `None` if it was already decided.

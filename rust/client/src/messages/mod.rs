@@ -225,9 +225,9 @@ impl Messenger {
     }
 
     /// Returns whether a leaving player should still wait for acknowledgements.
-    pub(crate) fn linger(&mut self, now: Micros, has_other_work: bool) -> bool {
+    pub(crate) fn linger(&mut self, now: Micros) -> bool {
         now < *self.linger_until.get_or_insert(now + MESSAGES_LINGER_MAX)
-            && (has_other_work || !self.links.values().all(Link::is_idle))
+            && !self.links.values().all(Link::is_idle)
     }
 
     pub(crate) const fn is_lingering(&self) -> bool {

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, PropertyId},
-    mutation::{Access, Guard, Mutation, Rejection, Spawn, Transaction},
-    player_data::{mirror_id, value_hash},
+    mutation::{Access, Guard, Limit, Mutation, Rejection, Spawn, Transaction},
+    player_data::{fits_record, mirror_id, record_key, value_hash},
     room_part::RoomFault,
     time::Micros,
     value::Value,
@@ -75,6 +75,8 @@ struct Slot {
     /// The value that the mirror has once all writes in flight are confirmed.
     base: Value,
     on_device: Value,
+    /// Whether the value was assigned while the game connected, perhaps to a service.
+    is_early: bool,
 }
 
 /// The state machine of a section. An assignment is a compare-and-set, so it never overwrites a
@@ -102,6 +104,7 @@ impl Section {
             value: value.clone(),
             base: value.clone(),
             on_device: value.clone(),
+            is_early: false,
         };
         Self {
             slots: spec.properties.iter().map(slot).collect(),
@@ -170,9 +173,24 @@ impl Section {
     /// # Panics
     /// Panics if the section has no property at this index.
     pub fn assign(&mut self, index: usize, value: Value) {
-        if self.is_loading() && !self.is_of_service {
-            self.notices.push_back(Notice::TooEarly(index));
+        let paths = self
+            .spec
+            .properties
+            .iter()
+            .map(|(path, _)| record_key(&self.spec.name, path));
+        let values = self
+            .slots
+            .iter()
+            .enumerate()
+            .map(|(other, slot)| if other == index { &value } else { &slot.value });
+        if !fits_record(paths.zip(values)) {
+            let reason = Rejection::TooLarge(Limit::PlayerData);
+            return self
+                .notices
+                .extend([Notice::Changed(index), Notice::Rejected(index, reason)]);
         }
+        self.slots[index].is_early =
+            !self.is_of_service && (self.link == Link::Pending || self.is_loading());
         self.set(index, value);
     }
 
@@ -180,6 +198,14 @@ impl Section {
     /// each commit, once it has reported its [assignments](Self::assign).
     pub fn follow(&mut self, link: Link, mirrors: &Mirrors) {
         self.link = link;
+        for (index, slot) in self.slots.iter_mut().enumerate() {
+            if link != Link::Pending
+                && std::mem::take(&mut slot.is_early)
+                && matches!(link, Link::Service(_))
+            {
+                self.notices.push_back(Notice::TooEarly(index));
+            }
+        }
         if self.is_of_service && matches!(link, Link::Offline | Link::Hosted(_)) {
             self.return_to_device();
         }
@@ -341,11 +367,19 @@ impl Section {
         }
     }
 
-    /// Forgets the session. The next room gets the unsent assignments, if their values are
+    /// Forgets the session. The next room gets the unconfirmed assignments, if their values are
     /// unchanged there.
-    pub fn end_session(&mut self) {
+    pub fn end_session(&mut self, mirrors: &Mirrors) {
+        self.follow(self.link, mirrors);
         (self.link, self.stage, self.send_at) = (Link::Pending, Stage::Closed, Micros::ZERO);
-        self.in_flight.clear();
+        for (index, former) in self
+            .in_flight
+            .drain(..)
+            .rev()
+            .flat_map(|(_, written)| written)
+        {
+            self.slots[index].base = former;
+        }
     }
 
     const fn player(&self) -> Option<PlayerId> {
@@ -366,6 +400,7 @@ impl Section {
                 value,
                 base,
                 on_device,
+                ..
             } = &self.slots[index];
             let is_lost = self.is_of_service && value != base;
             self.replace(index, on_device.clone());

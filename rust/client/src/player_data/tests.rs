@@ -151,7 +151,7 @@ fn a_write_is_repeated_until_another_device_has_changed_its_property() {
 #[test]
 fn an_assignment_between_two_rooms_reaches_the_second() {
     let mut game = Game::new();
-    game.section.end_session();
+    game.section.end_session(&game.mirrors);
     game.section.assign(0, Int(11));
     game.join(10);
     assert_eq!(game.sent, [write(10, 11)]);
@@ -161,7 +161,7 @@ fn an_assignment_between_two_rooms_reaches_the_second() {
 fn the_values_of_a_service_never_reach_the_device() {
     let mut game = Game::new();
     game.assign(11);
-    game.section.end_session();
+    game.section.end_session(&game.mirrors);
     game.section.follow(Link::Offline, &Mirrors::default());
     assert_eq!(game.section.value(0), &Int(3));
     assert!(game.section.take_unsaved().is_none());
@@ -172,4 +172,15 @@ fn the_values_of_a_service_never_reach_the_device() {
             .unwrap()
             .eq([("coins", &Int(4))])
     );
+}
+
+#[test]
+fn an_unanswered_write_is_repeated_in_the_next_room_unless_it_was_stored() {
+    for (stored, writes) in [(10, 2), (11, 1)] {
+        let mut game = Game::new();
+        game.assign(11);
+        game.section.end_session(&game.mirrors);
+        game.join(stored);
+        assert_eq!(game.sent, vec![write(10, 11); writes]);
+    }
 }

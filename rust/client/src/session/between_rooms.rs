@@ -25,6 +25,10 @@ impl Session {
 
     /// Makes no prediction, because the outcome depends on worlds that the client does not have.
     pub(super) fn propose_between_rooms(&mut self, seq: ClientSeq, mut transaction: Transaction) {
+        // The game would not learn the outcome, or could keep the session from ending.
+        if self.is_leaving() {
+            return;
+        }
         for step in &mut transaction.steps {
             if let Mutation::InRoom(first) = step {
                 first.token = self.config.token.clone();

@@ -112,16 +112,17 @@ impl Session {
         self.close_and_end(CloseCode::Done, reason);
     }
 
+    pub(super) const fn is_leaving(&self) -> bool {
+        self.proposals.is_lingering() || self.messenger.is_lingering()
+    }
+
     /// Sends pending proposals and messages, then leaves the session.
     pub(super) fn leave(&mut self) {
         if let Phase::Up { connection } = self.phase {
             self.send_proposals(connection);
             self.send_player_reports(connection);
             self.send_chunks(connection);
-            if self
-                .messenger
-                .linger(self.now, self.proposals.waits_for_outcome())
-            {
+            if self.proposals.linger(self.now) || self.messenger.linger(self.now) {
                 return;
             }
         }

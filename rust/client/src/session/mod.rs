@@ -358,7 +358,7 @@ impl Session {
                 EndReason::Closed(CloseReason::ByUs(CloseCode::TooSlow)),
             );
         }
-        if self.messenger.is_lingering() {
+        if self.is_leaving() {
             self.leave();
         }
         self.send_world_copy();

@@ -1,7 +1,7 @@
 //! `SyncedPlayerData`: properties that are stored under the player's identity.
 
 use godot::{classes::notify::NodeNotification, prelude::*};
-use synced_client::player_data::{Section, SectionSpec};
+use synced_client::player_data::SectionSpec;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::Lane,
@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_server_core::scene_rules::{PropertyRules, SectionRules};
 
-use super::{access, context, driver, session::SyncedSession};
+use super::{access, context, driver, node::AccessValue, session::SyncedSession};
 use crate::{
     engine::{
         directory::NodeDirectory,
@@ -46,13 +46,14 @@ pub(crate) struct SyncedPlayerData {
     #[export]
     properties: PackedStringArray,
 
-    /// Determines who can change the data, as one of the `ACCESS_*` constants of [SyncedNode].
+    /// Determines who can change the data.
     /// Owner: the player. Anyone: the player and the server. Server: only a game server or a
     /// hosting game, and not a player with the host role. Role: the server, and the player if it
     /// has [member required_role]. Mods can always change it. A dedicated server enforces this
     /// against a modified game only if it has your scene rules.
     #[export(enum = (Owner, Anyone, Server, Role))]
-    write_access: i64,
+    #[var(get)]
+    write_access: AccessValue,
 
     /// The role that the player needs if [member write_access] is Role.
     #[export]
@@ -77,10 +78,16 @@ impl SyncedPlayerData {
     #[signal]
     fn write_rejected(code: GString, message: GString);
 
-    /// Emitted when [method get_player_value] can read a player's data. A game server and a hosting
-    /// game get this for all players.
+    /// Emitted in a game server and in a hosting game when [method get_player_value] can read the
+    /// data of a player. That happens each time the player joins.
     #[signal]
     fn player_loaded(player_id: i64);
+
+    // A generated getter returns `int`, which the editor help would show instead of the enum.
+    #[func]
+    fn get_write_access(&self) -> AccessValue {
+        self.write_access
+    }
 
     /// Returns `false` while the game is in a room of a dedicated server, and the values from that
     /// server have not arrived.
@@ -88,10 +95,9 @@ impl SyncedPlayerData {
     fn is_loaded(&self) -> bool {
         let node = self.base().instance_id();
         context::state().with(|state| {
-            state
-                .player_data
-                .section_of(node)
-                .is_some_and(Section::is_loaded)
+            let data = &state.player_data;
+            data.section_of(node)
+                .is_some_and(|it| data.section(it).is_loaded())
         })
     }
 
@@ -119,6 +125,8 @@ pub(super) struct DataProperty {
     pub node: NodeId,
     pub property: PropertyId,
     pub value: Value,
+    /// Whether the calling script still sees an earlier value.
+    pub is_unshown: bool,
 }
 
 impl SyncedPlayerData {
@@ -133,12 +141,13 @@ impl SyncedPlayerData {
             PropertyPath::parse(&property.to_string()).canonical(),
         );
         session.ensure();
-        player_data::follow(&session);
+        player_data::take_assignments(&session);
         session.with(|state| {
             let (data, me) = (&state.player_data, state.connection.me());
             let section = data.section_of(this.instance_id_unchecked());
-            let section =
+            let number =
                 section.ok_or("the SyncedPlayerData is not in the tree, or has an error")?;
+            let section = data.section(number);
             let SectionSpec {
                 name, properties, ..
             } = section.spec();
@@ -169,6 +178,7 @@ impl SyncedPlayerData {
                 node: mirror_id(player, name),
                 property,
                 value: value.clone(),
+                is_unshown: player == me && data.is_unshown(number, index),
             })
         })
     }
@@ -220,7 +230,7 @@ impl SyncedPlayerData {
                 "Properties must list 1 to {MAX_SECTION_PROPERTIES} properties of the parent."
             ))
         } else {
-            access::role_fault(&self.required_role).filter(|_| self.write_access == access::ROLE)
+            access::role_fault(&self.required_role).filter(|_| self.write_access.0 == access::ROLE)
         }
     }
 
@@ -229,7 +239,7 @@ impl SyncedPlayerData {
         let (mut spec, paths) = {
             let this = this.bind();
             this.settings_fault().map_or(Ok(()), Err)?;
-            let write = access::access(this.write_access, &this.required_role);
+            let write = access::access(this.write_access.0, &this.required_role);
             (
                 SectionSpec {
                     name: this.section.to_string(),

@@ -187,6 +187,8 @@ impl SyncedTransaction {
     ) -> Gd<Self> {
         let step = SyncedPlayerData::find(&data, player_id, &property).and_then(|found| {
             let (node, property, hash) = (found.node, found.property, value_hash(&found.value));
+            // The script's new value is then based on an outdated one, so the guard must fail.
+            let hash = if found.is_unshown { !hash } else { hash };
             let guard = Guard::ValueIs {
                 node,
                 property,

@@ -140,6 +140,7 @@ pub(crate) struct Remains {
 impl Remains {
     /// Ends the session without running a script. See [`SessionState::end_session`].
     pub(crate) fn of(state: &mut SessionState) -> Self {
+        player_data::settle(state, || false);
         Self::with(state, false)
     }
 
@@ -158,6 +159,8 @@ impl Remains {
             }
         }
         view::reveal_all(session);
+        // The scripts that hear of the session's end must not assign to its data.
+        player_data::follow(session);
         for seq in self.unanswered {
             session.emit(
                 "mutation_rejected",
@@ -178,6 +181,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         state.peer().judge_end(reason)
     });
     let reason = &reason;
+    let (code, message) = session.with(|state| explain_end(state, reason));
     let (remains, has_lost_host) = session.with(|state| {
         let has_lost_host = state.roster.is_hosted()
             && !state.connection.is_replaying()
@@ -190,7 +194,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         };
         let remains = Remains::with(state, has_lost_host);
         state.connection.set_ended(Some(ended));
-        state.connection.set_fault(end_code(reason));
+        state.connection.set_fault(code);
         (remains, has_lost_host)
     });
     // Taken before any signal, because a handler may already request another room.
@@ -210,8 +214,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
     match reason {
         _ if ending == PeerEnding::Retried => {}
         EndReason::Left => session.emit("session_left", &[]),
-        reason => {
-            let message = describe(reason);
+        _ => {
             let is_unheard = !session.has_listeners("session_failed") && !is_game_server;
             if is_unheard && ending == PeerEnding::Reported {
                 godot_print!("SyncedMultiplayerPeer: the session has ended: {message}");
@@ -221,13 +224,31 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
                      notify the player"
                 );
             }
-            session.emit("session_failed", vslice![end_code(reason), message]);
+            session.emit("session_failed", vslice![code, message]);
         }
     }
     session.with(|state| state.connection.set_ended(None));
     authored::restore_if_due(session);
     if let Some(answer) = answer {
         answer.give("".to_variant());
+    }
+}
+
+/// Returns the code and the message for the end of the running session.
+fn explain_end(state: &SessionState, reason: &EndReason) -> (&'static str, String) {
+    let is_foreign = state
+        .connection
+        .threads()
+        .is_some_and(|it| it.route().is_foreign);
+    match end_code(reason) {
+        // The usual advice, to pass the secret, would never work.
+        "wrong_password" | "token_missing" if is_foreign => (
+            "foreign_server",
+            "the invitation leads to another server than the game's own, so no password or token \
+             was sent"
+                .to_owned(),
+        ),
+        code => (code, describe(reason)),
     }
 }
 

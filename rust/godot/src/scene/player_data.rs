@@ -1,11 +1,15 @@
-//! Keeps the properties of each `SyncedPlayerData` in step with its section. Everything here can
-//! run scripts.
+//! Keeps the properties of each `SyncedPlayerData` in step with its section. A function that
+//! takes the session's handle can run scripts.
 
-use std::rc::Rc;
+use std::{rc::Rc, time::Duration};
 
 use godot::prelude::*;
-use synced_client::player_data::{Link, Notice};
-use synced_protocol::{mutation::Rejection, room_part::RoomFault, value::Value};
+use synced_client::{
+    event::{CommitEnd, SessionEvent},
+    limits::PLAYER_DATA_LINGER_MAX,
+    player_data::{Link, Notice},
+};
+use synced_protocol::{intent::Outcome, mutation::Rejection, room_part::RoomFault, value::Value};
 use synced_transport::clock;
 
 use super::report;
@@ -68,6 +72,46 @@ pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
     }
 }
 
+/// Waits for the results of this game's writes, because the session is about to end without a
+/// further frame. `pause` returns whether to go on waiting. Drops all other events.
+pub(crate) fn settle(state: &mut SessionState, mut pause: impl FnMut() -> bool) {
+    let mut pending = state.proposals.of_player_data();
+    while !pending.is_empty() {
+        if let Some(channel) = state.connection.channel() {
+            channel.flush();
+        }
+        state.connection.step();
+        let Some(channel) = state.connection.channel() else {
+            return;
+        };
+        let (seq, answer) = match channel.next_event().map(|it| state.player_data.apply(it)) {
+            None if pause() => continue,
+            None | Some(Some(SessionEvent::Ended(_))) => return,
+            Some(Some(SessionEvent::Rejected { seq, reason })) => (seq, Err(reason)),
+            Some(Some(SessionEvent::CommitEnd(CommitEnd { own: Some(seq), .. }))) => (seq, Ok(())),
+            Some(Some(SessionEvent::Outcome { seq, outcome })) => match *outcome {
+                Outcome::Committed { .. } => (seq, Ok(())),
+                Outcome::Aborted(abort) => (seq, Err(abort.reason)),
+            },
+            Some(_) => continue,
+        };
+        pending.retain(|it| *it != seq);
+        state.player_data.on_answer(clock::now(), seq, answer);
+    }
+}
+
+/// Completes this game's writes and files, because the process exits. `pump` moves packets.
+pub(crate) fn finish(state: &mut SessionState, mut pump: impl FnMut()) {
+    let until = clock::now() + PLAYER_DATA_LINGER_MAX;
+    settle(state, || {
+        pump();
+        std::thread::sleep(Duration::from_millis(2));
+        clock::now() < until
+    });
+    state.player_data.end_session();
+    state.player_data.finish_files();
+}
+
 /// Like [`follow`], if the room has sent anything since.
 pub(crate) fn follow_news(session: &SessionHandle) {
     if session.with(|state| state.player_data.has_news()) {
@@ -82,10 +126,9 @@ pub(crate) fn follow(session: &SessionHandle) {
         let link = link(state);
         state.player_data.follow(link)
     });
-    for &(section, notice) in &notices {
-        if let Notice::Changed(index) = notice {
-            for_each_node(session, section, |binding| show(session, binding, index));
-        }
+    while let Some((section, index)) = session.with(|state| state.player_data.next_unshown()) {
+        for_each_node(session, section, |binding| show(session, binding, index));
+        take_assignments(session);
     }
     for (section, notice) in notices {
         for_each_node(session, section, |binding| {
@@ -98,9 +141,13 @@ pub(crate) fn follow(session: &SessionHandle) {
             .is_joined()
             .then(|| state.player_data.poll_loaded())?
     }) {
-        for_each_node(session, section, |it| {
-            it.emit("player_loaded", vslice![i64::from(player.0)])
-        });
+        if session.with(|state| {
+            !state.connection.is_implicit() && state.roster.rights(state.connection.me()).hosts
+        }) {
+            for_each_node(session, section, |it| {
+                it.emit("player_loaded", vslice![i64::from(player.0)])
+            });
+        }
     }
 }
 
@@ -152,10 +199,18 @@ fn link(state: &SessionState) -> Link {
     }
 }
 
-fn take_assignments(session: &SessionHandle) {
+/// Tells the sections what scripts have assigned.
+pub(crate) fn take_assignments(session: &SessionHandle) {
     for binding in session.with(|state| state.player_data.bindings()).iter() {
         for (index, value) in binding.take_changes() {
             match variant::to_value(&value, &NodeDirectory::default()) {
+                Ok(_)
+                    if session
+                        .with(|state| state.player_data.is_unshown(binding.section(), index)) =>
+                {
+                    let reason = Rejection::Room(RoomFault::Conflict);
+                    announce(session, binding, Notice::Rejected(index, reason));
+                }
                 Ok(value) => {
                     session.with(|state| state.player_data.assign(binding.section(), index, value));
                     for_each_node(session, binding.section(), |other| {

@@ -19,10 +19,12 @@ use synced_protocol::{hexadecimal, message::DeviceKey};
 use synced_transport::{FirstContact, ServerAddress, Trust};
 
 use super::options::Options;
-use crate::state::server_name;
+use crate::{engine::game_server, state::server_name};
 
 /// Selects a profile if the game does not.
 const PROFILE_VARIABLE: &str = "SYNCED_NODE_IDENTITY";
+/// Replaces the folder with the player's data, so that tests leave the developer's own alone.
+const DATA_VARIABLE: &str = "SYNCED_NODE_PLAYER_DATA";
 /// The maximum number of instances of a game on one device that have an identity.
 const SLOTS_MAX: u32 = 1_024;
 
@@ -60,6 +62,14 @@ pub(crate) fn block_file(options: Option<&Options>, folder: &Path) -> PathBuf {
 /// Returns the folder with the player's data of the profile that the options select. A player
 /// without an identity has this instance's own.
 pub(crate) fn data_folder(options: Option<&Options>, folder: &Path) -> PathBuf {
+    if let Some(folder) = env::var_os(DATA_VARIABLE) {
+        return folder.into();
+    }
+    // A game server on the developer's machine must not take the slot of a player.
+    if game_server::ticket().is_some() {
+        return folder.join("game_server");
+    }
+
     let name = chosen_name(options)
         .ok()
         .flatten()

@@ -151,7 +151,7 @@ fn host_calls_with_invalid_arguments_stop_the_mod() {
         let arguments = [li(A7, number), li(A0, first), li(A1, second), li(A2, third)].concat();
         [arguments, vec![ECALL, addi(A0, ZERO, 0), RET]].concat()
     };
-    for number in [0, 64, 93, 499, 515, (1 << 32) + 500, u64::MAX] {
+    for number in [0, 64, 93, 499, 516, (1 << 32) + 500, u64::MAX] {
         assert_fault(&call(number, TEXT, TEXT, VARIABLES), Fault::HostCall);
     }
     for wild in [0, MEMORY_BYTES as u64, u64::MAX] {

@@ -40,6 +40,11 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
                 spawner: node,
                 limit: 6,
             },
+            Guard::ValueIs {
+                node,
+                property: PropertyId(4),
+                hash: 7,
+            },
         ],
         steps: vec![Mutation::Despawn { node }; 2],
     };
@@ -51,16 +56,17 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
         &proposal,
         "01              # Propose
          09              # seq
-         04              # guards
+         05              # guards
          00 01           # exists: node
          01 01 03        # owner is: node, player
          02 01 04 05     # version is: node, property, index
          03 01 06        # spawn limit: spawner, limit
+         04 01 04 07     # value is: node, property, hash
          02              # mutations
          01 01           # despawn: node
          01 01",
     );
-    assert_no_tag::<ClientMessage>("01 09 01 04");
+    assert_no_tag::<ClientMessage>("01 09 01 05");
 }
 
 /// The edit that appends "!" to a text of 100 bytes.

@@ -177,7 +177,7 @@ fn each_origin_matches_golden_bytes() {
         let golden = ["00", &cup_with("origin", bytes)].concat();
         assert_mutation(Mutation::Spawn(spawn), &golden);
     }
-    assert_no_tag::<ClientMessage>(&cup_until("origin", "03"));
+    assert_no_tag::<ClientMessage>(&cup_until("origin", "04"));
 }
 
 #[test]

@@ -86,11 +86,12 @@ fn each_limit_matches_golden_bytes() {
         (Limit::Share, "0a 0e"),
         (Limit::ListedPlayers, "0a 0f"),
         (Limit::Spawns, "0a 10"),
+        (Limit::PlayerData, "0a 11"),
     ];
     for (limit, golden) in limits {
         assert_rejection(Rejection::TooLarge(limit), golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 11"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 12"].concat());
 }
 
 #[test]
@@ -112,9 +113,10 @@ fn each_room_fault_matches_golden_bytes() {
         (RoomFault::RequirementFailed(1), "12 0d 01"),
         (RoomFault::NotTransferable(1), "12 0e 01"),
         (RoomFault::CannotSpawn(1), "12 0f 01"),
+        (RoomFault::NoIdentity, "12 10"),
     ];
     for (fault, golden) in faults {
         assert_rejection(Rejection::Room(fault), golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "12 10"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "12 11"].concat());
 }

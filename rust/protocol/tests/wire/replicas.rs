@@ -37,10 +37,10 @@ pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden
     let longer = [&golden, [0].as_slice()].concat();
     let trailing = ReplicaError::Broken(DecodeError::Trailing);
     assert_eq!(replica::decode::<M>(&longer), Err(trailing));
-    let later = [&[8], &golden[1..]].concat();
+    let later = [&[9], &golden[1..]].concat();
     assert_eq!(
         replica::decode::<M>(&later),
-        Err(ReplicaError::OtherVersion(8))
+        Err(ReplicaError::OtherVersion(9))
     );
 }
 
@@ -106,7 +106,7 @@ fn each_agreement_message_matches_golden_bytes() {
         ),
         (
             ExchangeStep::Part(ReplicaPart::Intents(Vec::new())),
-            "08 04 00",
+            "07 04 00",
         ),
     ] {
         assert_replica(
@@ -196,7 +196,7 @@ fn a_live_snapshot_matches_golden_bytes() {
     };
     assert_replica(
         &standby,
-        "07
+        "08
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes
          09                           # required index",

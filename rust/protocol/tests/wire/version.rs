@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
 
 /// The protocol version, and the digest of all golden bytes in these tests at that version.
-const RECORDED: (u16, u64) = (20, 11_977_962_648_052_671_218);
+const RECORDED: (u16, u64) = (21, 13_173_046_434_286_910_810);
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.

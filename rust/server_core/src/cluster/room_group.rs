@@ -461,6 +461,15 @@ impl RoomCluster<'_> {
 
 // The other rooms.
 impl RoomCluster<'_> {
+    /// Returns the id of a new transaction between rooms, whose home is this room.
+    pub(crate) fn new_transaction_id(&mut self, now: Micros) -> TransactionId {
+        TransactionId {
+            started: self.stamp(now),
+            home: self.id(),
+            term: self.membership().term(),
+        }
+    }
+
     pub(crate) fn send_to_room(
         &mut self,
         room: GroupId,

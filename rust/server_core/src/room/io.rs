@@ -4,7 +4,6 @@ use synced_events::{FeedItem, LiveData};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::PlayerId,
-    intent::TransactionId,
     latency::LatencyHistogram,
     message::{Game, NetworkHash},
     room::RoomInfo,
@@ -67,15 +66,6 @@ impl<'a> RoomIo<'a> {
     /// Returns the session time as a timestamp, without advancing the hybrid logical clock.
     pub(crate) fn timestamp(&self) -> HlcTimestamp {
         HlcTimestamp::from_physical(self.cluster.session_time(self.now))
-    }
-
-    /// Returns the id of a new transaction between rooms, whose home is this room.
-    pub(super) fn begin_transaction(&mut self) -> TransactionId {
-        TransactionId {
-            started: self.cluster.stamp(self.now),
-            home: self.cluster.id(),
-            term: self.cluster.membership().term(),
-        }
     }
 
     pub(crate) fn holds_player_data(&self) -> bool {

@@ -44,6 +44,7 @@ use synced_protocol::{
     mutation::{Mutation, Rejection, Transaction},
     push::{Ack, ValueCheck, ValuesDatagram},
     replica::{LeaderReply, LeaderRequest, ReplicaError},
+    room_part::RoomFault,
     sketch::Occasion,
     time::Micros,
     voice::Speech,
@@ -1472,7 +1473,9 @@ impl Room {
             && let Some((_, Some(outcome))) = self.world.intents().last_of(player)
         {
             if self.leader.is_some() {
-                if let (PlayerId::SERVER, Outcome::Aborted(abort)) = (player, outcome) {
+                if let (PlayerId::SERVER, Outcome::Aborted(abort)) = (player, outcome)
+                    && abort.reason != Rejection::Room(RoomFault::Conflict)
+                {
                     tracing::warn!(
                         "a change by the game's rules was rejected: {}",
                         abort.reason

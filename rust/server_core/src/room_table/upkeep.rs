@@ -32,6 +32,8 @@ const OPENING_TIME: Micros = Micros::from_secs(1);
 const COMPACTION_DELAY: Micros = Micros::from_secs(1);
 /// A persistent room that was loaded for a move or a backup is unloaded after this time.
 const UNVISITED_TIME: Micros = Micros::from_secs(2);
+/// The same for a data room. The watch that loads it is dropped, so it must await the repetition.
+const UNWATCHED_TIME: Micros = Micros::from_secs(4);
 /// A follower waits this long with unloading, until the leader has released it in Raft.
 const UNLOAD_DELAY: Micros = Micros::from_millis(20);
 /// The time after which a leader expects the seal of a room to be committed.
@@ -440,7 +442,9 @@ impl Upkeep {
     /// Compacts an empty persistent room, and unloads it when its time has come.
     fn unload(&mut self, empty_since: Micros, is_settled: bool, io: &mut RoomIo<'_>) -> Residence {
         let (id, delay) = (io.cluster.id(), io.config.rooms.unload_after);
-        let delay = if self.was_visited && !io.holds_player_data() {
+        let delay = if io.holds_player_data() {
+            UNWATCHED_TIME
+        } else if self.was_visited {
             delay
         } else {
             delay.min(UNVISITED_TIME)

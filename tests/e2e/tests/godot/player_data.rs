@@ -112,12 +112,19 @@ fn a_guest_and_a_lone_player_keep_their_data_on_the_device() -> Outcome {
     guest.until(&format!("{REWARDS}.gems == 5"))?;
     guest.run(&format!("{REWARDS}.gems = 99"))?;
     guest.until(&format!("{REWARDS}.gems == 5"))?;
-    guest.run(&format!("{PROGRESS}.record_score(8)"))?;
+    // Neither a guest nor a lone player loses what it commits in the frame in which it leaves.
+    for _ in 0..2 {
+        guest.run(&format!(
+            "for point in 3: SyncedTransaction.new().add_to_player_data({PROGRESS}.data, \
+         \"best_score\", 1).commit()\nSyncedSession.leave()"
+        ))?;
+        guest.until("SyncedSession.get_state() == SyncedSession.STATE_OFFLINE")?;
+    }
     guest.quit_expecting(&[SERVER_ONLY])?;
 
     let mut guest = start(&session, "guest")?;
     guest.run(ADD_REWARDS)?;
-    for (player, score, gems) in [(&mut host, 7, 0), (&mut guest, 8, 5)] {
+    for (player, score, gems) in [(&mut host, 7, 0), (&mut guest, 13, 5)] {
         let progress = has(1, "[\"hat\"]", score);
         assert!(player.get::<bool>(&format!("{progress} and {REWARDS}.gems == {gems}"))?);
     }

@@ -136,7 +136,7 @@ fn an_invitation_takes_a_token_only_to_the_games_own_server() -> Outcome {
         (&format!("{both}#{thief_pin}"), &own.url),
     ] {
         ann.run(&accept(invitation, server_url))?;
-        ann.until("SyncedSession.get_error_code() == 'token_missing'")?;
+        ann.until("SyncedSession.get_error_code() == 'foreign_server'")?;
     }
     for (invitation, server_url) in [
         (own.url.as_str(), own.url.as_str()),

@@ -28,7 +28,7 @@ use super::{
     Journey, Leg, OrderId, Receipt, ballast,
     nodes::{
         Holdings, ITEMS_PATH, NUMBER, NUMBER_PATH, SHARED_ACCOUNT, account_id, account_path,
-        endowment, is_item, number, slot_of,
+        endowment, is_bare, is_item, number, slot_of,
     },
     wallet,
 };
@@ -227,9 +227,9 @@ impl Customer {
         let needs_wallet = self.plan.wallets > 0.0
             && !self.rooms.is_empty()
             && world.mirrors_of(player).next().is_none();
-        let transaction = if world.nodes().len() == 0 && self.writes.is_empty() {
+        let transaction = if is_bare(world) && self.writes.is_empty() {
             endowment(self.journey.room, &self.plan, self.slots, last_spawned)
-        } else if world.nodes().len() == 0 || self.writes.len() >= WRITES_MAX {
+        } else if is_bare(world) || self.writes.len() >= WRITES_MAX {
             return;
         } else if needs_wallet && self.writes.is_empty() {
             wallet::open(player)

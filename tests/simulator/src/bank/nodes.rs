@@ -100,6 +100,12 @@ pub fn number(node: &Node) -> i64 {
     }
 }
 
+/// Whether a room lacks its accounts. It can have a mirror if a recovery has lost them.
+#[must_use]
+pub fn is_bare(world: &World) -> bool {
+    world.nodes().all(|node| node.id().is_mirror())
+}
+
 pub(super) fn is_item(node: &Node) -> bool {
     matches!(node.origin(), Origin::Scene { .. })
 }

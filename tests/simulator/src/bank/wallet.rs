@@ -14,7 +14,6 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::OrderId;
 use crate::plan::BANK_PLAYERS_MAX;
 
 /// The number of data rooms among which the identities are divided.
@@ -62,7 +61,7 @@ pub(super) fn open(player: PlayerId) -> Transaction {
 }
 
 /// Returns the steps of an order's leg. They fail if the wallet lacks the coins.
-pub(super) fn pay(player: PlayerId, order: OrderId, coins: i64) -> [Mutation; 2] {
+pub(super) fn pay(player: PlayerId, order: u64, coins: i64) -> [Mutation; 2] {
     let node = mirror_id(player, SECTION);
     [
         Mutation::Add(Addition {

@@ -2,7 +2,7 @@
 
 use synced_consensus::{GroupStatus, RaftRole};
 use synced_protocol::{
-    id::{GroupId, LogIndex},
+    id::{GroupId, LogIndex, ReplicaId},
     link::Logic,
     store::Members,
     time::Micros,
@@ -297,6 +297,13 @@ impl Cluster {
             .iter()
             .filter_map(SimulatedServer::cluster_members);
         let room_survives = |(group, members): (GroupId, &Members)| {
+            // A voter that has not stored its first copy of a room cannot vote there.
+            let has_copy = |replica: &ReplicaId| {
+                let image = self.server(HostId(replica.server().0)).disk().group(group);
+                image.is_some_and(|it| !it.snapshot().members.voters.is_empty())
+            };
+            let intact: Vec<_> = intact.iter().copied().filter(has_copy).collect();
+
             let mut known = self
                 .servers
                 .iter()

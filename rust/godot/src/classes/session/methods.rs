@@ -291,6 +291,7 @@ impl SyncedSession {
         features.xr_tools.with(std::mem::take);
         features.voices.with(std::mem::take);
         let mut state = context::session().with(std::mem::take);
+        player_data::finish(&mut state, || features.carriers.exchange());
         let mut connection = std::mem::take(&mut state.connection);
         // Dropping the state waits for a save, which may still need its copy of the world.
         connection.end_local();

@@ -18,6 +18,7 @@ use crate::{
     classes::{context, driver},
     engine::game_server,
     receive::lifecycle::Remains,
+    scene::player_data,
     scene::shift,
     session::{
         device_key, monitors,
@@ -71,6 +72,8 @@ impl SyncedSession {
             );
             return Error::ERR_ALREADY_EXISTS;
         }
+        // What scripts have assigned so far belongs to the device.
+        player_data::take_assignments(&context::session());
         let started = this.bind().start(|session, streams| match &ticket {
             Some(ticket) => session
                 .connect_game_server(ticket, streams)
@@ -102,6 +105,7 @@ impl SyncedSession {
                 }
                 driver::add_to_tree(&mut this);
                 monitors::add(&context::session());
+                player_data::follow(&context::session());
                 if let Some(remains) = remains {
                     remains.clear(&context::session());
                 }

@@ -3,7 +3,7 @@
 mod binding;
 mod file;
 
-use std::{path::PathBuf, rc::Rc};
+use std::{collections::VecDeque, path::PathBuf, rc::Rc};
 
 use godot::prelude::*;
 use synced_client::{
@@ -40,6 +40,9 @@ pub(crate) struct PlayerData {
     /// The nodes that have entered the tree since the last pass, and have not emitted `loaded`.
     entered: Vec<Rc<DataBinding>>,
     mirrors: Mirrors,
+    /// The section and the index of each property whose new value its nodes do not have yet. The
+    /// setter of one property still sees the old values of the next.
+    unshown: VecDeque<(usize, usize)>,
     /// Whether a mirror has changed, or a write was answered, since the sections last followed.
     has_news: bool,
     /// The latest time for a `session_joined` that waits for the data.
@@ -67,13 +70,13 @@ impl PlayerData {
         Rc::clone(&self.bindings)
     }
 
-    /// Returns the section of a `SyncedPlayerData` in the tree.
-    pub(crate) fn section_of(&self, node: InstanceId) -> Option<&Section> {
+    /// Returns the index of the section of a `SyncedPlayerData` in the tree.
+    pub(crate) fn section_of(&self, node: InstanceId) -> Option<usize> {
         let binding = self
             .bindings
             .iter()
             .find(|it| it.node().instance_id_unchecked() == node)?;
-        Some(self.section(binding.section()))
+        Some(binding.section())
     }
 
     /// Switches to the files of another profile.
@@ -152,7 +155,20 @@ impl PlayerData {
             section.follow(link, &self.mirrors);
             notices.extend(std::iter::from_fn(|| Some((index, section.poll_notice()?))));
         }
+        self.unshown
+            .extend(notices.iter().filter_map(|notice| match *notice {
+                (section, Notice::Changed(index)) => Some((section, index)),
+                _ => None,
+            }));
         notices
+    }
+
+    pub(crate) fn is_unshown(&self, section: usize, index: usize) -> bool {
+        self.unshown.contains(&(section, index))
+    }
+
+    pub(crate) fn next_unshown(&mut self) -> Option<(usize, usize)> {
+        self.unshown.pop_front()
     }
 
     /// Returns the next player whose data has arrived, with the index of its section.
@@ -216,9 +232,10 @@ impl PlayerData {
     }
 
     pub(crate) fn end_session(&mut self) {
-        (self.mirrors, self.join_due) = (Mirrors::default(), None);
+        let mirrors = std::mem::take(&mut self.mirrors);
+        self.join_due = None;
         self.sections
             .iter_mut()
-            .for_each(|(it, _)| it.end_session());
+            .for_each(|(it, _)| it.end_session(&mirrors));
     }
 }

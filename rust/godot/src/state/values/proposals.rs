@@ -226,6 +226,17 @@ impl PendingProposals {
         self.decided.replace(seq) != Some(seq) && !self.queue.iter().any(is_automatic)
     }
 
+    /// Returns the pending proposals that open or write players' data.
+    pub(crate) fn of_player_data(&self) -> Vec<ClientSeq> {
+        let is_data =
+            |it: &OptimisticChange| *it == OptimisticChange::PlayerData || it.node().is_mirror();
+        let found = self
+            .queue
+            .iter()
+            .filter(|(_, changes)| changes.iter().any(is_data));
+        found.map(|(seq, _)| *seq).collect()
+    }
+
     /// Whether a pending proposal changes the node.
     pub(crate) fn has_node(&self, id: NodeId) -> bool {
         self.counts.contains_key(&id)

@@ -4,7 +4,9 @@
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId, ServerId},
-    intent::{Abort, Intent, MessageBody, Outcome, Record, Rights, TransactionMessage},
+    intent::{
+        Abort, Intent, MessageBody, Outcome, Record, Rights, TransactionId, TransactionMessage,
+    },
     limits::LOCK_WAIT_MAX,
     message::{Change, Commit, NetworkHash},
     mutation::{Rejection, Transaction},
@@ -127,6 +129,20 @@ impl LeaderState {
             }
             Record::Resolve { id, ref outcome } => {
                 let is_committed = matches!(outcome, Outcome::Committed { .. });
+                if let Some(request) = self.reactions.remove(&id)
+                    && let Outcome::Aborted(abort) = outcome
+                    && abort.reason == Rejection::Room(RoomFault::Conflict)
+                {
+                    let (blocker, until) = (None, context.io.now + LOCK_WAIT_MAX);
+                    self.wait(
+                        Waiter {
+                            request,
+                            blocker,
+                            until,
+                        },
+                        context,
+                    );
+                }
                 if id.home == own {
                     self.coordinator.on_resolved(id, is_committed, context);
                 } else if is_committed {
@@ -285,8 +301,7 @@ impl LeaderState {
         trigger: Trigger,
         context: &mut LeaderContext<'_, '_>,
     ) {
-        let reactions = reactions(author, transaction, trigger, context);
-        if let Err(blocker) = self.append_for_rules(reactions, context) {
+        if let Err(blocker) = self.attempt_reaction(author, transaction, trigger, context) {
             self.wait(
                 Waiter {
                     request: Request::Reaction(author.clone(), transaction.clone(), trigger),
@@ -419,14 +434,14 @@ impl LeaderState {
             // An edit must not take effect long after the operator has given up.
             Request::Edit(..) => Ok(()),
             Request::Reaction(author, transaction, trigger) => {
-                self.append_for_rules(reactions(author, transaction, *trigger, context), context)
+                self.attempt_reaction(author, transaction, *trigger, context)
             }
             Request::Tick => {
                 let session_time = context.session_time();
                 let actions = context
                     .rules
                     .tick(context.log.latest_world(context.world), session_time);
-                self.append_for_rules(actions, context)
+                self.append_for_rules(actions, context).map(drop)
             }
         };
         let work = price::effort(effort, context.latest().effort());
@@ -449,14 +464,31 @@ impl LeaderState {
         })
     }
 
+    fn attempt_reaction(
+        &mut self,
+        author: &Rights,
+        transaction: &Transaction,
+        trigger: Trigger,
+        context: &mut LeaderContext<'_, '_>,
+    ) -> Result<(), Option<Blocker>> {
+        let changes = reactions(author, transaction, trigger, context);
+        if let Some(id) = self.append_for_rules(changes, context)? {
+            self.reactions.insert(
+                id,
+                Request::Reaction(author.clone(), transaction.clone(), trigger),
+            );
+        }
+        Ok(())
+    }
+
     /// Appends the changes that the game's rules have just computed, or none of them.
     fn append_for_rules(
         &mut self,
         changes: Vec<Transaction>,
         context: &mut LeaderContext<'_, '_>,
-    ) -> Result<(), Option<Blocker>> {
+    ) -> Result<Option<TransactionId>, Option<Blocker>> {
         if !changes.iter().any(Transaction::is_between_rooms) {
-            return append_unless_locked(changes, ClientSeq::default(), context);
+            return append_unless_locked(changes, ClientSeq::default(), context).map(|()| None);
         }
         // The locks of one mod's intent would reject the changes of the next.
         let steps = changes

@@ -70,6 +70,8 @@ pub(super) struct LeaderState {
     coordinator: Coordinator,
     mirrors: MirrorRefresh,
     watchers: Watchers,
+    /// The reactions whose transactions are undecided. They run again after a conflict.
+    reactions: BTreeMap<TransactionId, Request>,
     waiting: WaitList,
     /// The transactions that must not wait for a lock, the latest first.
     yielding: VecDeque<TransactionId>,
@@ -102,6 +104,7 @@ impl LeaderState {
             coordinator: Coordinator::new(world.intents()),
             mirrors: MirrorRefresh::new(world, now),
             watchers: Watchers::default(),
+            reactions: BTreeMap::new(),
             waiting: WaitList::default(),
             yielding: VecDeque::new(),
             review_at: (!world.intents().is_idle() || world.intents().has_locks()).then_some(now),

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, ServerId},
-    intent::Abort,
+    intent::{Abort, TransactionId},
     message::Change,
     mutation::{Mutation, Rejection, Transaction},
     time::Micros,
@@ -78,22 +78,29 @@ impl LeaderState {
     }
 
     /// Begins a transaction between rooms for changes of the rules that write players' data.
+    /// Returns its id, unless it has failed at once.
     pub(super) fn begin_for_rules(
         &mut self,
         transaction: Transaction,
         context: &mut LeaderContext<'_, '_>,
-    ) -> Result<(), Option<Blocker>> {
+    ) -> Result<Option<TransactionId>, Option<Blocker>> {
         let world = context.log.latest_world(context.world);
         let begun = writes::intent_of_rules(world, transaction, context.io)
             .map_err(|reason| Abort { part: None, reason }.into())
-            .and_then(|intent| self.coordinator.begin(intent, context));
+            .and_then(|intent| {
+                let id = intent.id;
+                self.coordinator.begin(intent, context).map(|()| id)
+            });
         match begun {
-            Ok(()) => self.schedule_review(context),
-            Err(Obstacle::Wait(blocker)) => return Err(blocker),
+            Ok(id) => {
+                self.schedule_review(context);
+                Ok(context.latest().intents().get(id).map(|_| id))
+            }
+            Err(Obstacle::Wait(blocker)) => Err(blocker),
             Err(Obstacle::Refused(Abort { reason, .. })) => {
                 tracing::warn!("a change by the game's rules was rejected: {reason}");
+                Ok(None)
             }
         }
-        Ok(())
     }
 }

@@ -80,6 +80,6 @@ pub(super) fn create(identity: PlayerIdentity, io: &mut RoomIo<'_>) {
 
 /// Sends a message that belongs to no transaction.
 pub(super) fn send(room: GroupId, route: Route, body: MessageBody, io: &mut RoomIo<'_>) {
-    let id = io.begin_transaction();
+    let id = io.cluster.new_transaction_id(io.now);
     io.cluster.send_to_room(room, route, id, body);
 }

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     identity::PlayerIdentity,
+    intent::Rights,
+    limits::{MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES},
     mutation::{
         Guard, Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn,
         Transaction,
@@ -60,6 +62,7 @@ pub(super) fn read<'a>(world: &'a World, section: &SectionRef) -> Vec<Option<&'a
 /// has a guard for that record, so that the caller can wait if it is locked.
 pub(in crate::room) fn add_writes(
     world: &World,
+    rights: &Rights,
     writes: &[SectionWrite],
     transaction: &mut Transaction,
 ) -> Result<(), Rejection> {
@@ -87,12 +90,25 @@ pub(in crate::room) fn add_writes(
     }
     for (identity, entries) in records {
         let value = Value::Dictionary(entries);
-        if !is_within_limits(&value) {
+        if !is_within_limits(&value)
+            || !rights.acts_as_server && takes_reserve(world, identity, &value)
+        {
             return refuse(identity, TOO_LARGE);
         }
         transaction.steps.push(store(world, identity, value));
     }
     Ok(())
+}
+
+/// Whether a record grows into its last quarter, which is kept for the game's rules. A player with
+/// a full record could otherwise make every transaction fail that rewards or fines it.
+fn takes_reserve(world: &World, identity: PlayerIdentity, record: &Value) -> bool {
+    let before = world
+        .node(id_of(identity))
+        .and_then(|it| it.property(DATA))
+        .map_or(&Value::Nil, |it| it.value());
+    record.encoded_len() > before.encoded_len().max(MAX_VALUE_BYTES / 4 * 3)
+        || record.memory_bytes() > before.memory_bytes().max(MAX_VALUE_MEMORY_BYTES / 4 * 3)
 }
 
 fn store(world: &World, identity: PlayerIdentity, value: Value) -> Mutation {

@@ -115,7 +115,9 @@ impl MirrorRefresh {
         context: &mut LeaderContext<'_, '_>,
     ) {
         let id = answer.section.mirror;
-        if context.log.speculate(context.world, context.io)
+        // Like a player's entry, this one waits for session time, which a recovery has set back.
+        if context.io.cluster.is_synced()
+            && context.log.speculate(context.world, context.io)
             && !context.latest().intents().locks_properties(id)
             && let Some(mirror) = Mirror::find(context.latest(), id)
             && mirror.section() == Some(answer.section)

@@ -11,7 +11,7 @@ use synced_protocol::{
     value::Value,
     view::Sight,
 };
-use synced_world::World;
+use synced_world::{Player, World};
 
 use super::{
     data_room,
@@ -71,6 +71,7 @@ pub(in crate::room) fn check_request(
 /// decided on the values, and the intent must be the next entry after `world`.
 pub(in crate::room) fn parts_for(
     world: &World,
+    proposer: PlayerId,
     transaction: &Transaction,
     io: &mut RoomIo<'_>,
 ) -> Result<Vec<RemotePart>, Rejection> {
@@ -115,6 +116,7 @@ pub(in crate::room) fn parts_for(
             // The home has checked the proposer's rights. The player pays for its record.
             rights: Rights {
                 network,
+                acts_as_server: world.player(proposer).is_none_or(Player::hosts),
                 ..server_rights()
             },
             identity: None,
@@ -137,9 +139,9 @@ pub(in crate::room) fn intent_of_rules(
     transaction: Transaction,
     io: &mut RoomIo<'_>,
 ) -> Result<Intent, Rejection> {
-    let parts = parts_for(world, &transaction, io)?;
+    let parts = parts_for(world, PlayerId::SERVER, &transaction, io)?;
     Ok(Intent {
-        id: io.begin_transaction(),
+        id: io.cluster.new_transaction_id(io.now),
         part: LocalPart {
             rights: server_rights(),
             transaction,

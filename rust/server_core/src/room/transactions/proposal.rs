@@ -128,7 +128,7 @@ pub(in crate::room) fn intent_for(
             sections: Vec::new(),
         });
     }
-    parts.extend(writes::parts_for(world, &transaction, context.io).map_err(at_home)?);
+    parts.extend(writes::parts_for(world, player, &transaction, context.io).map_err(at_home)?);
     let exported = parts
         .iter()
         .flat_map(|part| &part.scenes)
@@ -143,7 +143,7 @@ pub(in crate::room) fn intent_for(
     }
 
     Ok(Intent {
-        id: context.io.begin_transaction(),
+        id: context.io.cluster.new_transaction_id(now),
         part: LocalPart {
             rights,
             transaction,

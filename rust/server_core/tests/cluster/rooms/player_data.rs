@@ -2,9 +2,10 @@
 
 use serde_json::{Value as Json, json};
 use synced_client::SessionConfig;
+use synced_mods::Services;
 use synced_protocol::{
     control::PROTOCOL_VERSION,
-    id::{NodeId, PropertyId},
+    id::{NodeId, PlayerId, PropertyId},
     intent::Outcome,
     message::{DeviceKey, Refusal},
     mutation::{Access, Addition, Limit, Mutation, ParentRef, Rejection, Spawn, Transaction},
@@ -16,15 +17,16 @@ use synced_protocol::{
     view::VisibilityChange,
 };
 use synced_server_core::{
-    GameServerMode,
+    GameServerMode, Rules, copies_of,
     scene_rules::{SceneRules, SceneRulesFile},
 };
 use synced_testbed::builders::give;
+use synced_world::World;
 
 use super::{SECOND, by_code, cluster, create, game_servers, in_room};
 use crate::{
     game,
-    messages::set,
+    messages::{instance, set},
     net::{DELAY, Net},
 };
 
@@ -155,7 +157,7 @@ fn the_data_of_an_absent_player_is_unloaded_and_costs_the_next_join_one_commit()
     assert_eq!(net.holders(room), []);
 
     // The election fits into the round trip of any player outside the data center.
-    net.network().config_mut().players.conditions.delay = Micros::from_millis(3);
+    net.client_conditions_mut().delay = Micros::from_millis(3);
 
     let ann = net.enter_on(1, by_code(net.code(friend)));
     let joined = net.now();
@@ -237,7 +239,7 @@ fn all_sections_share_one_size_limit() {
         set(
             sections[index].unwrap(),
             COINS,
-            Value::PackedByteArray(vec![7; 9_000]),
+            Value::PackedByteArray(vec![7; 7_000]),
         )
     };
     assert_eq!(
@@ -308,4 +310,75 @@ fn an_operators_edit_and_deletion_reach_a_player_who_is_online() {
             .to_string()
             .contains("--force")
     );
+}
+
+/// Answers each change with a new scene for its player, which costs four coins.
+#[derive(Debug, Clone)]
+struct Shop;
+
+impl Rules for Shop {
+    fn decide(
+        &mut self,
+        _: Micros,
+        _: &World,
+        _: PlayerId,
+        _: &mut Transaction,
+        _: &mut dyn Services,
+    ) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn react(
+        &mut self,
+        _: Micros,
+        world: &World,
+        owner: PlayerId,
+        _: &Transaction,
+        _: &mut dyn Services,
+    ) -> Transaction {
+        let wallet = world.mirrors_of(owner).next().unwrap();
+        let &Int(coins @ 4..) = wallet.properties()[0].value() else {
+            return Transaction::default();
+        };
+        let item = Spawn {
+            owner,
+            ..instance(PlayerId::SERVER, world.last_shared_counter() + 1)
+        };
+        Transaction {
+            guards: Vec::new(),
+            steps: vec![
+                set(wallet.id(), COINS, Int(coins - 4)),
+                Mutation::Spawn(item),
+            ],
+        }
+    }
+
+    fn tick_interval(&self) -> Option<Micros> {
+        None
+    }
+
+    fn tick(&mut self, _: &World, _: Micros, _: &mut dyn Services) -> Transaction {
+        Transaction::default()
+    }
+}
+
+#[test]
+fn the_rules_of_three_rooms_sell_one_account_as_much_as_it_can_pay() {
+    let mut net = cluster(3, |_| ());
+    for id in net.alive() {
+        net.act(id, |server, _| {
+            server.core.set_rules(&game(), copies_of(vec![Shop]))
+        });
+    }
+    let devices = [(); 3].map(|()| net.with_wallet(1, new_room()));
+    for (player, _) in devices {
+        net.propose(
+            player,
+            Mutation::Spawn(instance(net.client(player).id(), 1)),
+        );
+    }
+    net.run(SECOND);
+    let sold = devices.map(|(player, _)| net.client(player).world().count_spawned_by_server());
+    assert_eq!(sold.iter().sum::<usize>(), 2);
+    assert_eq!(devices.map(|it| net.wallet(it)), [&Int(2); 3]);
 }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use synced_protocol::{
     control::{self, FirstFrame},
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
+    intent::Outcome,
     link::{CloseCode, ConnectionId},
     live::Datagram,
     message::{
@@ -189,6 +190,11 @@ impl Client {
             ServerMessage::Maintenance(_) => panic!("no maintenance was announced"),
             ServerMessage::Reported { .. } => panic!("no player was reported"),
             ServerMessage::Rooms(rooms) => self.rooms = rooms,
+            // A corrupted id can be that of a player's data.
+            ServerMessage::Outcome {
+                outcome: Outcome::Aborted(_),
+                ..
+            } => {}
             ServerMessage::Decided { .. } | ServerMessage::Outcome { .. } => {
                 panic!("these clients have only one room")
             }

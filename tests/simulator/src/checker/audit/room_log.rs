@@ -7,7 +7,7 @@ use synced_world::World;
 
 use crate::{
     bank::{
-        nodes::{Holdings, number},
+        nodes::{Holdings, is_bare, number},
         wallet::shared_digest,
     },
     checker::violation::{Invariant, Violation, ensure},
@@ -39,7 +39,7 @@ pub(super) struct State {
 impl RoomLog {
     /// Begins with a world whose holdings have been checked.
     pub(super) fn starting_with(world: World) -> Self {
-        let holdings = (world.nodes().len() > 0).then(|| Holdings::of(&world));
+        let holdings = (!is_bare(&world)).then(|| Holdings::of(&world));
         Self {
             holdings,
             states: VecDeque::new(),
@@ -105,7 +105,7 @@ impl RoomLog {
             digest: self.world.replica_digest(),
             view,
         });
-        if self.world.nodes().len() == 0 && !self.is_endowed()
+        if is_bare(&self.world) && !self.is_endowed()
             || view == before.view && change == Holdings::default()
         {
             return Ok(());
