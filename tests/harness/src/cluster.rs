@@ -543,7 +543,10 @@ impl SyncedCluster {
             arguments.join(" "),
             output.status
         );
-        Err(Failure::new(text).with("output", &stderr))
+        Err(Failure::new(text).with(
+            "output",
+            &(String::from_utf8_lossy(&output.stdout) + stderr),
+        ))
     }
 
     /// A `synced` command for this cluster, not started yet.

@@ -163,7 +163,8 @@ impl Recovery {
         }
         for (id, split) in settlement.partial(&directory) {
             let is_recent = |room| sources[room].recent_parts.contains_key(&id);
-            if split.kept_in.iter().all(is_recent)
+            // Some of these rooms may already have been set back for an earlier transaction.
+            if split.kept_in.iter().any(is_recent)
                 && let Some(undone) = undo(id, sources.clone(), settlement.clone(), &directory)
             {
                 (sources, settlement) = undone;

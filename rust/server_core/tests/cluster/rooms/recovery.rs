@@ -11,7 +11,7 @@ use synced_server_core::{
 
 use super::{
     SECOND, cluster, persistent,
-    transactions::{Bank, pay},
+    transactions::{Bank, across, add, part, pay},
 };
 use crate::{
     messages::CONFIRMED,
@@ -150,6 +150,29 @@ fn a_cluster_recovery_undoes_recent_halves_and_reports_old_ones() {
     let split = net.recovery_from(&[3, 4, 5]);
     assert_eq!(coins(&split, [shop, vault]), [50, 101].map(Value::Int));
     assert_eq!(split.partial().len(), 2);
+}
+
+#[test]
+fn a_part_is_undone_although_its_sibling_was_undone_for_an_earlier_transaction() {
+    let mut net = cluster(5, |_| {});
+    let [shop, inn, vault] = [&[4][..], &[5], &[1, 2, 3]].map(|servers| net.bank_on(servers));
+    net.partition(&[server(3)]);
+    net.run(SECOND);
+    net.settle_payment(vault, shop, 1);
+    let legs = [(vault, -4), (shop, 2), (inn, 2)];
+    net.propose(
+        vault.player,
+        across(legs.map(|(bank, coins)| part(bank.code, [add(coins)]))),
+    );
+    net.run(Micros::from_millis(300));
+
+    let [whole, undone] = [2, 3].map(|copy| net.recovery_from(&[copy, 4, 5]));
+    assert_eq!(
+        coins(&whole, [shop, inn, vault]),
+        [103, 102, 95].map(Value::Int)
+    );
+    assert_eq!(undone.partial(), []);
+    assert_eq!(coins(&undone, [shop, inn, vault]), [100; 3].map(Value::Int));
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn operation(path: &str, action: Action) -> Operation {
     }
 }
 
-fn add(amount: i64) -> Operation {
+pub(super) fn add(amount: i64) -> Operation {
     operation(
         "Purse",
         Action::Add {
@@ -70,7 +70,7 @@ fn at_least(amount: i64) -> Operation {
     )
 }
 
-fn part(code: RoomCode, operations: impl Into<Vec<Operation>>) -> RoomPart {
+pub(super) fn part(code: RoomCode, operations: impl Into<Vec<Operation>>) -> RoomPart {
     RoomPart {
         room: code.to_string(),
         operations: operations.into(),
@@ -78,7 +78,7 @@ fn part(code: RoomCode, operations: impl Into<Vec<Operation>>) -> RoomPart {
     }
 }
 
-fn across(parts: impl IntoIterator<Item = RoomPart>) -> Transaction {
+pub(super) fn across(parts: impl IntoIterator<Item = RoomPart>) -> Transaction {
     Transaction {
         guards: Vec::new(),
         steps: parts
