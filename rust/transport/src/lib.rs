@@ -96,6 +96,8 @@
 //! Players use TLS 1.3 with the ALPN protocol `synced`. Resumption and 0-RTT are disabled. The
 //! client opens the only stream. Each frame is prefixed with its length (u32, little-endian). No
 //! UDP payload exceeds [`MAX_UDP_PAYLOAD_BYTES`](synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES).
+//! A client that knows the server by a fingerprint also offers `synced-pinned`, and then receives
+//! the service's own certificate instead of a public one.
 //!
 //! Where UDP is blocked, the same packets travel as binary WebSocket messages over TLS, one packet
 //! per message. The client requests `/synced/PORT`, with the server's UDP port; see [`TcpRoute`].
@@ -173,7 +175,6 @@ pub use tls::{
     fingerprint::{Fingerprint, InvalidFingerprint},
     first_contact::FirstContact,
     identity::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity},
-    served_certificate::ServedCertificate,
     trust::Trust,
 };
 pub use tunnel::server::config::TcpConfig;

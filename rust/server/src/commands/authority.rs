@@ -11,10 +11,7 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use synced_protocol::hexadecimal;
 use synced_server_core::{backup::key_id, requests::Service};
-use synced_transport::{
-    CERTIFICATE_FILE, KEY_FILE,
-    cluster::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateAuthority},
-};
+use synced_transport::cluster::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateAuthority};
 
 use crate::{
     auth::random_secret::random_secret,
@@ -23,10 +20,9 @@ use crate::{
     files::{cannot_write, replace_private},
 };
 
-/// The files in a cluster's folder.
-pub(super) const CLUSTER_KEYS: &[&str] = &[AUTHORITY_FILE, AUTHORITY_KEY_FILE];
-/// The files in a standalone server's `data_dir`. A server with a configured certificate has none.
-pub(super) const STANDALONE_KEYS: &[&str] = &[KEY_FILE, CERTIFICATE_FILE, API_KEY_FILE];
+/// The files in a cluster's folder or a standalone server's `data_dir`. Only the latter has an API
+/// key.
+const KEY_FILES: [&str; 3] = [AUTHORITY_KEY_FILE, AUTHORITY_FILE, API_KEY_FILE];
 
 /// It has no `Debug`, which keeps the keys out of logs.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
@@ -46,10 +42,10 @@ impl Authority {
         })
     }
 
-    /// Reads those of the named files that exist.
-    pub(super) fn gather(secret: [u8; 32], folder: &Path, names: &[&str]) -> Result<Self, Failure> {
+    /// Reads the key files that `folder` has.
+    pub(super) fn gather(secret: [u8; 32], folder: &Path) -> Result<Self, Failure> {
         let mut files = BTreeMap::new();
-        for name in names.iter().filter(|name| folder.join(name).exists()) {
+        for name in KEY_FILES.iter().filter(|name| folder.join(name).exists()) {
             let path = folder.join(name);
             let bytes = fs::read(&path).map_err(|error| unusable(&path, &error))?;
             files.insert((*name).to_owned(), hexadecimal::encode(&bytes));
@@ -116,8 +112,8 @@ impl Authority {
         let secret = fs::read(folder.join(RESUME_KEY_FILE))
             .ok()
             .and_then(|bytes| bytes.try_into().ok());
-        let authority = Self::gather(secret.ok_or_else(lacks)?, folder, CLUSTER_KEYS)?;
-        if !authority.is_of_cluster() {
+        let authority = Self::gather(secret.ok_or_else(lacks)?, folder)?;
+        if !authority.has_certificate() {
             return Err(lacks());
         }
         // These files have no checksum.
@@ -138,8 +134,8 @@ impl Authority {
         Ok(true)
     }
 
-    pub(super) fn is_of_cluster(&self) -> bool {
-        CLUSTER_KEYS
+    pub(super) fn has_certificate(&self) -> bool {
+        [AUTHORITY_FILE, AUTHORITY_KEY_FILE]
             .iter()
             .all(|name| self.files.contains_key(*name))
     }
@@ -148,18 +144,18 @@ impl Authority {
         replace_private(&folder.join(RESUME_KEY_FILE), &self.secret)
     }
 
-    /// Writes those of the named files that the authority has.
+    /// Writes the key files that the authority has.
     ///
     /// # Errors
     /// Fails without writing anything if the folder has other keys.
-    pub(super) fn install(&self, folder: &Path, names: &[&str]) -> Result<(), Failure> {
+    pub(super) fn install(&self, folder: &Path) -> Result<(), Failure> {
         let file = |name: &&str| {
             Some((
                 folder.join(name),
                 hexadecimal::decode(self.files.get(*name)?)?,
             ))
         };
-        let files: Vec<_> = names.iter().filter_map(file).collect();
+        let files: Vec<_> = KEY_FILES.iter().filter_map(file).collect();
         if let Some((path, _)) = files
             .iter()
             .find(|(path, bytes)| fs::read(path).is_ok_and(|found| found != *bytes))

@@ -13,8 +13,7 @@ const DATA_DIR: &str = "synced-data";
 pub(crate) struct Target {
     client: AdminClient,
     cluster: Option<ClusterFolder>,
-    /// The folder of a standalone server.
-    data_dir: Option<PathBuf>,
+    folder: PathBuf,
 }
 
 impl Target {
@@ -53,7 +52,7 @@ impl Target {
         Ok(Self {
             client: folder.admin_client()?,
             cluster: Some(folder),
-            data_dir: None,
+            folder: cluster_dir.to_owned(),
         })
     }
 
@@ -66,13 +65,15 @@ impl Target {
         Ok(Self {
             client: AdminClient::standalone(credentials, server)?,
             cluster: None,
-            data_dir: Some(data_dir.to_owned()),
+            folder: data_dir.to_owned(),
         })
     }
 
     /// Finds a standalone server again, if it runs. A restart changes its address and credentials.
     pub(crate) fn refresh(&mut self) {
-        if let Some(Ok(found)) = self.data_dir.as_deref().map(Self::standalone) {
+        if self.cluster.is_none()
+            && let Ok(found) = Self::standalone(&self.folder)
+        {
             *self = found;
         }
     }
@@ -81,9 +82,9 @@ impl Target {
         &self.client
     }
 
-    /// Returns `None` for a cluster.
-    pub(crate) fn data_dir(&self) -> Option<&Path> {
-        self.data_dir.as_deref()
+    /// The cluster's folder, or the standalone server's `data_dir`.
+    pub(crate) fn folder(&self) -> &Path {
+        &self.folder
     }
 
     /// Returns `None` for a standalone server.

@@ -3,14 +3,11 @@
 use std::net::SocketAddr;
 
 use synced_transport::{
-    ServerAddress,
+    Fingerprint,
     lan::{Announcement, Announcer},
 };
 
-use crate::{
-    config::{Certificate, settings::Settings},
-    exit::Failure,
-};
+use crate::{config::settings::Settings, exit::Failure};
 
 /// Starts announcing if `lan_name` is set.
 ///
@@ -18,18 +15,11 @@ use crate::{
 /// Fails if players could not use the announcement.
 pub(super) fn start(
     settings: &Settings,
-    certificate: &Certificate,
     listen: SocketAddr,
-    invitation: &ServerAddress,
+    fingerprint: Fingerprint,
 ) -> Result<Option<Announcer>, Failure> {
     let Some(name) = &settings.lan_name else {
         return Ok(None);
-    };
-    let (Certificate::Own, Some(fingerprint)) = (certificate, invitation.fingerprint()) else {
-        return Err(Failure::configuration(
-            "lan_name: players pin the announced certificate, but certificate_file is renewed; \
-             remove one of the two settings",
-        ));
     };
     let announcement = Announcement {
         name: name.0.clone(),

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use synced_transport::{ServedCertificate, ServerIdentity, TransportError};
+use synced_transport::{ServerIdentity, TransportError};
 
 use super::watched_file::WatchedFile;
 use crate::config::Certificate;
@@ -12,12 +12,12 @@ use crate::config::Certificate;
 pub(crate) struct CertificateFiles {
     chain: WatchedFile,
     key: WatchedFile,
-    served: ServedCertificate,
+    served: ServerIdentity,
 }
 
 impl CertificateFiles {
     /// Returns `None` for a generated certificate, which needs no renewal.
-    pub(crate) fn of(certificate: &Certificate, served: ServedCertificate) -> Option<Self> {
+    pub(crate) fn of(certificate: &Certificate, served: ServerIdentity) -> Option<Self> {
         let Certificate::Given(chain, key) = certificate else {
             return None;
         };

@@ -48,7 +48,7 @@ impl Deployment for ClusterMember {
         PeerEndpointConfig::new(self.cluster.peer_listen, self.credentials.clone())
     }
 
-    fn default_identity(&self) -> Result<ServerIdentity, Failure> {
+    fn own_identity(&self) -> Result<ServerIdentity, Failure> {
         Ok(self.credentials.identity().clone())
     }
 

@@ -12,8 +12,8 @@ pub(super) trait Deployment {
     /// Returns the configuration of the endpoint for admin requests and other servers.
     fn peer_endpoint(&self) -> PeerEndpointConfig;
 
-    /// Returns the certificate to present to players if `certificate_file` is not set.
-    fn default_identity(&self) -> Result<ServerIdentity, Failure>;
+    /// Returns the certificate from the service's authority, which the invite URL pins.
+    fn own_identity(&self) -> Result<ServerIdentity, Failure>;
 
     /// Returns the URL that players connect to.
     fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure>;

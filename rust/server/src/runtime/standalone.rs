@@ -2,7 +2,7 @@
 //!
 //! A standalone server accepts admin requests on the same kind of QUIC endpoint as a member of a
 //! cluster. The endpoint listens on a free loopback port, and its certificate authority exists only
-//! in memory, for one run.
+//! in memory, for one run. The authority that players pin is another one, in `data_dir`.
 
 use std::{
     fs,
@@ -14,8 +14,8 @@ use synced_consensus::RaftConfig;
 use synced_protocol::id::ServerId;
 use synced_server_core::{Server, ServerConfig};
 use synced_transport::{
-    PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
-    cluster::{CertificateAuthority, ClusterId, Credentials, IssuedCertificate},
+    CERTIFICATE_FILE, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
+    cluster::{AUTHORITY_FILE, CertificateAuthority, ClusterId, Credentials, IssuedCertificate},
     reachable_ip,
 };
 
@@ -28,7 +28,7 @@ use super::{
 use crate::{
     auth::random_secret::random_secret,
     config::{cluster::API_KEY_FILE, settings::Settings},
-    exit::Failure,
+    exit::{Exit, Failure},
     files::{cannot_write, write_private},
 };
 
@@ -58,8 +58,20 @@ impl Deployment for Standalone {
         PeerEndpointConfig::new((Ipv4Addr::LOCALHOST, 0).into(), self.credentials.clone())
     }
 
-    fn default_identity(&self) -> Result<ServerIdentity, Failure> {
-        Ok(ServerIdentity::load_or_create(&self.data_dir)?)
+    fn own_identity(&self) -> Result<ServerIdentity, Failure> {
+        let self_signed = self.data_dir.join(CERTIFICATE_FILE);
+        if self_signed.exists() && !self.data_dir.join(AUTHORITY_FILE).exists() {
+            return Err(Failure::new(
+                Exit::Identity,
+                format_args!(
+                    "{} may be the identity of an earlier server, which this one cannot keep; \
+                     move the file away to start with a new invite URL",
+                    self_signed.display()
+                ),
+            ));
+        }
+        let authority = CertificateAuthority::load_or_create(&self.data_dir)?;
+        Ok(authority.standalone(self.public_host.as_deref())?)
     }
 
     fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure> {

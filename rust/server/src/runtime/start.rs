@@ -65,7 +65,11 @@ fn start(
     has_dashboard: bool,
 ) -> Result<(Supervisor, ApiServer, Option<Export>), Failure> {
     let (http, handed_over) = ApiServer::channel();
-    let endpoint = bind(&config, deployment, http)?;
+    let public = match &config.certificate {
+        Certificate::Own => None,
+        Certificate::Given(chain, key) => Some(ServerIdentity::load(chain, key)?),
+    };
+    let endpoint = bind(&config, deployment, public.clone(), http)?;
     let waker = Waker::new();
     let (feed, streams) = Feed::new(waker.clone());
     let api = api::configure(&config.settings.api, deployment, &endpoint, feed)?;
@@ -78,14 +82,18 @@ fn start(
         players.fingerprint(),
     );
     let invitation = deployment.invitation(players)?;
-    let announcer = announcement::start(settings, &config.certificate, local, &invitation)?;
-    if let (Certificate::Own, Some(pin)) = (&config.certificate, invitation.fingerprint()) {
-        // Players compare the code only on a local network. Elsewhere, they have the invite URL.
-        if announcer.is_some() {
-            tracing::info!("the verification code is {}", pin.verification_code());
-        } else {
-            tracing::debug!("the verification code is {}", pin.verification_code());
-        }
+    let announcer = announcement::start(settings, local, fingerprint)?;
+    // Players compare the code only on a local network. Elsewhere, they have the invite URL.
+    if announcer.is_some() {
+        tracing::info!(
+            "the verification code is {}",
+            fingerprint.verification_code()
+        );
+    } else {
+        tracing::debug!(
+            "the verification code is {}",
+            fingerprint.verification_code()
+        );
     }
     let url = game_server_url(&config, players, &invitation);
     let invitation = invitation.with_tcp(settings.tcp.route(local, players.tcp_addr()));
@@ -121,7 +129,7 @@ fn start(
     let files = ServerFiles {
         disk: DiskMetrics::register(&store_dir.0, &api.monitor),
         mods,
-        certificate: CertificateFiles::of(&config.certificate, players.certificate()),
+        certificate: public.and_then(|it| CertificateFiles::of(&config.certificate, it)),
         stats: stats.map(|file| StatsFile::new(&file.0, players.stats(), peer_stats)),
     };
 
@@ -168,36 +176,27 @@ fn game_server_url(
     players: &ServerEndpoint,
     invitation: &ServerAddress,
 ) -> String {
+    if config.cluster.is_some() {
+        return invitation.to_string();
+    }
     let mut near = players.local_addr();
     if near.ip().is_unspecified() {
         // "[::]" accepts IPv4 too, and a container often has no "::1".
         near.set_ip(Ipv4Addr::LOCALHOST.into());
     }
-    // A given certificate is renewed while the server runs, so it cannot be pinned.
-    let is_pinned = config.certificate == Certificate::Own;
-    let mut url = if config.cluster.is_none() && (is_pinned || near.ip().is_loopback()) {
-        format!("synced://{near}#sha256={}", players.fingerprint())
-    } else {
-        invitation.to_string()
-    };
-    if let Some(pin) = url.find('#').filter(|_| !is_pinned) {
-        url.truncate(pin);
-    }
-    url
+    format!("synced://{near}#sha256={}", players.fingerprint())
 }
 
 fn bind(
     config: &Config,
     deployment: &dyn Deployment,
+    public_identity: Option<ServerIdentity>,
     http: HttpSender,
 ) -> Result<ClusterEndpoint, Failure> {
-    let identity = match &config.certificate {
-        Certificate::Own => deployment.default_identity()?,
-        Certificate::Given(chain, key) => ServerIdentity::load(chain, key)?,
-    };
     let players = ServerEndpointConfig {
         http: config.settings.api.public.then(|| http.clone()),
-        ..config.player_endpoint(identity)
+        public_identity,
+        ..config.player_endpoint(deployment.own_identity()?)
     };
     let peers = PeerEndpointConfig {
         http: Some(http),

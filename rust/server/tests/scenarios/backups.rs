@@ -94,6 +94,24 @@ fn a_restored_cluster_keeps_its_fingerprint_names_passwords_and_bans() {
     });
 }
 
+#[test]
+fn a_cluster_that_is_restored_as_a_standalone_server_keeps_its_identity() {
+    let folder = folder("cluster-to-server");
+    done(
+        &folder,
+        &format!("cluster init --game cups {NEW_CLUSTER} old"),
+    );
+    let flags = "--data-dir new --world-dir new-world";
+    check_restore(
+        &folder,
+        &format!("{RESTORE_SERVER} {flags}"),
+        |name| match name {
+            "old" => "serve --config old/server-1/server.toml".to_owned(),
+            _ => format!("{STANDALONE} {flags}"),
+        },
+    );
+}
+
 /// `serve` returns the command for the service in the folder `old` or `new`.
 fn check_restore(folder: &Path, restore: &str, serve: impl Fn(&str) -> String) {
     let [anna, bert] = ["anna", "bert"].map(|name| token(folder, &["--player", name]));

@@ -157,11 +157,19 @@ fn the_error_names_an_address_that_is_in_use() {
 fn the_error_names_an_invalid_key_file() {
     let folder = folder("a_key_that_is_none");
     fs::create_dir(folder.join("data")).unwrap();
-    for file in ["key.pem", "cert.pem"] {
+    for file in ["ca-key.pem", "ca.pem"] {
         fs::write(folder.join("data").join(file), "not PEM").unwrap();
     }
     let text = fails(&folder, &basic_and(&["--data-dir", "data"]), 5);
     assert!(text.contains("data/"), "{text}");
+}
+
+#[test]
+fn a_self_signed_identity_is_not_replaced_silently() {
+    let folder = folder("a_self_signed_identity");
+    synced_transport::ServerIdentity::load_or_create(&folder.join("data")).unwrap();
+    let text = fails(&folder, &basic_and(&["--data-dir", "data"]), 5);
+    assert!(text.contains("new invite URL"), "{text}");
 }
 
 #[test]

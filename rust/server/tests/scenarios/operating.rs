@@ -10,7 +10,7 @@ use std::{
 use synced_client::event::EndReason;
 use synced_harness::attack::{Attacker, Ending, Target};
 use synced_protocol::{link::CloseCode, message::Refusal, short_text::Reason};
-use synced_transport::CERTIFICATE_FILE;
+use synced_transport::cluster::AUTHORITY_FILE;
 use tokio::task::spawn_blocking;
 
 use crate::{
@@ -81,7 +81,7 @@ fn the_server_closes_the_connection_of_a_kicked_player() {
     let server = serve(&folder, &[]);
     let target = Target {
         server: server.address(),
-        certificate: folder.join("synced-data").join(CERTIFICATE_FILE),
+        certificate: folder.join("synced-data").join(AUTHORITY_FILE),
         game: ann().game,
     };
     let attacker = Attacker::new(Ipv4Addr::LOCALHOST, &target).unwrap();

@@ -4,12 +4,12 @@ use std::{fs, net::UdpSocket, path::Path};
 
 use serde_json::Value;
 use synced_client::event::EndReason;
-use synced_harness::process::Signal;
+use synced_harness::{bot::Bot, process::Signal};
 use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Game, Refusal},
 };
-use synced_transport::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity};
+use synced_transport::{CERTIFICATE_FILE, ClientEndpointConfig, KEY_FILE, ServerIdentity, Trust};
 
 use crate::support::{
     STOP_TIME_MAX, announcements, error_text, folder,
@@ -158,7 +158,7 @@ fn a_world_folder_refuses_a_second_server_and_a_different_game() {
 fn a_renewed_certificate_is_presented_without_a_restart() {
     let folder = folder("a_renewed_certificate");
     let [old, new] = ["old", "new"].map(|name| folder.join(name));
-    let fingerprint = ServerIdentity::load_or_create(&new).unwrap().fingerprint();
+    ServerIdentity::load_or_create(&new).unwrap();
     ServerIdentity::load_or_create(&old).unwrap();
     let install = |from: &Path| {
         for file in [CERTIFICATE_FILE, KEY_FILE] {
@@ -174,12 +174,15 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
 
     install(&new);
     server.process().signal(Signal::HUP).unwrap();
-    let renewed = format!("synced://{}#sha256={fingerprint}", server.address());
-    // The server rejects this game version, which proves that the TLS handshake succeeded.
-    while !matches!(
-        join(&renewed, with_version("other")),
-        Err(EndReason::Refused(_))
-    ) {}
+    server.wait_for_log("the certificate was replaced").unwrap();
+    let endpoint = ClientEndpointConfig {
+        trust: Trust::Roots(new.join(CERTIFICATE_FILE)),
+        ..ClientEndpointConfig::new(server.address().to_string().parse().unwrap())
+    };
+    Bot::start_with(endpoint, None, ann())
+        .unwrap()
+        .joined()
+        .unwrap();
     stop(server);
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);
     assert_eq!(

@@ -1,4 +1,4 @@
-//! The certificate authority of a cluster.
+//! The certificate authority of a cluster or a standalone server, which is its identity.
 
 use std::{
     path::Path,
@@ -22,18 +22,19 @@ use crate::{
     tls::{
         files,
         fingerprint::Fingerprint,
-        identity::{self, certificate_error},
+        identity::{self, LOOPBACK_NAMES, ServerIdentity, certificate_error},
     },
 };
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// The validity period of a certificate authority.
-const AUTHORITY_VALIDITY: Duration = DAY.saturating_mul(20 * 365);
+/// The Unix time that means "no expiration date" (RFC 5280 section 4.1.2.5).
+const NEVER: Duration = Duration::from_secs(253_402_300_799);
 /// The validity period of issued certificates. It is long because these certificates are rarely
 /// renewed, and an expired certificate would stop the cluster.
 const CERTIFICATE_VALIDITY: Duration = DAY.saturating_mul(10 * 365);
 
-/// The certificate and private key that sign the certificates of one cluster.
+/// The certificate and private key that sign the certificates of one service. Released games pin
+/// it, so it never expires.
 #[derive(Debug)]
 pub struct CertificateAuthority {
     cluster: ClusterId,
@@ -64,6 +65,20 @@ impl CertificateAuthority {
         files::write_new(&key, &authority.key.serialize_pem())?;
         files::write_new(&certificate, &authority.certificate_pem)?;
         Ok(authority)
+    }
+
+    /// Loads the authority from the folder `dir`, or creates one with a random id. Concurrent
+    /// processes get the same authority.
+    ///
+    /// # Errors
+    /// Returns [`TransportError::File`] if a file cannot be read, written or parsed.
+    pub fn load_or_create(dir: &Path) -> Result<Self, TransportError> {
+        let (certificate, key) = (dir.join(AUTHORITY_FILE), dir.join(AUTHORITY_KEY_FILE));
+        identity::create_missing(dir, &certificate, &key, |key| {
+            let params = authority_params(&ClusterId::random()?)?;
+            params.self_signed(key).map_err(certificate_error)
+        })?;
+        Self::load(dir)
     }
 
     /// Loads the authority from the folder `dir`.
@@ -154,6 +169,22 @@ impl CertificateAuthority {
         )
     }
 
+    /// Issues the certificate of a standalone server, for `host` and the loopback addresses. It
+    /// never expires, since that server has the authority's key anyway. No cluster accepts it from
+    /// a peer.
+    ///
+    /// # Errors
+    /// As for [`server`](Self::server).
+    pub fn standalone(&self, host: Option<&str>) -> Result<ServerIdentity, TransportError> {
+        let name = "synced server";
+        let hosts = LOOPBACK_NAMES.into_iter().chain(host).map(str::to_owned);
+        let mut params = params(hosts.collect(), name, SystemTime::UNIX_EPOCH + NEVER)?;
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        let issued = self.sign(name, params)?;
+        let identity = ServerIdentity::from_pem(&issued.certificates_pem, &issued.key_pem)?;
+        Ok(identity.with_secrets_of(&self.key))
+    }
+
     /// Issues a certificate for the operator of the cluster.
     ///
     /// # Errors
@@ -167,7 +198,10 @@ impl CertificateAuthority {
     }
 
     /// Issues a certificate that expires at `until`.
-    pub(crate) fn issue(
+    ///
+    /// # Errors
+    /// As for [`server`](Self::server).
+    pub fn issue(
         &self,
         subject: Subject,
         hosts: &[String],
@@ -179,18 +213,26 @@ impl CertificateAuthority {
             .chain(hosts.iter().cloned())
             .collect();
         let mut params = params(names, &name, until)?;
-        params.use_authority_key_identifier_extension = true;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         if subject != Subject::Operator {
             params
                 .extended_key_usages
                 .push(ExtendedKeyUsagePurpose::ServerAuth);
         }
+        self.sign(&name, params)
+    }
+
+    fn sign(
+        &self,
+        name: &str,
+        mut params: CertificateParams,
+    ) -> Result<IssuedCertificate, TransportError> {
+        params.use_authority_key_identifier_extension = true;
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         let authority = authority_params(&self.cluster)?;
         let (issuer, key) = (
             Issuer::from_params(&authority, &self.key),
-            self.keys.pair(&name).map_err(certificate_error)?,
+            self.keys.pair(name).map_err(certificate_error)?,
         );
         let certificate = params.signed_by(&key, &issuer).map_err(certificate_error)?;
         Ok(IssuedCertificate {
@@ -215,6 +257,15 @@ impl IssuedCertificate {
         format!("{}{}", self.certificates_pem, self.key_pem)
     }
 
+    /// Returns the name and the content of each of the two files.
+    #[must_use]
+    pub fn files(&self, names: CertificateFiles) -> [(&'static str, &str); 2] {
+        [
+            (names.key, &self.key_pem),
+            (names.certificate, &self.certificates_pem),
+        ]
+    }
+
     /// Writes the certificate and the key into the folder `dir`, which is created if necessary.
     /// Only the owner can read the files.
     ///
@@ -236,11 +287,7 @@ impl IssuedCertificate {
 
 fn authority_params(cluster: &ClusterId) -> Result<CertificateParams, TransportError> {
     let name = authority_name(cluster);
-    let mut params = params(
-        vec![name.clone()],
-        &name,
-        SystemTime::now() + AUTHORITY_VALIDITY,
-    )?;
+    let mut params = params(vec![name.clone()], &name, SystemTime::UNIX_EPOCH + NEVER)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
     Ok(params)

@@ -69,7 +69,7 @@ impl Credentials {
             UnixTime::now(),
         )
         .map_err(|error| {
-            format!("cannot be used: {error}; issue a new certificate with the cluster's authority")
+            format!("cannot be used: {error}; issue a new certificate with `synced cluster renew`")
         })?;
         Ok(Self {
             subject,

@@ -80,7 +80,11 @@ fn pinning_an_authority_trusts_all_its_servers_regardless_of_name() {
 fn pinning_a_server_certificate_trusts_only_that_server() {
     let authority = authority("cups");
     let (one, other) = (server(&authority), server(&authority));
-    let pin = Credentials::issued(&one).unwrap().identity().fingerprint();
+    let chain = Credentials::issued(&one)
+        .unwrap()
+        .identity()
+        .certified_key();
+    let pin = Fingerprint::of(&chain.cert[0]);
     assert_eq!(verify_pinned(pin, &one), Ok(()));
     assert!(
         verify_pinned(pin, &other)
@@ -319,4 +323,22 @@ fn an_impostor_that_shows_the_hosts_authority_gets_another_verification_code() {
         contact.verification_code().unwrap().to_owned()
     });
     assert_ne!(real, impostor);
+}
+
+#[test]
+fn a_standalone_server_keeps_its_fingerprint_and_secrets_and_never_expires() {
+    let dir = TempDir::new().unwrap();
+    let [first, second] = [None, Some("play.example.org")].map(|host| {
+        let authority = CertificateAuthority::load_or_create(dir.path()).unwrap();
+        authority.standalone(host).unwrap()
+    });
+    assert_eq!(first.fingerprint(), second.fingerprint());
+    assert_eq!(
+        first.key_derivation().derive("reset"),
+        second.key_derivation().derive("reset")
+    );
+    let year_9000 = SystemTime::UNIX_EPOCH + Duration::from_secs(221_845_392_000);
+    for certificate in &first.certified_key().cert {
+        assert!(crate::tls::chain::expiry(certificate).unwrap() > year_9000);
+    }
 }

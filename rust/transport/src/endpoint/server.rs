@@ -43,6 +43,8 @@ pub struct ServerEndpointConfig {
     pub http: Option<HttpSender>,
     /// The certificate and its key.
     pub identity: ServerIdentity,
+    /// A certificate of a public authority, for the clients that pin no fingerprint.
+    pub public_identity: Option<ServerIdentity>,
     /// The maximum number of connections, including handshakes in progress. Further connections are
     /// refused.
     pub connections_max: usize,
@@ -66,6 +68,7 @@ impl ServerEndpointConfig {
             carrier: None,
             http: None,
             identity,
+            public_identity: None,
             connections_max: limits::CONNECTIONS_MAX,
             segmentation_offload: true,
             close_code: CloseCode::ServerStopping,
@@ -82,7 +85,6 @@ pub struct ServerEndpoint {
     carrier: Option<Arc<CarrierSocket>>,
     http: Option<HttpSender>,
     fingerprint: Fingerprint,
-    certificate: ServedCertificate,
     policy: &'static ConnectionPolicy,
     connections_max: usize,
     close_code: CloseCode,
@@ -96,7 +98,7 @@ impl ServerEndpoint {
     /// Returns [`TransportError::Bind`] or [`TransportError::BindTcp`] if an address cannot be
     /// bound.
     pub fn bind(config: ServerEndpointConfig) -> Result<Self, TransportError> {
-        let certificate = ServedCertificate::new(&config.identity);
+        let certificate = ServedCertificate::new(config.identity.clone(), config.public_identity);
 
         let server = quic_config::server_config(
             certificate.clone(),
@@ -111,12 +113,9 @@ impl ServerEndpoint {
             server,
         )?;
         let tcp = match config.tcp.filter(|_| config.network.is_none()) {
-            Some(tcp) => TcpPort::bind(
-                tcp,
-                listener.local_addr(),
-                certificate.clone(),
-                config.http.clone(),
-            )?,
+            Some(tcp) => {
+                TcpPort::bind(tcp, listener.local_addr(), certificate, config.http.clone())?
+            }
             None => None,
         };
         let carrier = config.carrier.map(|path| path.claim()).transpose()?;
@@ -126,7 +125,6 @@ impl ServerEndpoint {
             carrier: carrier.map(CarrierSocket::of_host),
             http: config.http,
             fingerprint: config.identity.fingerprint(),
-            certificate,
             policy: &PLAYER_POLICY,
             connections_max: config.connections_max,
             close_code: config.close_code,
@@ -150,12 +148,6 @@ impl ServerEndpoint {
     #[must_use]
     pub fn fingerprint(&self) -> Fingerprint {
         self.fingerprint
-    }
-
-    /// Returns a handle for replacing the certificate while the endpoint runs.
-    #[must_use]
-    pub fn certificate(&self) -> ServedCertificate {
-        self.certificate.clone()
     }
 
     /// The endpoint's counters.

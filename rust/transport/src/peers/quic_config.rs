@@ -2,7 +2,7 @@
 
 use std::{ops::RangeInclusive, sync::Arc};
 
-use rustls::{RootCertStore, server::WebPkiClientVerifier, sign::SingleCertAndKey};
+use rustls::{RootCertStore, server::WebPkiClientVerifier};
 
 use crate::{
     cluster::{ClusterVerifier, Credentials},
@@ -34,7 +34,7 @@ pub(crate) fn server_config(
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), crypto_provider())
         .build()
         .map_err(tls_error)?;
-    let certificate = SingleCertAndKey::from(credentials.identity().certified_key());
+    let certificate = credentials.identity().clone();
     let protocols = peer_protocols(versions);
     quic_config::port_config(
         &PEER_POLICY,

@@ -97,7 +97,9 @@ pub(crate) fn describe(error: &ConnectionError) -> String {
             "the server rejected the local certificate; check that both belong to the same cluster"
                 .to_owned()
         }
-        Some(CERTIFICATE_EXPIRED) => "the local certificate has expired".to_owned(),
+        Some(CERTIFICATE_EXPIRED) => {
+            "the local certificate has expired; run `synced cluster renew`".to_owned()
+        }
         Some(CONNECTION_REFUSED) => {
             "connection refused; the server may be full or stopping".to_owned()
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rustls::{client::danger::ServerCertVerifier, server::WebPkiClientVerifier};
+use rustls::server::WebPkiClientVerifier;
 
 use crate::{
     connection::{
@@ -10,7 +10,10 @@ use crate::{
         quic_config::{self, PortConfig},
     },
     error::TransportError,
-    tls::served_certificate::ServedCertificate,
+    tls::{
+        served_certificate::{OWN_CERTIFICATE, ServedCertificate},
+        trust::TrustVerifier,
+    },
 };
 
 /// The ALPN protocol. TLS rejects clients that speak other protocols over QUIC.
@@ -32,10 +35,13 @@ pub(crate) fn server_config(
 }
 
 pub(crate) fn client_config(
-    verifier: Arc<dyn ServerCertVerifier>,
+    verifier: Arc<TrustVerifier>,
     segmentation_offload: bool,
 ) -> Result<quinn::ClientConfig, TransportError> {
-    let protocols = vec![ALPN.to_vec()];
+    let mut protocols = vec![ALPN.to_vec()];
+    if verifier.policy().is_by_fingerprint() {
+        protocols.push(OWN_CERTIFICATE.to_vec());
+    }
     quic_config::client_config(
         &PLAYER_POLICY,
         verifier,

@@ -2,13 +2,9 @@
 
 use std::sync::{Arc, OnceLock};
 
-use rustls::pki_types::{CertificateDer, UnixTime};
-use webpki::EndEntityCert;
+use rustls::pki_types::CertificateDer;
 
-use super::{
-    chain::{CertificateUsage, check_chain},
-    fingerprint::Fingerprint,
-};
+use super::{chain::service_fingerprint, fingerprint::Fingerprint};
 
 /// The server of a client's first complete handshake. With
 /// [`Trust::FirstUse`](crate::Trust::FirstUse), no other server is accepted afterwards. Clones
@@ -48,19 +44,10 @@ impl FirstContact {
     /// Returns whether `chain` belongs to the first server or to its cluster. The handshake must
     /// be complete, because anyone can present a certificate without holding its key.
     pub(crate) fn meet(&self, chain: &[CertificateDer<'_>]) -> bool {
-        let met = match chain {
-            [leaf, authority] if is_own_authority(leaf, authority) => Fingerprint::of(authority),
-            [leaf, ..] => Fingerprint::of(leaf),
-            [] => return false,
+        let [leaf, issuers @ ..] = chain else {
+            return false;
         };
+        let met = service_fingerprint(leaf, issuers);
         *self.0.fingerprint.get_or_init(|| met) == met
     }
-}
-
-/// Whether `authority` is a root that has signed `leaf` itself, as that of a cluster does. A public
-/// authority signs through intermediates, and must not stand for one of its customers.
-fn is_own_authority(leaf: &CertificateDer<'_>, authority: &CertificateDer<'_>) -> bool {
-    let usage = CertificateUsage::Server;
-    EndEntityCert::try_from(authority).is_ok_and(|it| it.subject() == it.issuer())
-        && check_chain(leaf, &[], authority, usage, UnixTime::now()).is_ok()
 }

@@ -1,15 +1,22 @@
 //! A server's TLS identity: certificate and private key.
 
-use std::{fmt, fs, path::Path, sync::Arc};
+use std::{
+    fmt, fs,
+    path::Path,
+    sync::{Arc, PoisonError, RwLock},
+    time::SystemTime,
+};
 
 use rcgen::{CertificateParams, KeyPair};
 use ring::{digest, hmac};
 use rustls::{
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
+    server::{ClientHello, ResolvesServerCert},
     sign::CertifiedKey,
 };
 
 use super::{
+    chain::{expiry, service_fingerprint},
     crypto::crypto_provider,
     files::{read, write_new},
     fingerprint::Fingerprint,
@@ -21,13 +28,12 @@ pub const CERTIFICATE_FILE: &str = "cert.pem";
 /// The name of the private key file that [`ServerIdentity::load_or_create`] uses.
 pub const KEY_FILE: &str = "key.pem";
 
-const SUBJECT_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+pub(crate) const LOOPBACK_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-/// A certificate chain and its private key.
+/// A certificate chain and its private key. Clones share a [replacement](Self::replace).
 #[derive(Debug, Clone)]
 pub struct ServerIdentity {
-    certified: Arc<CertifiedKey>,
-    fingerprint: Fingerprint,
+    certified: Arc<RwLock<Arc<CertifiedKey>>>,
     key_derivation: KeyDerivation,
 }
 
@@ -36,8 +42,8 @@ pub struct ServerIdentity {
 pub(crate) struct KeyDerivation(hmac::Key);
 
 impl KeyDerivation {
-    fn of(key: &PrivateKeyDer<'_>) -> Self {
-        let secret = digest::digest(&digest::SHA256, key.secret_der());
+    fn of(key_der: &[u8]) -> Self {
+        let secret = digest::digest(&digest::SHA256, key_der);
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret.as_ref()))
     }
 
@@ -76,18 +82,9 @@ impl ServerIdentity {
     /// Returns [`TransportError::File`] if a file cannot be read, written or parsed.
     pub fn load_or_create(dir: &Path) -> Result<Self, TransportError> {
         let (certificate, key) = (dir.join(CERTIFICATE_FILE), dir.join(KEY_FILE));
-        if !key.exists() {
-            reject_missing_key(&certificate, &key)?;
-            fs::create_dir_all(dir).map_err(|error| TransportError::file(dir, error))?;
-            let fresh = KeyPair::generate().map_err(certificate_error)?;
-            write_new(&key, &fresh.serialize_pem())?;
-        }
-        if !certificate.exists() {
-            let kept = KeyPair::from_pem(&read(&key)?)
-                .map_err(|error| TransportError::file(&key, error))?;
-            let fresh = certificate_for(&kept).map_err(certificate_error)?;
-            write_new(&certificate, &fresh.pem())?;
-        }
+        create_missing(dir, &certificate, &key, |key| {
+            certificate_for(key).map_err(certificate_error)
+        })?;
         Self::load(&certificate, &key)
     }
 
@@ -122,14 +119,39 @@ impl ServerIdentity {
         Self::certified(chain, secret).map_err(certificate_error)
     }
 
-    /// The fingerprint that clients pin to trust only this server.
-    #[must_use]
-    pub fn fingerprint(&self) -> Fingerprint {
-        self.fingerprint
+    /// Derives the secrets from another key, for an identity whose own key lasts only for one run.
+    pub(crate) fn with_secrets_of(mut self, key: &KeyPair) -> Self {
+        self.key_derivation = KeyDerivation::of(key.serialized_der());
+        self
     }
 
+    /// The fingerprint that clients pin: that of the service's authority, or else the
+    /// certificate's own.
+    #[must_use]
+    pub fn fingerprint(&self) -> Fingerprint {
+        let chain = &self.certified_key().cert;
+        service_fingerprint(&chain[0], &chain[1..])
+    }
+
+    /// The end of the certificate's validity, or `None` if its dates are malformed.
+    #[must_use]
+    pub fn expiry(&self) -> Option<SystemTime> {
+        expiry(&self.certified_key().cert[0])
+    }
+
+    /// Presents the certificate of `renewed` from now on. Existing connections are not affected.
+    pub fn replace(&self, renewed: &Self) {
+        let renewed = renewed.certified_key();
+        *self
+            .certified
+            .write()
+            .unwrap_or_else(PoisonError::into_inner) = renewed;
+    }
+
+    /// The chain is never empty.
     pub(crate) fn certified_key(&self) -> Arc<CertifiedKey> {
-        self.certified.clone()
+        let current = self.certified.read();
+        current.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     pub(crate) fn key_derivation(&self) -> &KeyDerivation {
@@ -140,17 +162,21 @@ impl ServerIdentity {
         chain: Vec<CertificateDer<'static>>,
         key: PrivateKeyDer<'static>,
     ) -> Result<Self, rustls::Error> {
-        let leaf = chain
-            .first()
-            .ok_or(rustls::Error::NoCertificatesPresented)?;
-        let fingerprint = Fingerprint::of(leaf);
-        let key_derivation = KeyDerivation::of(&key);
+        if chain.is_empty() {
+            return Err(rustls::Error::NoCertificatesPresented);
+        }
+        let key_derivation = KeyDerivation::of(key.secret_der());
         let certified = CertifiedKey::from_der(chain, key, &crypto_provider())?;
         Ok(Self {
-            certified: Arc::new(certified),
-            fingerprint,
+            certified: Arc::new(RwLock::new(Arc::new(certified))),
             key_derivation,
         })
+    }
+}
+
+impl ResolvesServerCert for ServerIdentity {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        Some(self.certified_key())
     }
 }
 
@@ -171,7 +197,7 @@ pub(crate) fn read_certificates(
 }
 
 fn certificate_for(key: &KeyPair) -> Result<rcgen::Certificate, rcgen::Error> {
-    let mut params = CertificateParams::new(SUBJECT_NAMES.map(str::to_owned))?;
+    let mut params = CertificateParams::new(LOOPBACK_NAMES.map(str::to_owned))?;
     params.distinguished_name = rcgen::DistinguishedName::new();
     params
         .distinguished_name
@@ -181,6 +207,27 @@ fn certificate_for(key: &KeyPair) -> Result<rcgen::Certificate, rcgen::Error> {
 
 pub(crate) fn certificate_error(error: impl std::fmt::Display) -> TransportError {
     TransportError::system("a new certificate", error)
+}
+
+/// Creates a key and a certificate for it in the folder `dir`, unless they exist.
+pub(crate) fn create_missing(
+    dir: &Path,
+    certificate: &Path,
+    key: &Path,
+    sign: impl FnOnce(&KeyPair) -> Result<rcgen::Certificate, TransportError>,
+) -> Result<(), TransportError> {
+    if !key.exists() {
+        reject_missing_key(certificate, key)?;
+        fs::create_dir_all(dir).map_err(|error| TransportError::file(dir, error))?;
+        let fresh = KeyPair::generate().map_err(certificate_error)?;
+        write_new(key, &fresh.serialize_pem())?;
+    }
+    if !certificate.exists() {
+        let kept =
+            KeyPair::from_pem(&read(key)?).map_err(|error| TransportError::file(key, error))?;
+        write_new(certificate, &sign(&kept)?.pem())?;
+    }
+    Ok(())
 }
 
 fn reject_missing_key(certificate: &Path, key: &Path) -> Result<(), TransportError> {

@@ -1,6 +1,6 @@
-//! A server's certificate, which can be replaced while players are connected.
+//! Chooses the certificate that a server presents on its ports for players.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use rustls::{
     server::{ClientHello, ResolvesServerCert},
@@ -9,24 +9,27 @@ use rustls::{
 
 use super::identity::ServerIdentity;
 
-/// The certificate that an endpoint presents to its clients.
+/// The ALPN entry by which a client asks for the service's own certificate. It is never selected.
+pub(crate) const OWN_CERTIFICATE: &[u8] = b"synced-pinned";
+
+/// Presents the public certificate, if there is one, unless the client pins the service.
 #[derive(Debug, Clone)]
-pub struct ServedCertificate(Arc<RwLock<Arc<CertifiedKey>>>);
+pub(crate) struct ServedCertificate {
+    own: ServerIdentity,
+    public: Option<ServerIdentity>,
+}
 
 impl ServedCertificate {
-    pub(crate) fn new(identity: &ServerIdentity) -> Self {
-        Self(Arc::new(RwLock::new(identity.certified_key())))
-    }
-
-    /// Replaces the certificate for new connections. Existing connections are not affected.
-    pub fn replace(&self, identity: &ServerIdentity) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = identity.certified_key();
+    pub(crate) fn new(own: ServerIdentity, public: Option<ServerIdentity>) -> Self {
+        Self { own, public }
     }
 }
 
 impl ResolvesServerCert for ServedCertificate {
-    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let current = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        Some(current.clone())
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let mut protocols = hello.alpn().into_iter().flatten();
+        let wants_own = protocols.any(|name| name == OWN_CERTIFICATE);
+        let public = self.public.as_ref().filter(|_| !wants_own);
+        Some(public.unwrap_or(&self.own).certified_key())
     }
 }

@@ -43,6 +43,10 @@ impl<P> ServerVerifier<P> {
         }
     }
 
+    pub(crate) fn policy(&self) -> &P {
+        &self.policy
+    }
+
     #[cfg(test)]
     pub(crate) fn into_policy(self) -> P {
         self.policy

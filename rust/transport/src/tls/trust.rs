@@ -14,7 +14,7 @@ use rustls::{
 use rustls_native_certs::CertificateResult;
 
 use super::{
-    chain::{CertificateUsage, check_chain},
+    chain::{CertificateUsage, check_chain, service_fingerprint},
     crypto::crypto_provider,
     fingerprint::Fingerprint,
     identity,
@@ -188,6 +188,11 @@ pub(crate) enum AcceptedCertificates {
 }
 
 impl AcceptedCertificates {
+    /// Whether the server is known by its fingerprint, and not by a name that a root vouches for.
+    pub(crate) const fn is_by_fingerprint(&self) -> bool {
+        matches!(self, Self::Any | Self::Only(_))
+    }
+
     fn chains_to(roots: Arc<RootCertStore>) -> Result<Self, TransportError> {
         if roots.is_empty() {
             return Ok(Self::Nothing);
@@ -210,14 +215,15 @@ impl CertificatePolicy for AcceptedCertificates {
         name: &ServerName<'_>,
         now: UnixTime,
     ) -> Result<(), String> {
-        let presented = Fingerprint::of(leaf);
+        let presented = || service_fingerprint(leaf, intermediates);
         match self {
             Self::Any => Ok(()),
-            Self::Only(pin) if *pin == presented => Ok(()),
+            Self::Only(pin) if *pin == Fingerprint::of(leaf) => Ok(()),
             Self::Only(pin) => {
                 let mut authorities = intermediates.iter();
                 let authority = authorities.find(|cert| Fingerprint::of(cert) == *pin);
                 let authority = authority.ok_or_else(|| {
+                    let presented = presented();
                     format!(
                         "the server's certificate has the SHA-256 fingerprint {presented}, but \
                          {pin} is expected; if the server was given a new certificate, use the \
@@ -234,11 +240,11 @@ impl CertificatePolicy for AcceptedCertificates {
                     )
                 })
             }
-            Self::Nothing => Err(advice(presented, "this system has no root certificates")),
+            Self::Nothing => Err(advice(presented(), "this system has no root certificates")),
             Self::Chains(chains) => chains
                 .verify_server_cert(leaf, intermediates, name, &[], now)
                 .map(drop)
-                .map_err(|error| advice(presented, &error.to_string())),
+                .map_err(|error| advice(presented(), &error.to_string())),
         }
     }
 }

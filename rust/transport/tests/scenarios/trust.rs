@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use synced_protocol::link::CloseReason;
 use synced_transport::{
     CERTIFICATE_FILE, ClientEndpoint, ClientEndpointConfig, Fingerprint, ServerEndpointConfig,
-    ServerIdentity, TransportError, Trust,
+    ServerIdentity, TransportError, Trust, cluster::CertificateAuthority,
 };
 use tempfile::TempDir;
 
@@ -106,4 +106,22 @@ fn after_the_first_use_no_other_server_is_accepted() {
     let reason = at(other).closed_reason();
     assert!(matches!(reason, CloseReason::Untrusted(_)), "{reason:?}");
     at(first).connected();
+}
+
+#[test]
+fn a_public_certificate_is_only_for_clients_that_pin_nothing() {
+    let dir = TempDir::new().unwrap();
+    let authority = CertificateAuthority::load_or_create(dir.path()).unwrap();
+    let (_server, address) = ScriptedEndpoint::server(ServerEndpointConfig {
+        identity: authority.standalone(None).unwrap(),
+        public_identity: Some(ServerIdentity::load_or_create(dir.path()).unwrap()),
+        ..server_config()
+    });
+    let service = authority.fingerprint();
+    client(address, Trust::Fingerprint(service)).connected();
+    client(address, Trust::Roots(dir.path().join(CERTIFICATE_FILE))).connected();
+    assert_untrusted(
+        &client(address, Trust::Fingerprint(Fingerprint([7; 32]))),
+        service,
+    );
 }

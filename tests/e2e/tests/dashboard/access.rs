@@ -75,7 +75,7 @@ fn a_page_of_another_origin_can_neither_read_nor_act() -> Outcome {
 fn the_dashboard_works_over_http_3_on_the_games_port() -> Outcome {
     let site = Site::start_with("http-3", |options| options.set("api_public", true))?;
     let mut ann = site.join("Ann")?;
-    let pem = fs::read(site.folder.join("server/cert.pem")).unwrap();
+    let pem = fs::read(site.folder.join("server/ca.pem")).unwrap();
     let certificate = CertificateDer::from_pem_slice(&pem).unwrap();
     let key = ParsedCertificate::try_from(&certificate)
         .unwrap()

@@ -21,7 +21,7 @@ use synced_protocol::{
     value::Value,
 };
 use synced_testbed::builders::{property, scene_instance};
-use synced_transport::{CERTIFICATE_FILE, ClientEndpointConfig};
+use synced_transport::{ClientEndpointConfig, cluster::AUTHORITY_FILE};
 
 const NAME: &str = "Network tests";
 const VERSION: &str = "1";
@@ -49,7 +49,7 @@ pub(crate) fn game() -> Game {
 pub(crate) fn target(server: &SyncedServer, folder: &Path) -> Target {
     Target {
         server: server.address(),
-        certificate: folder.join("server").join(CERTIFICATE_FILE),
+        certificate: folder.join("server").join(AUTHORITY_FILE),
         game: game(),
     }
 }

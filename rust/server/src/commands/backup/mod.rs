@@ -18,7 +18,7 @@ pub(crate) use self::{
     saved::Saved,
 };
 use super::{
-    authority::{Authority, CLUSTER_KEYS, STANDALONE_KEYS},
+    authority::Authority,
     recovery_report::{names, time},
     service::ServiceClient,
     target::Target,
@@ -67,7 +67,12 @@ pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<
     if options.without_authority {
         return Ok(());
     }
-    save_authority(servers.ask_any(&GetSecret {})?, &target, &service, options)
+    save_authority(
+        servers.ask_any(&GetSecret {})?,
+        target.folder(),
+        &service,
+        options,
+    )
 }
 
 /// A mistyped name must not cost the keys, or the backup of all rooms.
@@ -89,21 +94,17 @@ fn check_replaceable(options: &Backup) -> Result<(), Failure> {
 
 fn save_authority(
     secret: [u8; 32],
-    target: &Target,
+    folder: &Path,
     service: &Service,
     options: &Backup,
 ) -> Result<(), Failure> {
-    let (folder, keys) = match target.cluster() {
-        Some(cluster) => (cluster.path(), CLUSTER_KEYS),
-        None => (target.data_dir().unwrap_or(Path::new("")), STANDALONE_KEYS),
-    };
-    let authority = Authority::gather(secret, folder, keys)?;
-    if target.cluster().is_some() && !authority.is_of_cluster() {
+    let authority = Authority::gather(secret, folder)?;
+    if !authority.has_certificate() {
         return Err(Failure::storage(format_args!(
-            "no authority file was written, because {} lacks {}; use the folder that `synced \
-             cluster init` created, or pass --without-authority",
-            folder.display(),
-            keys.join(" or ")
+            "no authority file was written, because {} lacks ca.pem or ca-key.pem; use the \
+             server's data_dir or the folder that `synced cluster init` created, or pass \
+             --without-authority",
+            folder.display()
         )));
     }
     let path = Authority::path(options.authority.as_deref(), &options.file, service);

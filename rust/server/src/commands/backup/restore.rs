@@ -12,7 +12,7 @@ use super::saved::Saved;
 use crate::{
     cli::{AuthorityFlags, Init, NewCluster, RestoreRoom},
     commands::{
-        authority::{Authority, STANDALONE_KEYS},
+        authority::Authority,
         cluster::{folder::ClusterFolder, init},
     },
     config::{cluster::initial_members, values::Text},
@@ -32,7 +32,7 @@ const CONFIGURATION: &str = "A backup holds no configuration: set your mods, sce
 /// not empty. An interrupted restore leaves no folder under that name.
 pub(crate) fn restore_standalone(options: &RestoreRoom, world_dir: &Path) -> Result<(), Failure> {
     let saved = Saved::read(&options.file)?;
-    let authority = authority(&saved, &options.file, &options.keys, Kind::Standalone)?;
+    let authority = authority(&saved, &options.file, &options.keys)?;
     let start = standalone(&saved, &authority, world_dir, &options.data_dir)?;
     output::print(&format!("restored. {CONFIGURATION}\n{start}"))
 }
@@ -43,27 +43,15 @@ pub(crate) fn restore_standalone(options: &RestoreRoom, world_dir: &Path) -> Res
 /// See [`restore_standalone`].
 pub(crate) fn restore_cluster(file: &Path, options: &Init) -> Result<ClusterFolder, Failure> {
     let saved = Saved::read(file)?;
-    let authority = authority(&saved, file, &options.keys, Kind::Cluster)?;
+    let authority = authority(&saved, file, &options.keys)?;
     let path = &options.directory.directory;
     let folder = cluster(&saved, &authority, path, options.new_cluster.clone())?;
     output::print(&format!("restored. {CONFIGURATION}\n"))?;
     Ok(folder)
 }
 
-/// The kind of service that a restore creates.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Standalone,
-    Cluster,
-}
-
 /// Returns the keys of the restored service, and warns of what they do not preserve.
-fn authority(
-    saved: &Saved<'_>,
-    file: &Path,
-    keys: &AuthorityFlags,
-    kind: Kind,
-) -> Result<Authority, Failure> {
+fn authority(saved: &Saved<'_>, file: &Path, keys: &AuthorityFlags) -> Result<Authority, Failure> {
     let Some(service) = saved.service() else {
         return Authority::random();
     };
@@ -76,14 +64,7 @@ fn authority(
         return Authority::random();
     }
     let path = Authority::path(keys.authority.as_deref(), file, service);
-    let authority = Authority::read(&path, service)?;
-    if authority.is_of_cluster() != (kind == Kind::Cluster) {
-        eprintln!(
-            "warning: a cluster and a standalone server have different certificates, so the \
-             invite URL and the identities of players without tokens change"
-        );
-    }
-    Ok(authority)
+    Authority::read(&path, service)
 }
 
 /// Returns the command that starts the server.
@@ -102,7 +83,7 @@ fn standalone(
             folder.display()
         )));
     }
-    authority.install(data_dir, STANDALONE_KEYS)?;
+    authority.install(data_dir)?;
     create_folder(folder, |draft| {
         authority.install_secret(draft)?;
         world_dir::create(draft, &game.name, &groups).map_err(Failure::storage)
@@ -129,7 +110,7 @@ fn cluster(
             game.name
         )));
     }
-    if new.id.is_some() && authority.is_of_cluster() {
+    if new.id.is_some() && authority.has_certificate() {
         return Err(Failure::configuration(
             "--id: the authority has the cluster's id; omit the flag",
         ));

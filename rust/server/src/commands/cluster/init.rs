@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     cli::NewCluster,
-    commands::authority::{Authority, CLUSTER_KEYS},
+    commands::authority::Authority,
     config::{
         checks,
         cluster::{RESUME_KEY_FILE, initial_members},
@@ -55,8 +55,8 @@ pub(crate) fn create(
     refuse_taken(path)?;
     create_folder(path, |draft| {
         keys.install_secret(draft)?;
-        let authority = if keys.is_of_cluster() {
-            keys.install(draft, CLUSTER_KEYS)?;
+        let authority = if keys.has_certificate() {
+            keys.install(draft)?;
             CertificateAuthority::load(draft)?
         } else {
             CertificateAuthority::create(draft, &file.id.0)?

@@ -17,7 +17,7 @@ use tokio::{runtime::Builder, sync::mpsc, task, time};
 
 use super::*;
 use crate::{
-    ServedCertificate, ServerIdentity,
+    ServerIdentity,
     connection::{
         event::HandshakeEvent,
         policy::{PEER_POLICY, PLAYER_POLICY},
@@ -25,6 +25,7 @@ use crate::{
     limits,
     players::quic_config,
     socket::{queue::PacketQueue, udp::packets},
+    tls::served_certificate::ServedCertificate,
     tls::trust::TrustPolicy,
 };
 
@@ -120,7 +121,8 @@ impl Network {
                 Arc::default(),
             );
             if host == SERVER {
-                let certificate = ServedCertificate::new(&ServerIdentity::self_signed().unwrap());
+                let certificate =
+                    ServedCertificate::new(ServerIdentity::self_signed().unwrap(), None);
                 let config = quic_config::server_config(certificate, true, false).unwrap();
                 manager.listen(
                     config.own,
