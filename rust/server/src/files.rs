@@ -39,35 +39,12 @@ pub(crate) fn replace_private(path: &Path, bytes: &[u8]) -> Result<(), Failure> 
     })
 }
 
-/// Creates a folder that is either complete or absent. An empty folder may be in its place.
-pub(crate) fn create_folder(
-    path: &Path,
-    fill: impl FnOnce(&Path) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    if path.file_name().is_none() {
-        return Err(Failure::configuration(format_args!(
-            "{}: must end in a folder name",
-            path.display()
-        )));
-    }
-    let draft = with_suffix(path, &format!(".{}.incomplete", process::id()));
-    let _ = fs::remove_dir_all(&draft);
-    fs::create_dir_all(&draft).map_err(|error| cannot_write(&draft, error))?;
-    fill(&draft)
-        .and_then(|()| rename_durably(&draft, path).map_err(|error| cannot_write(path, error)))
-        .inspect_err(|_| _ = fs::remove_dir_all(&draft))
-}
-
-/// Renames a file or a folder within its parent, so that a power cut cannot undo it.
+/// Renames a file or a folder, so that a power cut cannot undo it.
 pub(crate) fn rename_durably(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     // Windows cannot open a folder as a file, and some network file systems cannot sync one.
     let _ = fs::File::open(to.with_file_name(".")).and_then(|parent| parent.sync_all());
     Ok(())
-}
-
-pub(crate) fn has_entries(folder: &Path) -> bool {
-    fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some())
 }
 
 /// Appends `suffix` to the last component of `path`.

@@ -8,6 +8,7 @@ mod config;
 mod documented;
 mod exit;
 mod files;
+mod new_folder;
 mod output;
 mod runtime;
 

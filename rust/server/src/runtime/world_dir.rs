@@ -11,7 +11,7 @@ use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdent
 
 use crate::{
     auth::random_secret::random_secret, config::cluster::RESUME_KEY_FILE, exit::Failure,
-    files::write_private,
+    files::write_private, new_folder,
 };
 
 /// A saved world, either resumed or newly created.
@@ -28,6 +28,7 @@ impl SavedWorld {
     /// # Errors
     /// Fails if the folder belongs to another game, is in use, or is corrupt.
     pub(crate) fn open(folder: &Path, game: &str) -> Result<Self, Failure> {
+        new_folder::check_complete(folder)?;
         let opened = match Store::open(folder) {
             Err(StorageError::NotCreated { .. }) => create(
                 folder,

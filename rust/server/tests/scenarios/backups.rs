@@ -372,6 +372,38 @@ fn an_interrupted_restore_can_be_run_again() {
 }
 
 #[test]
+fn a_restore_fills_an_empty_mount_point_after_an_interruption() {
+    let folder = backed_up("mount-point");
+    let script = format!(
+        r#"for disk in new cluster; do
+            mkdir $disk; mount -t tmpfs none $disk; mkdir $disk/lost+found
+        done
+        prlimit --core=0 --fsize=40 "$0" {RESTORE_SERVER} --world-dir new --without-authority || :
+        "$0" {STANDALONE} --world-dir new --until-input-ends </dev/null 2>&1 | grep unfinished
+        "$0" {RESTORE_SERVER} {NEW_FOLDERS} --authority keys
+        "$0" {RESTORE_CLUSTER} {NEW_CLUSTER} cluster --authority keys
+        mkdir copy; cp -r new cluster copy"#
+    );
+    let shell = [
+        "unshare",
+        "--map-root-user",
+        "--mount",
+        "sh",
+        "-ec",
+        &script,
+    ];
+    let output = run(&mut wrapped(&shell, &synced(&folder, &[])));
+    assert!(output.status.success(), "{}", error_text(&output));
+    for command in [
+        &format!("{STANDALONE} --world-dir copy/new"),
+        "serve --config copy/cluster/server-1/server.toml",
+    ] {
+        let server = start(&folder, command);
+        join(server.invitation(), in_room(by_code("KWDMXB", ""))).unwrap();
+    }
+}
+
+#[test]
 fn one_room_is_restored_from_the_backup_of_a_service() {
     let folder = folder("one-room-of-many");
     let server = serve(&folder, &[]);

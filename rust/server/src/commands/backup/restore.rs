@@ -17,8 +17,7 @@ use crate::{
     },
     config::{cluster::initial_members, values::Text},
     exit::Failure,
-    files::{create_folder, has_entries},
-    output,
+    new_folder, output,
     runtime::{cluster_store::new_incarnation, world_dir},
 };
 
@@ -29,7 +28,7 @@ const CONFIGURATION: &str = "A backup holds no configuration: set your mods, sce
 ///
 /// # Errors
 /// Fails before anything is written if the backup or its authority is unusable, or if the folder is
-/// not empty. An interrupted restore leaves no folder under that name.
+/// not empty. An interrupted restore can be run again.
 pub(crate) fn restore_standalone(options: &RestoreRoom, world_dir: &Path) -> Result<(), Failure> {
     let saved = Saved::read(&options.file)?;
     let authority = authority(&saved, &options.file, &options.keys)?;
@@ -77,14 +76,14 @@ fn standalone(
     let (game, restored) = (saved.game(), saved.restore(&NewReplicas::standalone())?);
     warn_of_other_versions(&restored, &game.name, &game.version);
     let groups = restored.held_by(ServerId(1));
-    if has_entries(folder) {
+    if new_folder::is_taken(folder)? {
         return Err(Failure::storage(format_args!(
             "{} is not empty; choose another folder with --world-dir",
             folder.display()
         )));
     }
     authority.install(data_dir)?;
-    create_folder(folder, |draft| {
+    new_folder::create(folder, |draft| {
         authority.install_secret(draft)?;
         world_dir::create(draft, &game.name, &groups).map_err(Failure::storage)
     })?;

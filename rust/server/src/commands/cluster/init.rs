@@ -26,7 +26,8 @@ use crate::{
         values::{DurabilitySetting, Replicas},
     },
     exit::Failure,
-    files::{cannot_write, create_folder, has_entries, replace_file, write_private},
+    files::{cannot_write, replace_file, write_private},
+    new_folder,
 };
 
 /// The default number of servers.
@@ -53,7 +54,7 @@ pub(crate) fn create(
     held_by: impl Fn(ServerId) -> Vec<StoredGroup>,
 ) -> Result<ClusterFolder, Failure> {
     refuse_taken(path)?;
-    create_folder(path, |draft| {
+    new_folder::create(path, |draft| {
         keys.install_secret(draft)?;
         let authority = if keys.has_certificate() {
             keys.install(draft)?;
@@ -152,7 +153,7 @@ fn no_game() -> Failure {
 }
 
 fn refuse_taken(path: &Path) -> Result<(), Failure> {
-    if !has_entries(path) {
+    if !new_folder::is_taken(path)? {
         return Ok(());
     }
     let what = if ClusterFolder::is_at(path) {
