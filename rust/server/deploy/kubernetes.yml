@@ -59,6 +59,8 @@ spec:
             - {name: SYNCED_API_TOKEN_FILE, value: /etc/synced/api-token}
             - {name: SYNCED_API_READ_TOKEN_FILE, value: /etc/synced/read-token}
             - {name: SYNCED_LOG_FORMAT, value: json}
+            # Half of the memory limit below, so that the quotas refuse before the kernel kills.
+            - {name: SYNCED_MEMORY_MB_MAX, value: "512"}
             # Shared machines pause for longer than the default election timeout of 5 ms.
             - {name: SYNCED_CLUSTER_TICK_US, value: "5000"}
           ports:

@@ -231,3 +231,14 @@ fn help_lists_the_exit_codes_and_version_prints_the_version() {
     let expected = format!("synced {}\n", env!("CARGO_PKG_VERSION"));
     assert_eq!(String::from_utf8(version).unwrap(), expected);
 }
+
+#[test]
+fn a_pod_has_twice_the_memory_that_its_quotas_allow() {
+    let manifest = include_str!("../../deploy/kubernetes.yml");
+    let number = |before: &str, after: &str| -> u32 {
+        let rest = manifest.split_once(before).unwrap().1;
+        rest.split_once(after).unwrap().0.parse().unwrap()
+    };
+    let quotas = number("SYNCED_MEMORY_MB_MAX, value: \"", "\"");
+    assert!(2 * quotas <= 1024 * number("limits: {memory: ", "Gi"));
+}
