@@ -265,6 +265,11 @@ impl Server {
         rooms.game_server_demands(&io)
     }
 
+    /// Sets the warnings of expiring certificates that this server's status lists.
+    pub fn report_certificate_warnings(&mut self, warnings: Vec<String>) {
+        self.admin.set_certificate_warnings(warnings);
+    }
+
     /// Sets the game servers that this server's status lists.
     pub fn report_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
         self.admin.set_game_servers(statuses);

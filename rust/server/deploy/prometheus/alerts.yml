@@ -51,6 +51,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Room {{ $labels.room }} lacks a copy. Stop a server only if `synced status --can-stop` allows it.
+      # A server's certificate has less than 30 days left, or a public one less than 7.
+      - alert: SyncedCertificateExpires
+        expr: >-
+          ((synced_certificate_expiry_timestamp_seconds{certificate="server"} - time()) / 30
+          or (synced_certificate_expiry_timestamp_seconds - time()) / 7) < 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.certificate }} certificate expires soon. `synced status` says how to renew it.
       - alert: SyncedDiskAlmostFull
         expr: synced_disk_free_bytes < 1e9
         for: 5m

@@ -191,3 +191,18 @@ tests:
           - exp_labels: {severity: warning, job: synced, instance: a}
             exp_annotations:
               summary: The disk has less than 1 GB left, and the server fails once it is full. Free some space.
+  - input_series:
+      - {series: 'synced_certificate_expiry_timestamp_seconds{instance="a", certificate="server"}', values: 2505600x5}
+      - {series: 'synced_certificate_expiry_timestamp_seconds{instance="a", certificate="public"}', values: 691200x5}
+      - {series: 'synced_certificate_expiry_timestamp_seconds{instance="b", certificate="server"}', values: 2678400x5}
+      - {series: 'synced_certificate_expiry_timestamp_seconds{instance="b", certificate="public"}', values: 518400x5}
+    alert_rule_test:
+      - alertname: SyncedCertificateExpires
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, certificate: server}
+            exp_annotations:
+              summary: The server certificate expires soon. `synced status` says how to renew it.
+          - exp_labels: {severity: warning, instance: b, certificate: public}
+            exp_annotations:
+              summary: The public certificate expires soon. `synced status` says how to renew it.

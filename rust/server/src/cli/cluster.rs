@@ -31,6 +31,12 @@ pub(crate) enum ClusterCommand {
     /// to FOLDER/server-N/log.
     #[command(after_help = exit::HELP)]
     Up(Up),
+    /// Issue new certificates for the servers and the operator, also after they have expired.
+    ///
+    /// They last ten years. Copy certificate.pem and key.pem of each server to its host, where a
+    /// running server loads them. The invite URL and the identities of players stay the same.
+    #[command(after_help = exit::HELP)]
+    Renew(Directory),
     /// Add servers to the cluster.
     ///
     /// Creates their folders if needed. A server must be running before it can be added, and the

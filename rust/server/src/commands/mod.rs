@@ -22,6 +22,7 @@ mod service;
 mod set_time;
 pub(crate) mod status;
 mod status_line;
+mod status_warnings;
 mod stored_data;
 mod table;
 mod target;

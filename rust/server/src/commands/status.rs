@@ -15,6 +15,7 @@ use super::{
     cluster::folder::ClusterFolder,
     players, repair, room_health,
     status_line::{self, LastStatus},
+    status_warnings,
     table::Table,
     target::Target,
 };
@@ -50,6 +51,7 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
     let to_stop = options.can_stop.map(server_id);
     let Some(folder) = target.cluster() else {
         let status = target.client().ask(&GetStatus {})?;
+        status_warnings::of_server(ServerId(1), &status);
         let players = options.players.then(list_players).transpose()?;
         print(
             options,
@@ -65,6 +67,7 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
         };
     };
     let status = cluster_status(folder, replies(target.client(), folder.servers().to_vec()))?;
+    status_warnings::of_cluster(folder, &status.servers)?;
     let is_answering = status.servers.iter().any(|reply| reply.answer.is_some());
     let list_players = || {
         if is_answering {

@@ -10,6 +10,7 @@ use synced_transport::{
 };
 
 use super::{
+    certificates::{WatchedCertificate, expiry::CertificateKind},
     cluster_store,
     deployment::{Deployment, OpenedServer},
     disk::StoreDisk,
@@ -50,6 +51,33 @@ impl Deployment for ClusterMember {
 
     fn own_identity(&self) -> Result<ServerIdentity, Failure> {
         Ok(self.credentials.identity().clone())
+    }
+
+    fn watch_certificate(&self) -> Option<WatchedCertificate> {
+        let (cluster, authority) = (
+            self.cluster.clone(),
+            self.credentials.authority_fingerprint(),
+        );
+        let files = [SERVER_FILES.certificate, SERVER_FILES.key];
+        let files = files.map(|name| cluster.identity_dir.join(name));
+        let load = move || {
+            let renewed = credentials(&cluster)?;
+            if renewed.authority_fingerprint() == authority {
+                return Ok(renewed.identity().clone());
+            }
+            let folder = cluster.identity_dir.display();
+            Err(Failure::new(
+                Exit::Identity,
+                format_args!("the certificate in {folder} is from another authority"),
+            ))
+        };
+        let served = self.credentials.identity().clone();
+        Some(WatchedCertificate::new(
+            CertificateKind::Server,
+            files,
+            served,
+            load,
+        ))
     }
 
     fn invitation(&self, _: &ServerEndpoint) -> Result<ServerAddress, Failure> {

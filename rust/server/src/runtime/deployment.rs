@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use synced_server_core::{Server, ServerConfig};
 use synced_transport::{PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity};
 
-use super::disk::StoreDisk;
+use super::{certificates::WatchedCertificate, disk::StoreDisk};
 use crate::exit::Failure;
 
 pub(super) trait Deployment {
@@ -14,6 +14,9 @@ pub(super) trait Deployment {
 
     /// Returns the certificate from the service's authority, which the invite URL pins.
     fn own_identity(&self) -> Result<ServerIdentity, Failure>;
+
+    /// Returns the files of that certificate, if it needs renewal.
+    fn watch_certificate(&self) -> Option<WatchedCertificate>;
 
     /// Returns the URL that players connect to.
     fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure>;

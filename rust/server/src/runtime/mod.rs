@@ -5,7 +5,7 @@ pub(crate) mod admin_file;
 pub(crate) mod allocator;
 mod announcement;
 mod api;
-mod certificate_files;
+pub(crate) mod certificates;
 mod cluster_member;
 pub(crate) mod cluster_store;
 mod deployment;

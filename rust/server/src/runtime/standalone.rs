@@ -21,6 +21,7 @@ use synced_transport::{
 
 use super::{
     admin_file,
+    certificates::WatchedCertificate,
     deployment::{Deployment, OpenedServer},
     disk::StoreDisk,
     world_dir::SavedWorld,
@@ -72,6 +73,10 @@ impl Deployment for Standalone {
         }
         let authority = CertificateAuthority::load_or_create(&self.data_dir)?;
         Ok(authority.standalone(self.public_host.as_deref())?)
+    }
+
+    fn watch_certificate(&self) -> Option<WatchedCertificate> {
+        None
     }
 
     fn invitation(&self, players: &ServerEndpoint) -> Result<ServerAddress, Failure> {

@@ -11,7 +11,7 @@ use tokio::runtime;
 
 use super::{
     announcement, api,
-    certificate_files::CertificateFiles,
+    certificates::{Certificates, WatchedCertificate},
     cluster_member::ClusterMember,
     deployment::{Deployment, OpenedServer},
     disk_metrics::DiskMetrics,
@@ -67,9 +67,13 @@ fn start(
     let (http, handed_over) = ApiServer::channel();
     let public = match &config.certificate {
         Certificate::Own => None,
-        Certificate::Given(chain, key) => Some(ServerIdentity::load(chain, key)?),
+        Certificate::Given(chain, key) => {
+            Some(WatchedCertificate::public(chain.clone(), key.clone())?)
+        }
     };
-    let endpoint = bind(&config, deployment, public.clone(), http)?;
+    let served = public.as_ref().map(WatchedCertificate::served);
+    let endpoint = bind(&config, deployment, served, http)?;
+    let watched = public.into_iter().chain(deployment.watch_certificate());
     let waker = Waker::new();
     let (feed, streams) = Feed::new(waker.clone());
     let api = api::configure(&config.settings.api, deployment, &endpoint, feed)?;
@@ -129,7 +133,7 @@ fn start(
     let files = ServerFiles {
         disk: DiskMetrics::register(&store_dir.0, &api.monitor),
         mods,
-        certificate: public.and_then(|it| CertificateFiles::of(&config.certificate, it)),
+        certificates: Certificates::register(watched.collect(), &api.monitor),
         stats: stats.map(|file| StatsFile::new(&file.0, players.stats(), peer_stats)),
     };
 

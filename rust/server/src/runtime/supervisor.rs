@@ -7,7 +7,7 @@ use synced_transport::{DriverHandle, Waker, lan::Announcer, limits::CLOSE_FLUSH_
 use tokio::{runtime::Runtime, time};
 
 use super::{
-    certificate_files::CertificateFiles,
+    certificates::Certificates,
     disk_metrics::DiskMetrics,
     game_servers::GameServers,
     leaderless::LeaderlessWarning,
@@ -30,7 +30,7 @@ const STOP_POLL_INTERVAL: Duration = Duration::from_millis(2);
 pub(super) struct ServerFiles {
     pub(super) disk: DiskMetrics,
     pub(super) mods: Vec<ModFiles>,
-    pub(super) certificate: Option<CertificateFiles>,
+    pub(super) certificates: Certificates,
     pub(super) stats: Option<StatsFile>,
 }
 
@@ -114,20 +114,6 @@ impl Supervisor {
         }
     }
 
-    /// Reloads a changed certificate. If loading fails, the previous certificate stays active.
-    fn reload_certificate(&mut self) {
-        match self
-            .files
-            .certificate
-            .as_mut()
-            .map(CertificateFiles::reload)
-        {
-            Some(Ok(true)) => tracing::info!("the certificate was replaced"),
-            Some(Err(error)) => tracing::warn!("{error}; keeping the previous certificate"),
-            Some(Ok(false)) | None => {}
-        }
-    }
-
     async fn supervise(&mut self, mut stops: StopRequests) {
         let mut ticks = time::interval(REPORT_INTERVAL);
         let mut leaderless = LeaderlessWarning::default();
@@ -142,7 +128,8 @@ impl Supervisor {
             logging::report_suppressed_lines();
             self.files.disk.update();
             self.reload_mods();
-            self.reload_certificate();
+            self.control
+                .set_certificate_warnings(self.files.certificates.update());
             let report = self.control.read();
             let status = report.server.cluster.as_ref();
             if let Some(advice) = status.and_then(|status| leaderless.check(status)) {

@@ -174,7 +174,9 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
 
     install(&new);
     server.process().signal(Signal::HUP).unwrap();
-    server.wait_for_log("the certificate was replaced").unwrap();
+    server
+        .wait_for_log("the public certificate was replaced")
+        .unwrap();
     let endpoint = ClientEndpointConfig {
         trust: Trust::Roots(new.join(CERTIFICATE_FILE)),
         ..ClientEndpointConfig::new(server.address().to_string().parse().unwrap())

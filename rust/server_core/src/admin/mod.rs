@@ -58,6 +58,7 @@ pub(crate) struct Admin {
     /// The key of the last request for a room that the directory has refused.
     refused: Option<JoinKeyHash>,
     game_servers: Vec<GameServerStatus>,
+    certificate_warnings: Vec<String>,
 }
 
 impl Admin {
@@ -76,6 +77,10 @@ impl Admin {
 
     pub(crate) const fn cuts(&mut self) -> &mut Cuts {
         &mut self.cuts
+    }
+
+    pub(crate) fn set_certificate_warnings(&mut self, warnings: Vec<String>) {
+        self.certificate_warnings = warnings;
     }
 
     pub(crate) fn set_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
@@ -190,6 +195,7 @@ impl Admin {
     fn status(&mut self, held: &Rooms, lobby: &Lobby, io: &ServerIo<'_>) -> ServerStatus {
         ServerStatus {
             recent: Some(self.recent.summarize(io.now, held.latencies())),
+            certificate_warnings: self.certificate_warnings.clone(),
             ..status::status(held, lobby, &self.game_servers, io)
         }
     }

@@ -10,6 +10,7 @@ mod api;
 mod backup;
 mod backup_load;
 mod catching_up;
+mod certificates;
 mod disk;
 mod drills;
 mod export;

@@ -159,6 +159,7 @@ fn prometheus_finds_data_for_every_panel_and_alert() -> Outcome {
     let activity = [
         "sum(synced_players) == 2",
         "synced_disk_free_bytes > 0 and synced_data_folder_bytes > 0",
+        "synced_certificate_expiry_timestamp_seconds > time() + 9 * 365 * 86400",
         "sum(synced_state{state='ready'}) == 3",
         "rate(synced_commit_duration_seconds_sum[1m]) > 0",
         "rate(synced_network_sent_bytes_total{endpoint='players'}[1m]) > 0",

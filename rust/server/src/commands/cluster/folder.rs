@@ -97,16 +97,21 @@ impl ClusterFolder {
         &self.file
     }
 
+    /// Loads the operator's certificate.
+    pub(crate) fn operator(&self) -> Result<Credentials, Failure> {
+        Ok(Credentials::load(&self.path, OPERATOR_FILES)?)
+    }
+
     /// Returns a client that authenticates with the operator's certificate in this folder.
     pub(crate) fn admin_client(&self) -> Result<AdminClient, Failure> {
-        let credentials = Credentials::load(&self.path, OPERATOR_FILES)?;
+        let credentials = self.operator()?;
         let servers = self.servers().iter().map(|member| member.peer.clone());
         AdminClient::new(credentials, servers.collect())
     }
 
     /// Returns the URL that players connect to.
     pub(crate) fn invitation(&self) -> Result<ServerAddress, Failure> {
-        let operator = Credentials::load(&self.path, OPERATOR_FILES)?;
+        let operator = self.operator()?;
         invitation_url(self.servers(), operator.authority_fingerprint())
     }
 

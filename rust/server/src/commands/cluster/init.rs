@@ -199,7 +199,7 @@ pub(crate) fn create_server_folder(
 }
 
 /// Returns the distinct hosts of a server's addresses.
-fn hosts_of(member: &MemberAddress) -> Vec<String> {
+pub(super) fn hosts_of(member: &MemberAddress) -> Vec<String> {
     let mut hosts: Vec<_> = [&member.peer.address, &member.players]
         .into_iter()
         .filter_map(|address| address.rsplit_once(':'))

@@ -10,6 +10,7 @@ pub(super) mod init;
 mod new_servers;
 pub(super) mod recover;
 
+mod renew;
 mod server_file;
 mod up;
 
@@ -31,6 +32,7 @@ pub(crate) fn run(command: ClusterCommand) -> Result<(), Failure> {
             }
             output::print(&init::instructions(&folder)?)
         }
+        ClusterCommand::Renew(options) => renew::renew(&options.directory),
         ClusterCommand::Up(options) => up::up(&options),
         ClusterCommand::Add(options) => change::add(&options),
         ClusterCommand::Remove(options) => change::remove(&options),
