@@ -46,6 +46,12 @@ pub(crate) enum ClusterCommand {
     /// Remove servers from the cluster. They can be stopped afterwards.
     #[command(after_help = exit::HELP)]
     Remove(Remove),
+    /// Give a stopped server other addresses, while the other servers keep running.
+    ///
+    /// Updates the files in the cluster's folder, and prints how to start the server. Repeat the
+    /// command once the server runs, to tell the cluster.
+    #[command(after_help = exit::HELP)]
+    Move(MoveServer),
     /// Transfer the leadership of a room to another server.
     #[command(after_help = exit::HELP)]
     Transfer(Transfer),
@@ -184,6 +190,21 @@ pub(crate) struct Remove {
     /// The ids of the servers to remove
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', required = true)]
     pub(crate) server: Vec<BoundedInt<1, 65_535>>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MoveServer {
+    #[command(flatten)]
+    pub(crate) directory: Directory,
+    /// The id of the server
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) server: BoundedInt<1, 65_535>,
+    /// Its new address for the other servers
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) peer_address: HostPort,
+    /// Its new address for players
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) players_address: HostPort,
 }
 
 #[derive(Debug, Args)]

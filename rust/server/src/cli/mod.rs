@@ -21,7 +21,8 @@ pub(crate) use self::{
     admin::{Despawn, Kick, PlayerSelector, Respawn, Status, TargetDirectory, Unban},
     backup::{AuthorityFlags, Backup, CheckUpdate, RestoreRoom},
     cluster::{
-        Add, ClusterCommand, Drain, Init, NewCluster, Recover, RecoveryFlags, Remove, Transfer, Up,
+        Add, ClusterCommand, Drain, Init, MoveServer, NewCluster, Recover, RecoveryFlags, Remove,
+        Transfer, Up,
     },
     maintenance::{Maintenance, MaintenanceCommand},
     players::{Players, PlayersCommand},

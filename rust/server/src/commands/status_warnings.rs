@@ -25,5 +25,27 @@ pub(super) fn of_cluster(folder: &ClusterFolder, replies: &[ServerReply]) -> Res
             of_server(reply.member.peer.server, status);
         }
     }
+    of_addresses(folder, replies);
     Ok(())
+}
+
+/// Servers find each other by the addresses in their logs, whatever the files say.
+fn of_addresses(folder: &ClusterFolder, replies: &[ServerReply]) {
+    let views = replies
+        .iter()
+        .filter_map(|it| it.answer.as_ref()?.server.cluster.as_ref());
+    for member in folder.servers() {
+        let server = member.peer.server;
+        let mut known = views.clone().filter_map(|view| view.peer(server.0));
+        if let Some(other) =
+            known.find(|it| it.peer != member.peer.address || it.players != member.players)
+        {
+            eprintln!(
+                "warning: {server} is known to other servers at {} and {}, unlike in \
+                 cluster.toml; run `synced cluster move`, or if most servers have moved, stop all \
+                 and run `synced cluster recover --force`",
+                other.peer, other.players
+            );
+        }
+    }
 }

@@ -19,6 +19,7 @@ mod health;
 mod linearizable;
 mod membership;
 mod monitoring;
+mod moving;
 mod operator;
 mod overload;
 mod partition;

@@ -188,7 +188,7 @@ fn wait_for_rooms(operator: &AdminClient, server: ServerId) -> Result<usize, Fai
     }
 }
 
-fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Failure> {
+pub(super) fn member(folder: &ClusterFolder, server: ServerId) -> Result<&MemberAddress, Failure> {
     let mut members = folder.servers().iter();
     let member = members.find(|member| member.peer.server == server);
     member.ok_or_else(|| {
@@ -213,7 +213,7 @@ fn leads_within(operator: &AdminClient, server: ServerId, time_max: Duration) ->
     }
 }
 
-fn check_running(
+pub(super) fn check_running(
     folder: &ClusterFolder,
     operator: &AdminClient,
     member: &MemberAddress,
@@ -235,7 +235,7 @@ fn check_running(
 
 /// Requests a membership change, and returns the number of servers once it is complete. The
 /// request is repeated, since a leader change can drop it.
-fn change(
+pub(super) fn change(
     operator: &AdminClient,
     request: &impl Endpoint,
     is_complete: impl Fn(&[u16]) -> bool,

@@ -7,6 +7,7 @@ mod child;
 mod dashboard_link;
 pub(crate) mod folder;
 pub(super) mod init;
+mod moving;
 mod new_servers;
 pub(super) mod recover;
 
@@ -35,6 +36,7 @@ pub(crate) fn run(command: ClusterCommand) -> Result<(), Failure> {
         ClusterCommand::Renew(options) => renew::renew(&options.directory),
         ClusterCommand::Up(options) => up::up(&options),
         ClusterCommand::Add(options) => change::add(&options),
+        ClusterCommand::Move(options) => moving::move_server(&options),
         ClusterCommand::Remove(options) => change::remove(&options),
         ClusterCommand::Transfer(options) => change::transfer(&options),
         ClusterCommand::Drain(options) => change::drain(&options),

@@ -81,6 +81,15 @@ fn existing_or_created(
     given: Option<(HostPort, HostPort)>,
     known: &[MemberAddress],
 ) -> Result<MemberAddress, Failure> {
+    if let (Some(listed), Some(given)) = (folder.file().servers.of(server), &given)
+        && *listed != member_address(server, given.clone())
+    {
+        return Err(Failure::configuration(format_args!(
+            "{server} is already a member, at {} and {}; change its addresses with `synced \
+             cluster move`",
+            listed.peer.address, listed.players
+        )));
+    }
     let config = folder.server_config(server);
     if config.exists() {
         let configured = addresses_in(&Settings::from_file(&config)?, server, folder)?;
@@ -145,7 +154,10 @@ fn member(
     Ok(member)
 }
 
-fn member_address(server: ServerId, (peer, players): (HostPort, HostPort)) -> MemberAddress {
+pub(super) fn member_address(
+    server: ServerId,
+    (peer, players): (HostPort, HostPort),
+) -> MemberAddress {
     MemberAddress {
         peer: PeerAddress {
             server,

@@ -1,0 +1,103 @@
+//! `synced cluster move`: changes the addresses of a server.
+
+use std::fs;
+
+use synced_protocol::store::MemberAddress;
+use synced_server_core::requests::{AddServers, ListMembers, NewServers};
+
+use super::{
+    addresses::listen_for,
+    change::{change, check_running, member},
+    folder::{ClusterFolder, quoted},
+    new_servers::member_address,
+};
+use crate::{
+    cli::MoveServer,
+    commands::service::ServiceClient,
+    config::{
+        checks,
+        server_list::{line, server_id},
+    },
+    exit::Failure,
+    files::{cannot_write, replace_file},
+    output,
+};
+
+/// Writes the new addresses to the cluster's folder, and then to its directory.
+///
+/// # Errors
+/// Fails between the two steps if the server does not respond at its new address.
+pub(super) fn move_server(options: &MoveServer) -> Result<(), Failure> {
+    let mut folder = ClusterFolder::open(&options.directory.directory)?;
+    let server = server_id(options.server);
+    let old = member(&folder, server)?.clone();
+    let new = member_address(
+        server,
+        (
+            options.peer_address.clone(),
+            options.players_address.clone(),
+        ),
+    );
+    if new != old {
+        update_folder(&mut folder, &old, &new)?;
+    }
+    let operator = folder.admin_client()?;
+    check_running(&folder, &operator, &new)?;
+    let is_recorded = |_: &[u16]| {
+        let members =
+            ServiceClient::connect(&operator).and_then(|mut it| it.ask_any(&ListMembers {}));
+        members.unwrap_or_default().iter().any(|it| {
+            it.peer_address.as_ref() == Some(&new.peer.address)
+                && it.players_address.as_ref() == Some(&new.players)
+        })
+    };
+    let servers = vec![new.clone().into()];
+    change(&operator, &AddServers(NewServers { servers }), is_recorded)?;
+    output::print(&format!(
+        "{server} has moved\ninvite {}\n",
+        folder.invitation()?
+    ))
+}
+
+/// `cluster.toml` is written last, so that an interrupted command finds the old addresses again.
+fn update_folder(
+    folder: &mut ClusterFolder,
+    old: &MemberAddress,
+    new: &MemberAddress,
+) -> Result<(), Failure> {
+    let mut servers = folder.file().servers.clone();
+    for member in servers.0.iter_mut().filter(|it| *it == old) {
+        member.clone_from(new);
+    }
+    checks::entries(&servers.0).map_err(Failure::configuration)?;
+    for member in &servers.0 {
+        let path = folder.server_config(member.peer.server);
+        if !path.exists() {
+            continue;
+        }
+        let before = fs::read_to_string(&path).map_err(|error| cannot_write(&path, error))?;
+        let mut after = before.replace(&quoted(&line(old)), &quoted(&line(new)));
+        if member == new {
+            for (old, new) in own_settings(old).iter().zip(own_settings(new)) {
+                after = after.replace(old, &new);
+            }
+        }
+        if after != before {
+            replace_file(&path, &after)?;
+            output::print(&format!("updated {}\n", path.display()))?;
+        }
+    }
+    folder.save_servers(servers)
+}
+
+/// The generated lines with a server's own addresses. Lines that the operator has changed stay.
+fn own_settings(member: &MemberAddress) -> [String; 4] {
+    let (peer, players) = (&member.peer.address, &member.players);
+    [
+        ("listen", &listen_for(players)),
+        ("peer_listen", &listen_for(peer)),
+        ("peer_address", peer),
+        ("players_address", players),
+    ]
+    .map(|(key, value)| format!("\n{key} = {}", quoted(value)))
+}
