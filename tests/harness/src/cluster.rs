@@ -129,7 +129,8 @@ impl ClusterOptions {
 
 /// Finds a block of free ports, and returns its base port and a socket on its last port. The random
 /// ports of `--base-port 0` may be those of a parallel test whose server is not running yet.
-fn reserve_ports() -> Option<(u16, UdpSocket)> {
+#[must_use]
+pub fn reserve_ports() -> Option<(u16, UdpSocket)> {
     /// These lie between the default ports and those of `--base-port 0`.
     const PORTS: Range<u16> = 5_400..10_000;
     /// A server's peer port is 100 above its port for players.

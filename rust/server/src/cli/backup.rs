@@ -26,6 +26,14 @@ pub(crate) struct Backup {
     /// lack confirmed changes, and its parts of transactions between rooms
     #[arg(long, conflicts_with_all = ["room", "verify"])]
     pub(crate) accept_loss: bool,
+    /// Save the world folder of a stopped standalone server, whose data_dir is --directory. No
+    /// change can follow such a backup, so use it to grow to a cluster
+    #[arg(long, value_name = "FOLDER", requires = "game_version")]
+    #[arg(conflicts_with_all = ["room", "verify"])]
+    pub(crate) world_dir: Option<PathBuf>,
+    /// The game_version of that server
+    #[arg(long, value_name = "VERSION", requires = "world_dir")]
+    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
     /// Write nothing, and check that FILE can be restored. This needs no server
     #[arg(long)]
     pub(crate) verify: bool,

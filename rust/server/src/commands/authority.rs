@@ -109,9 +109,7 @@ impl Authority {
                 &"lacks a cluster's keys; pass the folder that `synced cluster init` created",
             )
         };
-        let secret = fs::read(folder.join(RESUME_KEY_FILE))
-            .ok()
-            .and_then(|bytes| bytes.try_into().ok());
+        let secret = read_secret(folder);
         let authority = Self::gather(secret.ok_or_else(lacks)?, folder)?;
         if !authority.has_certificate() {
             return Err(lacks());
@@ -170,6 +168,11 @@ impl Authority {
             replace_private(path, bytes)
         })
     }
+}
+
+/// Reads the service's secret from a cluster's folder or a world folder.
+pub(super) fn read_secret(folder: &Path) -> Option<[u8; 32]> {
+    fs::read(folder.join(RESUME_KEY_FILE)).ok()?.try_into().ok()
 }
 
 fn checksum(text: &str) -> String {

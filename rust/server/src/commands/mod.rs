@@ -23,6 +23,7 @@ mod set_time;
 pub(crate) mod status;
 mod status_line;
 mod status_warnings;
+mod stopped_world;
 mod stored_data;
 mod table;
 mod target;

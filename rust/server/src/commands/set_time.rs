@@ -4,13 +4,14 @@
 
 use std::path::Path;
 
-use synced_server_core::recovery::{NewReplicas, Recovery};
+use synced_server_core::recovery::Recovery;
 use synced_storage::Store;
 use synced_transport::clock;
 
 use super::{
     cluster::{folder::ClusterFolder, recover},
     recovery_report::time,
+    stopped_world,
     target::CLUSTER_DIR,
 };
 use crate::{
@@ -46,25 +47,8 @@ pub(super) fn run(
 }
 
 fn standalone(folder: &Path, flags: &RecoveryFlags) -> Result<(), Failure> {
-    let salvage = Store::salvage(folder).map_err(Failure::storage)?;
-    // Only the members of a cluster have addresses.
-    if salvage
-        .groups
-        .iter()
-        .any(|log| !log.snapshot.members.addresses.is_empty())
-    {
-        return Err(Failure::configuration(format_args!(
-            "--world-dir: {} belongs to a cluster; pass --directory with the cluster's folder",
-            folder.display()
-        )));
-    }
-    if let Err(damage) = &salvage.standing
-        && !flags.accept_loss
-    {
-        return Err(Failure::storage(damage));
-    }
-    let service = Recovery::of(&[recover::remains(&salvage)], &NewReplicas::standalone());
-    let service = move_to_present(service.map_err(Failure::storage)?)?;
+    let (salvage, service) = stopped_world::read(folder, flags.accept_loss)?;
+    let service = move_to_present(service)?;
     if !recover::confirm(&service, flags)? {
         return Ok(());
     }

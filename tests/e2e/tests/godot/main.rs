@@ -28,6 +28,7 @@ mod freeing_by_scripts;
 mod game_logic_guide;
 mod game_servers;
 mod grabbing;
+mod growing;
 mod guests;
 mod harness;
 mod host_role;

@@ -13,7 +13,7 @@ use synced_harness::{
 use crate::{mods, scene_rules, tokens};
 
 const PAGE: &str = "addons/synced_node/docs/player_data.md";
-const PROGRESS: &str = "player.get_node(\"Progress\")";
+pub(crate) const PROGRESS: &str = "player.get_node(\"Progress\")";
 const REWARDS: &str = "player.get_node(\"Rewards\")";
 const ADD_REWARDS: &str =
     "player.add_child(load(\"res://things/bank/rewards.tscn\").instantiate())";
@@ -27,7 +27,10 @@ fn script(text: &str) -> Outcome<Value> {
 
 /// Starts a game with the guide's scene, and with three coins to collect.
 fn start(session: &GameSession, name: &str) -> Outcome<Player> {
-    let mut player = session.open(name, "nothing")?;
+    with_progress(session.open(name, "nothing")?)
+}
+
+pub(crate) fn with_progress(mut player: Player) -> Outcome<Player> {
     player.run(&format!(
         "var progress := scripted(Node.new(), {})\nprogress.name = \"Progress\"\n\
          var data := SyncedPlayerData.new()\ndata.name = \"SyncedPlayerData\"\n\
@@ -39,14 +42,14 @@ fn start(session: &GameSession, name: &str) -> Outcome<Player> {
     Ok(player)
 }
 
-fn has(coins: u32, items: &str, score: u32) -> String {
+pub(crate) fn has(coins: u32, items: &str, score: u32) -> String {
     format!(
         "[{PROGRESS}.coins, {PROGRESS}.items, {PROGRESS}.best_score] == [{coins}, {items}, {score}]"
     )
 }
 
 /// Collects three coins, one of them twice, and pays two for a hat.
-fn play(player: &mut Player) -> Outcome {
+pub(crate) fn play(player: &mut Player) -> Outcome {
     player.run(&format!(
         "{PROGRESS}.record_score(7)\n\
          for coin in [0, 0, 1, 2]: {PROGRESS}.collect(synced(str(coin)))\n\

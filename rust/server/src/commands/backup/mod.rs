@@ -1,7 +1,8 @@
-//! Saves a running service or one of its rooms to a file, and creates a service from that file.
+//! Saves a service or one of its rooms to a file, and creates a service from that file.
 
 mod restore;
 mod saved;
+mod stopped;
 
 use std::path::Path;
 
@@ -9,6 +10,7 @@ use bytes::Bytes;
 use synced_api::BackUp;
 use synced_events::RoomName;
 use synced_server_core::{
+    backup::ServiceBackup,
     recovery::NewReplicas,
     requests::{GetSecret, Room, Service},
 };
@@ -21,7 +23,7 @@ use super::{
     authority::Authority,
     recovery_report::{names, time},
     service::ServiceClient,
-    target::Target,
+    target::{DATA_DIR, Target},
 };
 use crate::{
     cli::{Backup, TargetDirectory},
@@ -39,6 +41,14 @@ pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<
         return verify(options);
     }
     check_replaceable(options)?;
+    if let Some(world_dir) = &options.world_dir {
+        let (backup, secret) = stopped::collect(world_dir, options)?;
+        let data_dir = target_dir
+            .directory
+            .as_deref()
+            .unwrap_or(Path::new(DATA_DIR));
+        return save(&backup, || Ok(secret), data_dir, options);
+    }
     let (target, path) = (Target::find(target_dir)?, &options.file);
     if let Some(room) = options.room {
         return back_up_room(&target, room, path);
@@ -57,22 +67,25 @@ pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<
             ),
         ));
     }
-    let (bytes, service) = (
-        Bytes::from(collected.backup.encode()),
-        collected.backup.service,
-    );
+    let secret = || servers.ask_any(&GetSecret {});
+    save(&collected.backup, secret, target.folder(), options)
+}
+
+/// Writes the backup, and its authority file with the keys in `folder`.
+fn save(
+    backup: &ServiceBackup,
+    secret: impl FnOnce() -> Result<[u8; 32], Failure>,
+    folder: &Path,
+    options: &Backup,
+) -> Result<(), Failure> {
+    let (path, bytes) = (&options.file, Bytes::from(backup.encode()));
     let summary = summarize(&Saved::parse(path, &bytes)?)?;
     replace_private(path, &bytes)?;
     output::print(&format!("wrote {} with {summary}\n", path.display()))?;
     if options.without_authority {
         return Ok(());
     }
-    save_authority(
-        servers.ask_any(&GetSecret {})?,
-        target.folder(),
-        &service,
-        options,
-    )
+    save_authority(secret()?, folder, &backup.service, options)
 }
 
 /// A mistyped name must not cost the keys, or the backup of all rooms.

@@ -12,8 +12,8 @@ mod survey;
 use std::path::Path;
 
 use synced_protocol::{id::ReplicaId, store::StoredGroup};
-use synced_server_core::recovery::{NewReplicas, Recovery, Remains};
-use synced_storage::{Salvage, Store, StoreIdentity};
+use synced_server_core::recovery::{NewReplicas, Recovery};
+use synced_storage::{Store, StoreIdentity};
 
 pub(crate) use self::folder_exchange::complete;
 use self::{folder_exchange::FolderExchange, survey::Survey};
@@ -21,6 +21,7 @@ use super::folder::ClusterFolder;
 use crate::{
     cli::{Recover, RecoveryFlags},
     commands::recovery_report::present,
+    commands::stopped_world::remains,
     config::{checks::VOTERS_MAX, cluster::initial_members},
     exit::{Exit, Failure},
     output,
@@ -132,14 +133,6 @@ pub(crate) fn confirm(recovered: &Recovery, flags: &RecoveryFlags) -> Result<boo
         ));
     }
     Ok(goes_on)
-}
-
-pub(crate) fn remains(salvage: &Salvage) -> Remains<'_> {
-    Remains {
-        replica: salvage.identity.replica(),
-        is_intact: salvage.standing.is_ok(),
-        groups: &salvage.groups,
-    }
 }
 
 fn plan(folder: &ClusterFolder, survey: &Survey, incarnation: u32) -> Result<Recovery, Failure> {
