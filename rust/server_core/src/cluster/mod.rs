@@ -623,6 +623,13 @@ impl Cluster {
     /// Returns the next Raft event. An event of the directory is first applied to the cluster's
     /// members and the clock.
     pub(crate) fn poll_event(&mut self, now: Micros) -> Option<(GroupId, RaftEvent)> {
+        // If the directory finds that the disk is an old copy, no room may vote with it either.
+        if !self.has_store_failed
+            && let Some(reason) = self.consensus.failure(GroupId::DIRECTORY)
+        {
+            self.on_store_failed(now, reason.to_owned());
+        }
+
         let (group, event) = self.consensus.poll_event().or_else(|| {
             self.acknowledge_in_memory_writes(now);
             self.consensus.poll_event()

@@ -72,7 +72,7 @@ fn every_tool_names_a_room_without_a_majority() -> Outcome {
 }
 
 #[test]
-fn disks_that_are_old_copies_are_logged() -> Outcome {
+fn disks_that_are_old_copies_are_logged_and_serve_no_room() -> Outcome {
     let folder = folder::fresh("cluster-old-disk")?;
     // Only a leader that has stayed in office remembers what the server has acknowledged.
     let options = options().servers(3).set("cluster_tick_us", 20_000);
@@ -92,7 +92,10 @@ fn disks_that_are_old_copies_are_logged() -> Outcome {
         .process(server)?
         .wait_for_line("the failure", CLUSTER_COMMAND_TIME, |line| {
             line.contains("this replica has lost data").then_some(())
-        })
+        })?;
+    cluster.until("the default room has stopped too", |status| {
+        (status.view_of(server)?.role == "failed").then_some(())
+    })
 }
 
 #[test]
