@@ -93,7 +93,13 @@ pub(crate) fn show(options: &Status) -> Result<(), Failure> {
 }
 
 fn answers(replies: &[ServerReply]) -> Vec<&ServerStatus> {
-    replies.iter().flat_map(|reply| &reply.answer).collect()
+    let members = replies.iter().filter(|reply| !is_kept_out(reply));
+    members.flat_map(|reply| &reply.answer).collect()
+}
+
+/// A server that has started with a wrong clock responds, but cannot stand in for another.
+fn is_kept_out(reply: &ServerReply) -> bool {
+    view(reply).is_some_and(|view| view.clock_trouble.is_some() && !view.time_is_sure)
 }
 
 fn print(options: &Status, text: &str, printed: Printed<impl Serialize>) -> Result<(), Failure> {
@@ -277,7 +283,9 @@ fn check(replies: &[ServerReply]) -> Result<(), Failure> {
     }
     room_health::check_majorities(&answers(replies))?;
     let is_well = |reply| view(reply).is_some_and(|view| view.failure.is_none());
-    let missing = replies.iter().filter(|reply| !is_well(reply));
+    let missing = replies
+        .iter()
+        .filter(|reply| !is_well(reply) || is_kept_out(reply));
     let missing: Vec<_> = missing
         .map(|reply| reply.member.peer.server.to_string())
         .collect();
@@ -451,6 +459,18 @@ mod tests {
         };
         let shown = remark(&reply(failed));
         assert_eq!(shown.as_deref(), Some("\nserver 3 has failed: no disk\n"));
+    }
+
+    #[test]
+    fn a_server_that_its_clock_keeps_out_vouches_for_no_copy() {
+        for time_is_sure in [false, true] {
+            let replies = [reply(ClusterStats {
+                clock_trouble: Some("its clock is slow".to_owned()),
+                time_is_sure,
+                ..ClusterStats::default()
+            })];
+            assert_eq!(answers(&replies).len(), usize::from(time_is_sure));
+        }
     }
 
     #[test]
