@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{FirstFrame, decode, decode_first, encode, encode_first},
+    control::{FirstFrame, Negotiation, decode, translate},
     edit::WrittenValues,
     error::DecodeError,
     id::ServerId,
     link::ConnectionId,
     message::{ClientMessage, ServerMessage},
     time::Micros,
+    versions::Features,
 };
 
 use crate::limits::STRAY_HELLO_TIME_MAX;
@@ -53,10 +54,7 @@ pub(crate) struct ServerConnection {
     pub(crate) serves: bool,
     /// The deadline for the server's response, or `None` to rely on the driver's timeout.
     pub(crate) deadline: Option<Micros>,
-    /// Whether the first frame, which begins with the preface, was sent.
-    has_sent: bool,
-    /// Whether the first frame was received.
-    has_received: bool,
+    negotiation: Negotiation,
     written: WrittenValues,
 }
 
@@ -155,21 +153,33 @@ impl Connections {
         connections.find(|(_, entry)| late(entry)).map(|(id, _)| id)
     }
 
-    /// Encodes a message; the first frame of a connection begins with the preface.
-    pub(crate) fn encode(
+    /// Returns a frame as its connection carries it: with the server's features, and behind the
+    /// preface if it is the first.
+    pub(crate) fn outgoing(
         &mut self,
         connection: ConnectionId,
-        message: &ClientMessage,
+        frame: Bytes,
     ) -> Result<Bytes, DecodeError> {
-        let has_sent = self
-            .open
-            .get_mut(&connection)
-            .map(|entry| &mut entry.has_sent);
-        if has_sent.is_none_or(|has_sent| std::mem::replace(has_sent, true)) {
-            encode(message)
-        } else {
-            encode_first(message)
-        }
+        let Some(ServerConnection { negotiation, .. }) = self.open.get_mut(&connection) else {
+            return Ok(frame);
+        };
+        negotiation.with_preface(translate::<ClientMessage>(
+            frame,
+            Features::ALL,
+            negotiation.features(),
+        )?)
+    }
+
+    /// Returns a frame that has arrived after the first, with this client's features.
+    pub(crate) fn incoming(
+        &self,
+        connection: ConnectionId,
+        frame: Bytes,
+    ) -> Result<Bytes, DecodeError> {
+        let features = self
+            .get(connection)
+            .map_or(Features::ALL, |entry| entry.negotiation.features());
+        translate::<ServerMessage>(frame, features, Features::ALL)
     }
 
     /// Returns the frame to send for a proposal. Edits refer only to earlier frames on the same
@@ -187,17 +197,17 @@ impl Connections {
         connection: ConnectionId,
         bytes: &[u8],
     ) -> Result<FirstFrame<ServerMessage>, DecodeError> {
-        let entry = self.open.get_mut(&connection);
-        if entry.is_none_or(|entry| std::mem::replace(&mut entry.has_received, true)) {
-            decode(bytes).map(FirstFrame::SameVersion)
-        } else {
-            decode_first(bytes)
+        match self.open.get_mut(&connection) {
+            Some(entry) => entry.negotiation.decode(bytes),
+            None => decode(bytes).map(FirstFrame::Compatible),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::control::{encode, encode_first};
+
     use super::*;
 
     #[test]
@@ -206,7 +216,11 @@ mod tests {
         let message = ClientMessage::Watch { room: None };
         for _ in 0..2 {
             let connection = connections.open(None, None);
-            let frames = [(); 3].map(|()| connections.encode(connection, &message).unwrap());
+            let frames = [(); 3].map(|()| {
+                connections
+                    .outgoing(connection, encode(&message).unwrap())
+                    .unwrap()
+            });
             assert_eq!(frames[0], encode_first(&message).unwrap());
             assert_eq!(frames[1], encode(&message).unwrap());
             assert_eq!(frames[2], frames[1]);

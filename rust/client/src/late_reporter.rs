@@ -126,7 +126,7 @@ impl LateReporter {
     }
 
     fn on_answer(&mut self, bytes: &[u8]) {
-        let Ok(FirstFrame::SameVersion(answer)) = decode_first(bytes) else {
+        let Ok(FirstFrame::Compatible(answer)) = decode_first(bytes) else {
             return;
         };
         match answer {

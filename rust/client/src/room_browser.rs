@@ -60,15 +60,15 @@ impl RoomBrowser {
 
     fn handle_answer(&mut self, bytes: &[u8]) {
         match decode_first(bytes) {
-            Ok(FirstFrame::SameVersion(ServerMessage::Rooms(rooms))) => {
+            Ok(FirstFrame::Compatible(ServerMessage::Rooms(rooms))) => {
                 self.finish(CloseCode::Done, Ok(rooms))
             }
-            Ok(FirstFrame::SameVersion(ServerMessage::Refused(refusal))) => self.refused(refusal),
-            Ok(FirstFrame::OtherVersion(server)) => self.refused(Refusal::ProtocolVersion {
+            Ok(FirstFrame::Compatible(ServerMessage::Refused(refusal))) => self.refused(refusal),
+            Ok(FirstFrame::Incompatible(server)) => self.refused(Refusal::ProtocolVersion {
                 server,
                 client: PROTOCOL_VERSION,
             }),
-            Ok(FirstFrame::SameVersion(_)) | Err(_) => {
+            Ok(FirstFrame::Compatible(_)) | Err(_) => {
                 let reason = CloseReason::ByUs(CloseCode::Malformed);
                 self.finish(CloseCode::Malformed, Err(EndReason::Closed(reason)));
             }

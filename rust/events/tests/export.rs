@@ -16,6 +16,7 @@ use synced_protocol::{
     replica,
     time::Micros,
     value::Value,
+    versions::Format,
 };
 use synced_testbed::builders::{authored_node, below, call, property, set, steps};
 
@@ -54,7 +55,10 @@ fn log(start_s: u64, transactions: Vec<Vec<Mutation>>) -> Vec<FeedItem> {
             hlc: HlcTimestamp::from_physical(Micros::from_secs(start_s + index)),
             change,
         };
-        FeedItem::Entry(LogIndex(index), replica::encode(&entry).unwrap())
+        FeedItem::Entry(
+            LogIndex(index),
+            replica::encode(Format::NEWEST, &entry).unwrap(),
+        )
     });
     entries.collect()
 }

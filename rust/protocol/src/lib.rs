@@ -81,6 +81,7 @@ pub mod store;
 pub mod time;
 pub mod update;
 pub mod value;
+pub mod versions;
 pub mod view;
 pub mod voice;
 pub mod whereabouts;

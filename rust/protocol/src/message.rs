@@ -20,6 +20,7 @@ use crate::{
     time::Micros,
     update::Update,
     value::Value,
+    versions::frozen,
     view::Observers,
     voice::VoiceSettings,
     whereabouts::{LevelEntry, SceneKey},
@@ -37,7 +38,7 @@ pub use crate::{
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ClientMessage {
     /// Joins or resumes a session.
-    Hello(Hello),
+    Hello(#[serde(with = "frozen")] Hello),
     /// Proposes a transaction for the log.
     Propose {
         /// The sequence number, which is one more than that of the previous proposal.
@@ -62,7 +63,7 @@ pub enum ClientMessage {
     },
     /// Asks for the public rooms of a game. The server responds with [`ServerMessage::Rooms`] or
     /// [`ServerMessage::Refused`], and closes the connection.
-    ListRooms(RoomQuery),
+    ListRooms(#[serde(with = "frozen")] RoomQuery),
     /// Reports whether the player is away from the game. An away player hands over the host role.
     /// A client that has sent this once resends it on each new connection.
     Away(bool),
@@ -92,7 +93,7 @@ pub enum ClientMessage {
     },
     /// Reports a player after the reporter's session has ended. The server responds with
     /// [`ServerMessage::Reported`], [`ServerMessage::Refused`] or [`ServerMessage::Leader`].
-    LateReport(Box<LateReport>),
+    LateReport(#[serde(with = "frozen")] Box<LateReport>),
     /// Tells whom the player wants to hear. The client resends this on each new connection.
     Voice(VoiceSettings),
     /// Reports another player to the operator. The client resends this on each new connection until

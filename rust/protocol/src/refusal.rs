@@ -14,11 +14,11 @@ use crate::{
 /// Why a handshake failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
-    /// The protocol versions differ.
+    /// The two ends have no protocol version in common.
     ProtocolVersion {
-        /// The protocol version that the server speaks.
+        /// The newest protocol version that the server speaks.
         server: u16,
-        /// The protocol version that the client has announced.
+        /// The newest protocol version that the client has announced.
         client: u16,
     },
     /// The game names or versions differ.
@@ -104,10 +104,15 @@ impl fmt::Display for TokenFault {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::ProtocolVersion { server, client } if client < server => write!(
+                f,
+                "this game is too old for the server or host (protocol {client}, not {server}): \
+                 update the game"
+            ),
             Self::ProtocolVersion { server, client } => write!(
                 f,
-                "the server uses protocol version {server}, but this client uses version \
-                 {client}: update the older build"
+                "the server or host is too old for this game (protocol {server}, not {client}): \
+                 update the server, or the host's game"
             ),
             Self::Game { server, client } => write!(
                 f,

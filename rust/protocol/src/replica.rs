@@ -1,8 +1,7 @@
 //! Messages that the servers of a cluster store and exchange: log entries, replica snapshots and
 //! live values.
 //!
-//! Each message starts with a version byte, because messages are stored on disk and versions differ
-//! during a rolling upgrade.
+//! Each message starts with the number of its [`Format`].
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -21,10 +20,8 @@ use crate::{
     short_text::Role,
     sketch::{Correction, SketchCells, SketchRequest},
     time::Micros,
+    versions::{Format, UnknownFormat},
 };
-
-/// The version of these messages.
-pub const REPLICA_VERSION: u8 = 8;
 
 /// A part of a replica's snapshot. The world comes first, then the player records, and `End` comes
 /// last.
@@ -305,31 +302,31 @@ impl control::Message for TransactionMessage {}
 /// Why a message cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicaError {
-    /// The version is unknown. The message may come from a newer server.
-    #[error("unsupported format version {0} (this program supports version {REPLICA_VERSION})")]
-    OtherVersion(u8),
+    /// The format is unknown. The message may come from a newer server.
+    #[error(transparent)]
+    OtherVersion(#[from] UnknownFormat),
     /// The content is invalid.
     #[error(transparent)]
     Broken(DecodeError),
 }
 
-/// Encodes a message with its version.
+/// Encodes a message behind the number of its format.
 ///
 /// # Errors
-/// Returns the same errors as [`control::encode`].
-pub fn encode(message: &impl control::Message) -> Result<Bytes, DecodeError> {
-    control::encode_behind(&[REPLICA_VERSION], message)
+/// Returns the same errors as [`control::encode_with`].
+pub fn encode(format: Format, message: &impl control::Message) -> Result<Bytes, DecodeError> {
+    control::encode_behind(&[format.number()], format.features(), message)
 }
 
-/// Decodes a versioned message. Allocation is bounded as in [`control::decode`].
+/// Decodes a message of any known format. Allocation is bounded as in [`control::decode`].
 ///
 /// # Errors
-/// Returns [`ReplicaError::OtherVersion`] if the version is unknown, or [`ReplicaError::Broken`] if
+/// Returns [`ReplicaError::OtherVersion`] if the format is unknown, or [`ReplicaError::Broken`] if
 /// the message is malformed.
 pub fn decode<M: control::Message>(bytes: &[u8]) -> Result<M, ReplicaError> {
-    match bytes.split_first() {
-        Some((&REPLICA_VERSION, message)) => control::decode(message).map_err(ReplicaError::Broken),
-        Some((&version, _)) => Err(ReplicaError::OtherVersion(version)),
-        None => Err(ReplicaError::Broken(DecodeError::Truncated)),
-    }
+    let (&number, message) = bytes
+        .split_first()
+        .ok_or(ReplicaError::Broken(DecodeError::Truncated))?;
+    control::decode_with(Format::try_from(number)?.features(), message)
+        .map_err(ReplicaError::Broken)
 }

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::id::{GroupId, LogIndex, ReplicaId, ServerId, Term};
+use crate::{
+    id::{GroupId, LogIndex, ReplicaId, ServerId, Term},
+    versions::Format,
+};
 
 /// The sequence number of a write, counting from 1 without gaps.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,6 +35,9 @@ pub struct StoreWrite {
     pub group: GroupId,
     /// The required durability.
     pub durability: Durability,
+    /// No data in this write is newer. A store first records a newer format than its own durably,
+    /// so that an older program refuses to open it.
+    pub format: Format,
     /// Replaces the snapshot and truncates the log up to its index.
     pub snapshot: Option<Arc<LogSnapshot>>,
     /// Consecutive entries. They replace all stored entries from the first entry's index onward.
@@ -214,6 +220,18 @@ impl StoredGroup {
         self.entries
             .last()
             .map_or(snapshot, |entry| (entry.term, entry.index))
+    }
+
+    /// Returns the encoded parts of the snapshot, and the encoded changes after it.
+    pub fn messages(&self) -> impl Iterator<Item = &Bytes> {
+        let changes = self
+            .entries
+            .iter()
+            .filter(|entry| entry.kind == EntryKind::Normal);
+        self.snapshot
+            .parts
+            .iter()
+            .chain(changes.map(|entry| &entry.data))
     }
 
     /// Creates the state of an unloaded group. Only the index and term of its snapshot are known.

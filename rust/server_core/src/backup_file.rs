@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use synced_protocol::hexadecimal;
+use synced_protocol::{hexadecimal, versions::Format};
 use synced_world::World;
 
 use crate::{
@@ -51,11 +51,12 @@ impl BackupFile {
     /// Parses the bytes of a file, and returns it with its decoded parts.
     ///
     /// # Errors
-    /// Returns a message for the user if the file is not a complete backup.
+    /// Returns a message for the user if the file is not a complete backup, or is too new.
     pub fn parse(bytes: &[u8]) -> Result<(Self, Vec<Bytes>), String> {
         let file: Self = serde_json::from_slice(bytes)
             .map_err(|error| format!("not a complete backup: {error}"))?;
         let parts = file.decode_parts().ok_or("not a complete backup")?;
+        Format::of_all(&parts).map_err(|error| error.to_string())?;
         Ok((file, parts))
     }
 

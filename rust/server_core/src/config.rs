@@ -13,6 +13,7 @@ use synced_protocol::{
     rate_limit::RateLimit,
     sketch::Epsilon,
     time::Micros,
+    versions::{Format, Offer},
 };
 
 /// How long a client may take from connecting to its first frame.
@@ -274,6 +275,12 @@ pub struct ServerConfig {
     pub clock_offset_max: Micros,
     /// The limits that an operator may want to change.
     pub limits: Limits,
+    /// The format that the store has recorded. The server writes it until an upgrade is finalized.
+    pub format: Format,
+    /// The newest format that the server reads. A simulation lowers it to act as an older release.
+    pub newest_format: Format,
+    /// What the server speaks with clients. A simulation lowers it in the same way.
+    pub offer: Offer,
 }
 
 impl ServerConfig {
@@ -300,6 +307,9 @@ impl ServerConfig {
             reconciled_bytes_min: RECONCILED_BYTES_MIN,
             clock_offset_max: CLOCK_OFFSET_MAX,
             limits: Limits::DEFAULT,
+            format: Format::NEWEST,
+            newest_format: Format::NEWEST,
+            offer: Offer::OURS,
         }
     }
 

@@ -22,6 +22,7 @@ use crate::{
     cluster::{
         Cluster, PeerMessage,
         config::{ClusterConfig, HANDOVER_MAX},
+        formats::Formats,
     },
     config::ServerConfig,
     directory::{self, Directory, DirectoryEvent},
@@ -146,7 +147,9 @@ impl Server {
 
     fn start(config: ServerConfig, cluster: Cluster, secret: [u8; 32], now: Micros) -> Self {
         let secret = Secret::new(secret);
-        let cluster = cluster.with_games(config.games_digest());
+        let cluster = cluster
+            .with_games(config.games_digest())
+            .with_formats(Formats::new(config.format, config.newest_format));
         let mut server = Self {
             secret,
             games: Games::default(),

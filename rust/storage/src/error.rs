@@ -5,6 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use synced_protocol::versions::UnknownFormat;
+
 /// The result type of this crate.
 pub type StorageResult<T> = Result<T, StorageError>;
 
@@ -39,6 +41,9 @@ pub enum StorageError {
          run that version, or delete the folder to start without its data"
     )]
     OtherLayout(PathBuf),
+    /// Another release wrote the data, in a format that this one cannot read.
+    #[error("{0} was left unchanged: {1}")]
+    OtherFormat(PathBuf, UnknownFormat),
     /// A file is corrupt.
     #[error(
         "{file} is damaged: {what}; check the disk, then delete the folder so that the server \
@@ -82,6 +87,12 @@ impl StorageError {
     #[must_use]
     pub const fn needs_new_replica(&self) -> bool {
         matches!(self, Self::NotCreated(_) | Self::MemoryLost(_))
+    }
+
+    /// Whether the data is intact, but needs another release. It must not count as lost.
+    #[must_use]
+    pub const fn needs_other_release(&self) -> bool {
+        matches!(self, Self::OtherLayout(_) | Self::OtherFormat(..))
     }
 
     pub(crate) fn corrupt(file: &Path, what: impl Into<String>) -> Self {

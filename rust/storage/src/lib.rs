@@ -12,6 +12,7 @@
 //! use synced_protocol::{
 //!     id::{GroupId, ServerId},
 //!     store::{Durability, HardState, Members, StoreWrite, StoredGroup, WriteId},
+//!     versions::Format,
 //! };
 //! use synced_storage::{Store, StoreIdentity};
 //!
@@ -22,6 +23,7 @@
 //!     server: ServerId(1),
 //!     incarnation: 0,
 //!     durability: Durability::Memory,
+//!     format: Format::NEWEST,
 //! };
 //! let group = StoredGroup::new(GroupId(0), Members::default());
 //! Store::create(&folder, &identity, &[group])?;
@@ -31,6 +33,7 @@
 //!     id: WriteId(1),
 //!     group: GroupId(0),
 //!     durability: Durability::Memory,
+//!     format: Format::NEWEST,
 //!     snapshot: None,
 //!     entries: Vec::new(),
 //!     hard_state: Some(HardState::default()),
@@ -46,7 +49,7 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `identity` | the cluster, the server, its incarnation and its durability |
+//! | `identity` | the cluster, the server, its incarnation, its durability and the format |
 //! | `mark` | the last acknowledged record, whether the store is open, and the boot id |
 //! | `log-<number>` | a log segment: all groups' writes in order, starting at this record number |
 //! | `snapshot-<number>` | a group's snapshot |

@@ -183,7 +183,7 @@ pub const CONDITIONER_READS_MAX: usize = 64;
 
 /// The supported versions of the peer protocol: the current version and its predecessor, if any.
 /// This allows a rolling upgrade of a cluster.
-pub const PEER_VERSIONS: RangeInclusive<u16> = 2..=2;
+pub const PEER_VERSIONS: RangeInclusive<u16> = 3..=3;
 /// The maximum number of incoming connections from peers and operators, including handshakes in
 /// progress.
 pub const PEER_CONNECTIONS_MAX: usize = 160;

@@ -1,8 +1,8 @@
-//! Announces maintenance to the players.
+//! Announces maintenance to the players, and finalizes an upgrade.
 
 use axum::{Json, extract::State};
 use synced_server_core::requests::{
-    Announcement, CancelMaintenance, GetMaintenance, MaintenanceStatus,
+    Announcement, CancelMaintenance, Finalize, GetMaintenance, MaintenanceStatus, Versions,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -15,11 +15,13 @@ use crate::{
 };
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::default().routes(routes!(
-        get_maintenance,
-        announce_maintenance,
-        cancel_maintenance
-    ))
+    OpenApiRouter::default()
+        .routes(routes!(
+            get_maintenance,
+            announce_maintenance,
+            cancel_maintenance
+        ))
+        .routes(routes!(finalize_upgrade))
 }
 
 /// Returns the announced maintenance.
@@ -78,5 +80,21 @@ impl Endpoint for CancelMaintenance {
 
     fn call(&self) -> Call {
         Call::delete("/v1/maintenance")
+    }
+}
+
+/// Changes all servers to their newest format. Older releases cannot run the service afterwards.
+#[utoipa::path(post, path = "/v1/maintenance/finalize", tag = "servers",
+    responses((status = 200, description = "The versions of the service", body = Versions)),
+)]
+async fn finalize_upgrade(State(state): State<ApiState>) -> Result<Json<Versions>, ApiError> {
+    cluster::ask_leader(&state, Finalize {}).await.map(Json)
+}
+
+impl Endpoint for Finalize {
+    type Answer = Versions;
+
+    fn call(&self) -> Call {
+        Call::post("/v1/maintenance/finalize", self)
     }
 }

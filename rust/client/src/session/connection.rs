@@ -37,7 +37,7 @@ impl Session {
     /// Sends the hello over a connection that is up.
     pub(super) fn send_hello(&mut self, connection: ConnectionId) {
         let hello = ClientMessage::Hello(self.hello());
-        let Ok(frame) = self.connections.encode(connection, &hello) else {
+        let Ok(frame) = encode(&hello) else {
             self.close(connection, CloseCode::Done);
             self.refused(Refusal::NameTooLong);
             return;
@@ -150,6 +150,10 @@ impl Session {
     }
 
     pub(super) fn send_frame(&mut self, connection: ConnectionId, bytes: Bytes) {
+        // An older server gets no kind of message that it lacks.
+        let Ok(bytes) = self.connections.outgoing(connection, bytes) else {
+            return;
+        };
         self.meter.counters.frames_sent += 1;
         self.meter.counters.frame_bytes_sent += bytes.len() as u64;
         self.outputs.push_back(Output::Frame { connection, bytes });

@@ -23,9 +23,21 @@ use crate::{
 };
 
 impl Session {
-    pub(super) fn handle_frame(&mut self, connection: ConnectionId, bytes: &Bytes) {
+    pub(super) fn handle_frame(&mut self, connection: ConnectionId, bytes: Bytes) {
         match self.phase {
-            Phase::HelloSent { .. } => self.handle_first_frame(connection, bytes),
+            Phase::HelloSent { .. } => self.handle_first_frame(connection, &bytes),
+            Phase::Joining(_) | Phase::Up { .. } => {
+                match self.connections.incoming(connection, bytes) {
+                    Ok(bytes) => self.handle_later_frame(connection, &bytes),
+                    Err(_) => self.protocol_error(),
+                }
+            }
+            Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Ended => {}
+        }
+    }
+
+    fn handle_later_frame(&mut self, connection: ConnectionId, bytes: &Bytes) {
+        match self.phase {
             Phase::Joining(_) => match decode(bytes) {
                 // The outcome follows the snapshot.
                 Ok(ServerMessage::Decided { .. }) => {}
@@ -74,25 +86,25 @@ impl Session {
                 }
                 _ => self.protocol_error(),
             },
-            Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Ended => {}
+            _ => {}
         }
     }
 
     fn handle_first_frame(&mut self, connection: ConnectionId, bytes: &Bytes) {
         match self.connections.decode(connection, bytes) {
-            Ok(FirstFrame::OtherVersion(server)) => self.refused(Refusal::ProtocolVersion {
+            Ok(FirstFrame::Incompatible(server)) => self.refused(Refusal::ProtocolVersion {
                 server,
                 client: PROTOCOL_VERSION,
             }),
-            Ok(FirstFrame::SameVersion(ServerMessage::Refused(refusal))) => self.refused(refusal),
-            Ok(FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) => {
+            Ok(FirstFrame::Compatible(ServerMessage::Refused(refusal))) => self.refused(refusal),
+            Ok(FirstFrame::Compatible(ServerMessage::Welcome(welcome))) => {
                 self.connections.welcomed(connection);
                 self.welcomed(connection, welcome);
             }
-            Ok(FirstFrame::SameVersion(ServerMessage::Leader(message))) => {
+            Ok(FirstFrame::Compatible(ServerMessage::Leader(message))) => {
                 self.redirected(connection, &message);
             }
-            Ok(FirstFrame::SameVersion(_)) | Err(_) => self.protocol_error(),
+            Ok(FirstFrame::Compatible(_)) | Err(_) => self.protocol_error(),
         }
     }
 

@@ -415,7 +415,7 @@ impl Logic for Session {
                 self.received_from_server();
                 self.meter.counters.frames_received += 1;
                 self.meter.counters.frame_bytes_received += bytes.len() as u64;
-                self.handle_frame(connection, &bytes);
+                self.handle_frame(connection, bytes);
             }
             Event::Datagram { connection, bytes } if self.is_current(connection) => {
                 self.received_from_server();

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::FirstFrame,
+    control::{FirstFrame, encode},
     id::ServerId,
     link::{CloseCode, CloseReason, ConnectionId, Output, Target},
     message::{ClientMessage, Leader, ServerMessage, Welcome},
@@ -65,7 +65,7 @@ impl Session {
         let watch = ClientMessage::Watch {
             room: self.room.code(),
         };
-        if let Ok(frame) = self.connections.encode(connection, &watch) {
+        if let Ok(frame) = encode(&watch) {
             self.send_frame(connection, frame);
         }
     }
@@ -98,7 +98,7 @@ impl Session {
     /// Handles a frame from a standby connection.
     pub(super) fn handle_standby_frame(&mut self, connection: ConnectionId, bytes: &Bytes) {
         match self.connections.decode(connection, bytes) {
-            Ok(FirstFrame::SameVersion(ServerMessage::Leader(message))) => {
+            Ok(FirstFrame::Compatible(ServerMessage::Leader(message))) => {
                 let led_before = self.cluster.leader();
                 let update = self.learn_leader(connection, &message);
                 if self.is_served() {
@@ -112,18 +112,16 @@ impl Session {
                     self.follow();
                 }
             }
-            Ok(FirstFrame::SameVersion(ServerMessage::Welcome(welcome)))
+            Ok(FirstFrame::Compatible(ServerMessage::Welcome(welcome)))
                 if self.connections.welcomed(connection) =>
             {
                 self.welcomed_by_earlier_hello(connection, welcome);
             }
-            Ok(
-                FirstFrame::OtherVersion(_) | FirstFrame::SameVersion(ServerMessage::Refused(_)),
-            ) => {
+            Ok(FirstFrame::Incompatible(_) | FirstFrame::Compatible(ServerMessage::Refused(_))) => {
                 self.connection_failed(connection);
                 self.close(connection, CloseCode::Done);
             }
-            Ok(FirstFrame::SameVersion(_)) | Err(_) => {
+            Ok(FirstFrame::Compatible(_)) | Err(_) => {
                 self.connection_failed(connection);
                 self.close(connection, CloseCode::Malformed);
             }

@@ -85,7 +85,7 @@ fn a_protocol_mismatch_ends_the_session_and_reports_both_versions() {
     let mut frame = encode_first(&ServerMessage::Refused(Refusal::NameTooLong))
         .unwrap()
         .to_vec();
-    frame[4..6].copy_from_slice(&77_u16.to_le_bytes());
+    frame[4..8].copy_from_slice(&[77, 0, 76, 0]);
     script.frame(frame.into());
     let refusal = Refusal::ProtocolVersion {
         server: 77,

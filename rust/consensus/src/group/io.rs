@@ -6,6 +6,7 @@ use synced_protocol::{
     id::GroupId,
     store::{StoreWrite, WriteId},
     time::Micros,
+    versions::Format,
 };
 
 use super::log_budget::LogBudget;
@@ -35,6 +36,8 @@ pub(crate) fn queue_write(
     let id = WriteId(io.last_write.0 + 1);
     *io.last_write = id;
     let mut write = StoreWrite {
+        // Entries are opaque here, so the server sets their format.
+        format: Format::BASELINE,
         id,
         group,
         durability: io.config.durability,

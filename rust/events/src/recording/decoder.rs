@@ -5,13 +5,14 @@ use std::mem;
 use bytes::{Buf, Bytes, BytesMut};
 use synced_protocol::{
     bytes_io::Reader,
-    control::{PROTOCOL_VERSION, decode},
+    control::decode_with,
     error::DecodeError,
     limits::MAX_WORLD_MEMORY_BYTES,
     live::Datagram,
     message::ServerMessage,
     time::Micros,
     update::{Update, ViewChange},
+    versions::{Features, Format},
 };
 use synced_world::SnapshotReader;
 
@@ -36,6 +37,8 @@ pub struct Decoder {
     /// The position of `unread` in the recording.
     offset: u64,
     partial: Partial,
+    /// Those of the format that the preface names.
+    features: Features,
 }
 
 /// An entry whose last record has not been read.
@@ -50,9 +53,10 @@ enum Partial {
 
 impl Decoder {
     /// Creates a decoder for the bytes behind `offset`, where an entry has ended.
-    pub(super) fn behind(offset: u64) -> Self {
+    pub(super) fn behind(&self, offset: u64) -> Self {
         Self {
             offset,
+            features: self.features,
             ..Self::default()
         }
     }
@@ -81,7 +85,7 @@ impl Decoder {
             let Some(body) = record::body(&self.unread).map_err(damaged)? else {
                 return Ok(None);
             };
-            let entry = self.partial.add(body).map_err(damaged)?;
+            let entry = self.partial.add(body, self.features).map_err(damaged)?;
             self.advance(HEAD_BYTES + body.len());
             if entry.is_some() {
                 return Ok(entry);
@@ -94,13 +98,14 @@ impl Decoder {
         if self.unread.iter().zip(MAGIC).any(|(is, due)| is != due) {
             return Err(RecordingError::NotARecording);
         }
-        let Some(&[low, high, ..]) = self.unread.get(MAGIC.len()..) else {
+        let Some(&[zero, number, ..]) = self.unread.get(MAGIC.len()..) else {
             return Ok(false);
         };
-        match u16::from_le_bytes([low, high]) {
-            PROTOCOL_VERSION => self.advance(MAGIC.len() + 2),
-            other => return Err(RecordingError::OtherVersion(other)),
+        self.features = Format::try_from(number)?.features();
+        if zero != 0 {
+            return Err(RecordingError::NotARecording);
         }
+        self.advance(MAGIC.len() + 2);
         Ok(true)
     }
 
@@ -112,7 +117,7 @@ impl Decoder {
 
 impl Partial {
     /// Adds the body of a record. Returns the entry that it completes.
-    fn add(&mut self, body: &[u8]) -> Result<Option<Entry>, Damage> {
+    fn add(&mut self, body: &[u8], features: Features) -> Result<Option<Entry>, Damage> {
         let mut reader = Reader::new(body);
         let (kind, time) = (reader.u8()?, Micros(reader.u64()?));
         if time > TIME_MAX {
@@ -121,12 +126,12 @@ impl Partial {
         let content = match kind {
             KIND_FRAME => {
                 let digest = reader.u64()?;
-                let content = self.add_frame(decode(reader.rest())?, digest)?;
+                let content = self.add_frame(decode_with(features, reader.rest())?, digest)?;
                 return Ok(content.map(|content| Entry { time, content }));
             }
             _ if !matches!(self, Self::None) => return Err(Damage::OutOfOrder),
-            KIND_START => Content::Start(decode(reader.rest())?),
-            KIND_VALUE => Content::Value(decode::<ValueRecord>(reader.rest())?.0),
+            KIND_START => Content::Start(decode_with(features, reader.rest())?),
+            KIND_VALUE => Content::Value(decode_with::<ValueRecord>(features, reader.rest())?.0),
             KIND_HANDS => match Datagram::decode(reader.rest())? {
                 Datagram::Down { .. } => Content::Hands(Bytes::copy_from_slice(reader.rest())),
                 _ => return Err(DecodeError::BadMessage.into()),

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use synced_protocol::{control::PROTOCOL_VERSION, error::DecodeError, mutation::Rejection};
+use synced_protocol::{error::DecodeError, mutation::Rejection, versions::UnknownFormat};
 use synced_world::SnapshotError;
 
 /// Why a recording, or the rest of it, cannot be read.
@@ -11,12 +11,9 @@ pub enum RecordingError {
     /// The file is something else.
     #[error("it is not a recording. Use a file that `synced rooms record` has written")]
     NotARecording,
-    /// The file has this protocol version.
-    #[error(
-        "it was recorded with protocol version {0}, and this is version {PROTOCOL_VERSION}. Use \
-         the release of SyncedNode that recorded it"
-    )]
-    OtherVersion(u16),
+    /// Another release has written the file.
+    #[error(transparent)]
+    OtherVersion(#[from] UnknownFormat),
     /// The file ends before the first snapshot is complete.
     #[error("it is cut off before the room's first state is complete")]
     Empty,

@@ -4,8 +4,8 @@
 //! into entries. A [`Recording`] checks a whole file, and finds the [`RoomState`] at any time in
 //! it.
 //!
-//! A file starts with `SYNREC` and the protocol version as a `u16`. Records follow. Numbers are
-//! little-endian.
+//! A file starts with `SYNREC`, a zero byte and the number of its
+//! [`Format`](synced_protocol::versions::Format). Records follow. Numbers are little-endian.
 //!
 //! | bytes | field |
 //! |---|---|

@@ -219,7 +219,7 @@ fn any_flipped_bit_is_reported_as_damage_and_the_entries_before_it_still_play() 
         let mut bytes = room.bytes.clone();
         bytes[at] ^= 1 << bit;
         match (open(&bytes), room.marks.iter().rfind(|mark| mark.0 <= at)) {
-            (Err(RecordingError::NotARecording), None) => assert!(at < 6),
+            (Err(RecordingError::NotARecording), None) => assert!(at < 7),
             (Err(RecordingError::OtherVersion(_)), None) => assert!(at < 8),
             (Err(RecordingError::Damaged { .. }), None) => {}
             (Ok(mut recording), Some(&(end, _, digest))) => {

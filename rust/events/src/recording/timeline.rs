@@ -271,7 +271,7 @@ impl<R: Read + Seek> Entries<R> {
 
     fn move_to(&mut self, offset: u64) -> Result<(), RecordingError> {
         self.source.seek(SeekFrom::Start(offset))?;
-        self.decoder = Decoder::behind(offset);
+        self.decoder = self.decoder.behind(offset);
         Ok(())
     }
 }

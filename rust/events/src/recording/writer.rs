@@ -2,12 +2,13 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{PROTOCOL_VERSION, encode, encode_update},
+    control::{encode, encode_update},
     error::DecodeError,
     hlc::HlcTimestamp,
     limits::MAX_FRAME_BYTES,
     message::ServerMessage,
     time::Micros,
+    versions::Format,
 };
 use synced_world::SnapshotWriter;
 
@@ -40,7 +41,7 @@ impl Writer {
         match entry.content {
             Content::Start(description) => {
                 self.bytes.extend_from_slice(MAGIC);
-                self.bytes.extend(PROTOCOL_VERSION.to_le_bytes());
+                self.bytes.extend([0, Format::NEWEST.number()]);
                 self.put(KIND_START, &[&encode(&description)?]);
             }
             Content::Snapshot(world) => {

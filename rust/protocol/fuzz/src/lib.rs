@@ -26,7 +26,7 @@ pub fn frame<M: Message + Debug>(bytes: &[u8]) {
     if let Ok(message) = control::decode::<M>(bytes) {
         reencode_message(&message, bytes.len());
     }
-    if let Ok(FirstFrame::SameVersion(message)) = control::decode_first::<M>(bytes) {
+    if let Ok(FirstFrame::Compatible(message)) = control::decode_first::<M>(bytes) {
         reencode_message(&message, bytes.len());
     }
 }

@@ -26,7 +26,7 @@ use synced_protocol::{
 
 const NODE: NodeId = NodeId(1);
 const SENT_AT: Micros = Micros::from_secs(1_000_000);
-const PREFACE_BYTES: usize = 6;
+const PREFACE_BYTES: usize = 16;
 
 /// Returns a message of 12 bytes plus one byte per id.
 fn small_numbers(ids: usize) -> ServerMessage {
@@ -92,7 +92,7 @@ fn the_preface_counts_towards_the_limit_of_the_first_frame() {
     assert_eq!(frame.len(), MAX_FRAME_BYTES);
     assert_eq!(
         control::decode_first(&frame),
-        Ok(FirstFrame::SameVersion(message))
+        Ok(FirstFrame::Compatible(message))
     );
 
     let message = small_numbers(MAX_FRAME_BYTES - 11 - PREFACE_BYTES);

@@ -5,3 +5,4 @@
 mod any_bytes;
 mod limits;
 mod memory;
+mod versions;

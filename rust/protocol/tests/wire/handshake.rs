@@ -1,7 +1,7 @@
 //! Golden bytes of the handshake.
 
 use synced_protocol::{
-    control::{self, FirstFrame},
+    control::{self, FirstFrame, Negotiation},
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
@@ -13,11 +13,12 @@ use synced_protocol::{
     short_text::Reason,
     sketch::Epsilon,
     time::Micros,
+    versions::Offer,
 };
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  15 00 # SYND, version 21\n";
+const PREFACE: &str = "53 59 4e 44  1600 1600 0000000000000000 # SYND, 22 to 22, features\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name
@@ -57,21 +58,26 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
 fn the_first_frame_is_a_preface_and_a_message() {
     let frame = hex(&[PREFACE, HELLO].concat());
     assert_eq!(
-        dump(&control::encode_first(&hello(None)).unwrap()),
+        dump(
+            &Negotiation::new(Offer::BASELINE)
+                .with_preface(control::encode(&hello(None)).unwrap())
+                .unwrap()
+        ),
         dump(&frame)
     );
     assert_eq!(
         control::decode_first(&frame),
-        Ok(FirstFrame::SameVersion(hello(None)))
+        Ok(FirstFrame::Compatible(hello(None)))
     );
 }
 
 #[test]
 fn decoding_stops_after_the_preface_if_the_version_differs() {
-    let frame = hex("53 59 4e 44  02 01  ff ff ff ff ff");
-    let other = Ok(FirstFrame::<ClientMessage>::OtherVersion(0x0102));
+    let frame = hex("53 59 4e 44  0201 0101 ffffffffffffffff  ff ff");
+    let other = Ok(FirstFrame::<ClientMessage>::Incompatible(0x0102));
     assert_eq!(control::decode_first(&frame), other);
-    assert_eq!(control::decode_first(&frame[..6]), other);
+    let before_the_baseline = control::decode_first::<ClientMessage>(&hex("53 59 4e 44  1500"));
+    assert_eq!(before_the_baseline, Ok(FirstFrame::Incompatible(21)));
 }
 
 #[test]

@@ -19,13 +19,14 @@ use synced_protocol::{
     sketch::{Correction, Epsilon, SketchCells, SketchKey, SketchRequest},
     time::Micros,
     value::Value,
+    versions::{Format, UnknownFormat},
 };
 
 use crate::golden::{dump, hex};
 
 pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
     let golden = hex(golden);
-    let encoded = replica::encode(message).unwrap();
+    let encoded = replica::encode(Format::BASELINE, message).unwrap();
     assert_eq!(dump(&encoded), dump(&golden), "{message:?}");
     assert_eq!(replica::decode::<M>(&golden).as_ref(), Ok(message));
     for cut in 0..golden.len() {
@@ -37,10 +38,10 @@ pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden
     let longer = [&golden, [0].as_slice()].concat();
     let trailing = ReplicaError::Broken(DecodeError::Trailing);
     assert_eq!(replica::decode::<M>(&longer), Err(trailing));
-    let later = [&[9], &golden[1..]].concat();
+    let later = [&[u8::MAX], &golden[1..]].concat();
     assert_eq!(
         replica::decode::<M>(&later),
-        Err(ReplicaError::OtherVersion(9))
+        Err(ReplicaError::OtherVersion(UnknownFormat(u8::MAX)))
     );
 }
 

@@ -235,7 +235,7 @@ fn the_longest_list_fits_in_a_frame() {
     let frame = control::encode_first(&list).unwrap();
     assert_eq!(
         control::decode_first(&frame),
-        Ok(control::FirstFrame::SameVersion(list))
+        Ok(control::FirstFrame::Compatible(list))
     );
 }
 

@@ -1,12 +1,11 @@
-//! The protocol version must change whenever the wire format does, so that incompatible builds
-//! refuse each other during the handshake instead of failing later.
+//! Golden bytes never change, because installed games and stored data have them.
 
 use std::{fs, path::Path};
 
-use synced_protocol::{control::PROTOCOL_VERSION, id::mix};
+use synced_protocol::id::mix;
 
-/// The protocol version, and the digest of all golden bytes in these tests at that version.
-const RECORDED: (u16, u64) = (21, 13_173_046_434_286_910_810);
+/// The digest of all golden bytes in these tests.
+const RECORDED: u64 = 17_333_930_681_685_219_319;
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.
@@ -26,7 +25,7 @@ fn golden_bytes(source: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_wire_format_change_requires_a_new_version() {
+fn golden_bytes_are_only_added() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/wire");
     let files = fs::read_dir(folder)
         .unwrap()
@@ -40,9 +39,8 @@ fn a_wire_format_change_requires_a_new_version() {
         .fold(0, |digest, byte| mix(digest ^ u64::from(byte)));
     assert!(golden.len() > 100, "too few golden byte strings were found");
     assert_eq!(
-        (PROTOCOL_VERSION, digest),
-        RECORDED,
-        "the golden bytes have changed. If the wire format changed, increment PROTOCOL_VERSION. \
-         If tests were only added, keep the version. Then update RECORDED"
+        digest, RECORDED,
+        "the golden bytes have changed. Restore them, and add a feature as CONTRIBUTING.md \
+         describes. If tests were only added, update RECORDED"
     );
 }

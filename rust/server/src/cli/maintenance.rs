@@ -37,6 +37,10 @@ pub(crate) enum MaintenanceCommand {
     /// Withdraw the announcement
     #[command(after_help = exit::HELP)]
     Cancel,
+    /// Change to the newest format of stored data, once all servers run the new release. The
+    /// previous release cannot run the service afterwards
+    #[command(after_help = exit::HELP)]
+    Finalize,
     /// Set the time of a stopped service to this machine's clock. Bans and rooms keep the time that
     /// they have left
     #[command(after_help = exit::HELP)]

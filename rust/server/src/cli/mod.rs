@@ -71,7 +71,7 @@ pub(crate) enum Command {
     /// Kick or unban players, review their reports, or export or delete their data.
     #[command(after_help = exit::HELP)]
     Players(Players),
-    /// Show, announce or cancel maintenance, or set the service's time.
+    /// Show, announce or cancel maintenance, finalize an upgrade, or set the service's time.
     #[command(after_help = exit::HELP)]
     Maintenance(Maintenance),
     /// Create, compile, test or sign a mod: game rules that the server enforces.

@@ -1,8 +1,8 @@
-//! `synced maintenance`: announces maintenance to the players, and sets the service's time.
+//! `synced maintenance`: announces maintenance, finalizes upgrades and sets the service's time.
 
 use std::time::UNIX_EPOCH;
 
-use synced_server_core::requests::{Announcement, CancelMaintenance, GetMaintenance};
+use synced_server_core::requests::{Announcement, CancelMaintenance, Finalize, GetMaintenance};
 
 use super::{set_time, target::Target};
 use crate::{
@@ -22,6 +22,10 @@ pub(crate) fn run(options: Maintenance) -> Result<(), Failure> {
     let status = match options.command {
         Some(MaintenanceCommand::SetTime { world_dir, flags }) => {
             return set_time::run(world_dir.as_deref(), &options.target_dir, &flags);
+        }
+        Some(MaintenanceCommand::Finalize) => {
+            let format = target()?.client().ask(&Finalize {})?.format;
+            return output::print(&format!("the service uses format {format}\n"));
         }
         None => target()?.client().ask(&GetMaintenance {}),
         Some(MaintenanceCommand::Cancel) => target()?.client().ask(&CancelMaintenance {}),

@@ -28,3 +28,4 @@ mod stored_data;
 mod table;
 mod target;
 pub(crate) mod token;
+mod versions;

@@ -18,6 +18,7 @@ use super::{
     status_warnings,
     table::Table,
     target::Target,
+    versions,
 };
 use crate::{
     cli::Status,
@@ -126,8 +127,11 @@ fn standalone(status: &ServerStatus) -> String {
     let rooms = rooms_line([status].into_iter()) + &room_health::lines(&[status]);
     format!(
         "standalone server, version {}; players: {served}; default room: synced nodes: {nodes}; \
-         {log_index} committed\n{rooms}{time}{away}{bans}",
-        status.version
+         {log_index} committed\nprotocols: {}; format: {}\n{rooms}{}{time}{away}{bans}",
+        status.version,
+        versions::protocols(status.versions),
+        versions::formats(status.versions),
+        versions::advice(&[status])
     )
 }
 
@@ -333,6 +337,8 @@ fn table(status: &ClusterStatus) -> String {
         "connections",
         "durability",
         "version",
+        "protocols",
+        "format",
     ]);
     let replies = &status.servers;
     let leader = status.leader.and_then(|leader| status.stats_of(leader));
@@ -343,13 +349,14 @@ fn table(status: &ClusterStatus) -> String {
         ));
     }
     let health = room_health::lines(&answers(replies));
+    let upgrade = versions::advice(&answers(replies));
     let remarks: String = replies.iter().filter_map(remark).collect();
     let answers = replies.iter().filter_map(|reply| reply.answer.as_ref());
     let rooms = rooms_line(answers.clone());
     let bans = players::ban_table(answers);
     let away = leader.map(repair::remark).unwrap_or_default();
     format!(
-        "cluster {}: {}\n{rooms}{health}\n{table}{remarks}{away}{bans}",
+        "cluster {}: {}\n{rooms}{health}\n{table}{upgrade}{remarks}{away}{bans}",
         status.cluster,
         status_line::line(&last_statuses(replies))
     )
@@ -390,6 +397,8 @@ fn row(reply: &ServerReply, leader: Option<&ClusterStats>) -> Vec<String> {
         answer.connections.to_string(),
         answer.durability.clone(),
         answer.version.clone(),
+        versions::protocols(answer.versions),
+        versions::formats(answer.versions),
     ]
 }
 

@@ -97,6 +97,10 @@ impl Deployment for ClusterMember {
             region: cluster.region,
             ..CoreClusterConfig::new(cluster.id.as_str(), raft_config(cluster, &opened.identity))
         };
+        let config = ServerConfig {
+            format: opened.identity.format,
+            ..config
+        };
         let server = Server::clustered(config, core, opened.groups, self.secret, clock::now());
         Ok(OpenedServer {
             server: server.map_err(Failure::storage)?,
@@ -174,6 +178,8 @@ fn raft_config(cluster: &ClusterConfig, identity: &synced_storage::StoreIdentity
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::versions::Format;
+
     use synced_protocol::id::{ReplicaId, ServerId};
 
     use super::*;
@@ -189,6 +195,7 @@ mod tests {
             server: ServerId(1),
             incarnation: 0,
             durability: cluster.durability,
+            format: Format::NEWEST,
         };
         let code = RaftConfig::new(ReplicaId::new(ServerId(1), 0));
         let max_offset = CoreClusterConfig::new("x", code.clone()).max_offset;

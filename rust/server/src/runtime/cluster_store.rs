@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{GroupId, ReplicaId},
     store::{Members, StoredGroup},
     time::Micros,
+    versions::Format,
 };
 use synced_storage::{LastStop, OpenedStore, StorageError, Store, StoreIdentity};
 
@@ -89,7 +90,10 @@ fn bootstrap(config: &ClusterConfig, unix_now: Micros) -> Result<bool, Failure> 
              its disk before that time can lose confirmed changes; set an earlier time",
         ));
     }
-    let (identity, _) = new_replica(config, 0);
+    let identity = StoreIdentity {
+        format: Format::NEWEST,
+        ..new_replica(config, 0).0
+    };
     let group = StoredGroup::new(GroupId(0), initial_members(&config.servers, 0));
     Store::create(&config.store_dir, &identity, &[group]).map_err(Failure::storage)?;
     tracing::info!("this server starts as an initial server of a new cluster");
@@ -144,6 +148,8 @@ fn new_replica(config: &ClusterConfig, incarnation: u32) -> (StoreIdentity, Stor
         server: config.me.peer.server,
         incarnation,
         durability: config.durability,
+        // The other servers tell the format. A new disk must not finalize an upgrade.
+        format: Format::BASELINE,
     };
     let members = Members {
         addresses: others.chain([config.me.clone()]).collect(),

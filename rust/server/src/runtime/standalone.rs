@@ -133,6 +133,10 @@ impl Deployment for Standalone {
             durability: opened.identity.durability,
             ..RaftConfig::new(opened.identity.replica())
         };
+        let config = ServerConfig {
+            format: opened.identity.format,
+            ..config
+        };
         let server = Server::stored(config, raft, opened.groups, resume_key, clock::now());
         let server = server.map_err(Failure::storage)?;
         let nodes = server.world().nodes().len();

@@ -5,6 +5,7 @@ use std::{fmt, fs, io, path::Path};
 use synced_protocol::{
     id::{GroupId, ServerId},
     store::{Durability, StoredGroup},
+    versions::Format,
 };
 use synced_server_core::recovery::NewReplicas;
 use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdentity};
@@ -33,6 +34,7 @@ impl SavedWorld {
             Err(StorageError::NotCreated { .. }) => create(
                 folder,
                 game,
+                Format::NEWEST,
                 &[StoredGroup::new(
                     GroupId(0),
                     NewReplicas::standalone().members,
@@ -61,12 +63,18 @@ impl SavedWorld {
 ///
 /// # Errors
 /// Fails if the folder already has a world, or cannot be written.
-pub(crate) fn create(folder: &Path, game: &str, groups: &[StoredGroup]) -> StorageResult<()> {
+pub(crate) fn create(
+    folder: &Path,
+    game: &str,
+    format: Format,
+    groups: &[StoredGroup],
+) -> StorageResult<()> {
     let identity = StoreIdentity {
         cluster: game.to_owned(),
         server: ServerId(1),
         incarnation: 0,
         durability: Durability::Disk,
+        format,
     };
     Store::create(folder, &identity, groups)
 }

@@ -240,6 +240,7 @@ fn real_requests_and_responses_match_the_openapi_description() {
     };
     let none = || Value::Null;
     let room = json!({"code": "BBBBBB", "persistent": true, "properties": {"level": 3}});
+    call("POST /v1/maintenance/finalize", none(), 200);
     call("POST /v1/rooms", room.clone(), 201);
     call("POST /v1/rooms", room, 409);
     assert_eq!(call("GET /v1/rooms", none(), 200)["rooms"][0]["leader"], 1);

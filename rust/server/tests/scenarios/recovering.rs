@@ -16,6 +16,7 @@ use synced_protocol::{
     replica,
     store::{Durability, EntryKind, HardState, LogSnapshot, Members, RaftEntry, StoredGroup},
     value::Value,
+    versions::Format,
 };
 use synced_server_core::read_snapshot;
 use synced_storage::{Store, StoreIdentity};
@@ -93,7 +94,7 @@ fn log(terms: &[u64], committed: u64) -> StoredGroup {
         index: LogIndex(index),
         term: Term(*term),
         kind: EntryKind::Normal,
-        data: replica::encode(&change(index, *term)).unwrap(),
+        data: replica::encode(Format::NEWEST, &change(index, *term)).unwrap(),
     };
     StoredGroup {
         group: GroupId(0),
@@ -116,6 +117,7 @@ fn holds(folder: &Path, server: u16, incarnation: u32, group: &StoredGroup) {
         server: ServerId(server),
         incarnation,
         durability: Durability::Memory,
+        format: Format::NEWEST,
     };
     Store::create(&data, &identity, std::slice::from_ref(group)).unwrap();
 }

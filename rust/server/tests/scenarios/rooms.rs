@@ -49,7 +49,7 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     let _player = join(server.invitation(), in_room(by_code(&code, "pw"))).unwrap();
     let status = done(&folder, "status --players");
     assert!(
-        status.contains("rooms: 1,") && status.ends_with(&code),
+        status.contains("rooms: 1,") && status.lines().last().unwrap().contains(&code),
         "{status}"
     );
     assert_eq!(

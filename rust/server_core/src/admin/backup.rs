@@ -7,6 +7,7 @@ use synced_protocol::{
     limits::MAX_FRAME_BYTES,
     replica,
     room::RoomCode,
+    versions::Format,
 };
 use synced_world::World;
 
@@ -67,7 +68,9 @@ impl Backups {
             "the leader has changed, or another backup was started: start the backup again",
         )?;
         let parts = backup.parts.by_ref().take(PARTS_PER_RESPONSE);
-        let parts = parts.map(|part| replica::encode(&part).map(|part| hexadecimal::encode(&part)));
+        let parts = parts.map(|part| {
+            replica::encode(io.cluster.format(), &part).map(|part| hexadecimal::encode(&part))
+        });
         let parts = parts
             .collect::<Result<Vec<_>, _>>()
             .map_err(|error| error.to_string())?;
@@ -109,6 +112,16 @@ pub(super) fn restore(
     let part = hexadecimal::decode(&request.part)
         .filter(|part| part.len() + ENTRY_OVERHEAD_BYTES <= MAX_FRAME_BYTES);
     let part = part.ok_or("the file is not a valid backup")?;
+    // The part enters the log as it is, where a server of the previous release may have to read it.
+    let format = Format::of_all([&part]).map_err(|error| error.to_string())?;
+    if format > io.cluster.format() {
+        return Err(format!(
+            "the backup has {format}, but the service still uses {}: run `synced maintenance \
+             finalize` first",
+            io.cluster.format()
+        )
+        .into());
+    }
     let appended = match room.restore_progress(io.now) {
         RestoreProgress::Done { parts } if is_last && number > 0 && number + 1 == parts => {
             return Ok(Empty {});

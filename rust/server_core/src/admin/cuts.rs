@@ -10,7 +10,7 @@ use bytes::Bytes;
 use synced_consensus::{GroupPresence, GroupStatus};
 use synced_protocol::{
     error::DecodeError, hexadecimal, hlc::HlcTimestamp, id::GroupId, message::LogEntry, replica,
-    store::StoredGroup, time::Micros,
+    store::StoredGroup, time::Micros, versions::Format,
 };
 use synced_world::World;
 
@@ -211,7 +211,7 @@ impl Cuts {
             cut.download = cut.state(request, rooms, io).map(|state| Download {
                 group,
                 sent: 0,
-                parts: state.into_parts(),
+                parts: state.into_parts(io.cluster.format()),
             });
         }
         let download = cut
@@ -280,12 +280,16 @@ impl State {
         })
     }
 
-    fn into_parts(self) -> Parts {
+    fn into_parts(self, format: Format) -> Parts {
         match self {
-            Self::Directory(state) => Box::new(state.parts().map(|part| replica::encode(&part))),
-            Self::Room(world, stamp) => {
-                Box::new(ReplicaParts::new(*world, stamp).map(|part| replica::encode(&part)))
-            }
+            Self::Directory(state) => Box::new(
+                state
+                    .parts()
+                    .map(move |part| replica::encode(format, &part)),
+            ),
+            Self::Room(world, stamp) => Box::new(
+                ReplicaParts::new(*world, stamp).map(move |part| replica::encode(format, &part)),
+            ),
             Self::Stored(parts) => Box::new(parts.into_iter().map(Ok)),
         }
     }

@@ -13,6 +13,7 @@ mod servers;
 pub(crate) mod status;
 mod stored_data;
 mod survey;
+mod upgrade;
 
 use bytes::Bytes;
 use synced_consensus::ChangeError;
@@ -113,6 +114,9 @@ impl Admin {
             }),
             Request::CancelMaintenance(it) => answer(it, |_| {
                 lead_directory(io).and_then(|()| maintenance::cancel(io))
+            }),
+            Request::Finalize(it) => answer(it, |_| {
+                lead_directory(io).and_then(|()| upgrade::finalize(io))
             }),
             Request::Drain(it) => answer(it, |_| drain(held, io)),
             Request::Players(it) => answer(it, |it| list_players(it.room, held, io)),

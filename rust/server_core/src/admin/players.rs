@@ -46,6 +46,7 @@ pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<requests::Player> {
             address: address.to_string(),
             roles: roles.map(str::to_owned).collect(),
             room: code.clone(),
+            protocol: io.gateway.dialect(id)?.version,
             connection: Some(PlayerConnection {
                 server: None,
                 round_trip_us: path.map(|path| path.round_trip.0),

@@ -87,7 +87,8 @@ pub(super) fn recover(
             return Err(CHANGED.into());
         }
         log.index = world.log_index();
-        let parts = encode_snapshot(world, stamp).map_err(|error| error.to_string())?;
+        let parts = encode_snapshot(io.cluster.format(), world, stamp)
+            .map_err(|error| error.to_string())?;
         rooms.recreate(log.into_group(group, parts), io);
     }
     Err(RequestError::temporary(UNREPORTED))

@@ -2,7 +2,7 @@
 
 use synced_protocol::store::Durability;
 
-use super::survey::survey;
+use super::{survey::survey, upgrade};
 use crate::{
     cluster::{Cluster, stats::ClusterStats},
     directory::Directory,
@@ -59,6 +59,7 @@ pub(super) fn status(
         survey,
         connections: (io.port.connection_count() + lobby.connection_count()) as u64,
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        versions: upgrade::versions(io),
         durability: durability.to_owned(),
         game_servers: game_servers.to_vec(),
         bans: bans.collect(),

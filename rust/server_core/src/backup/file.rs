@@ -1,11 +1,11 @@
 //! The file with the backup of a service.
 //!
 //! ```text
-//! file  = MAGIC [version u8] block(service as JSON) group* [SHA-256 of all earlier bytes]
+//! file  = MAGIC [format u8] block(service as JSON) group* [SHA-256 of all earlier bytes]
 //! group = [id u32] [term u64] [index u64] [parts u32] block(part)*
 //! block = [length u32] bytes
 //! ```
-//! Numbers are little-endian. The version is that of the snapshots.
+//! Numbers are little-endian. The format is the newest among the snapshots.
 
 use bytes::{Buf, BufMut, Bytes};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
@@ -13,8 +13,8 @@ use synced_consensus::RecreatedLog;
 use synced_protocol::{
     hexadecimal,
     id::{GroupId, LogIndex, Term},
-    replica::REPLICA_VERSION,
     store::{Members, StoredGroup},
+    versions::{Format, UnknownFormat},
 };
 
 use crate::{requests::Service, secret::Secret};
@@ -40,8 +40,8 @@ pub enum InvalidBackup {
     #[error("the backup is damaged or incomplete; use another copy")]
     Damaged,
     /// The snapshots have another format.
-    #[error("the backup has format {0}; use the version of synced that wrote it")]
-    OtherVersion(u8),
+    #[error(transparent)]
+    OtherVersion(#[from] UnknownFormat),
 }
 
 /// Returns a name for a service's secret that does not reveal it, as 16 hexadecimal digits.
@@ -54,7 +54,9 @@ impl ServiceBackup {
     /// Returns the content of the file.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut file = [MAGIC, &[REPLICA_VERSION]].concat();
+        let parts = self.groups.iter().flat_map(StoredGroup::messages);
+        let format = Format::of_all(parts).map_or_else(|unknown| unknown.0, Format::number);
+        let mut file = [MAGIC, &[format]].concat();
         // Texts and numbers always serialize.
         put_block(
             &mut file,
@@ -90,10 +92,8 @@ impl ServiceBackup {
             return Err(InvalidBackup::Damaged);
         }
         file.advance(MAGIC.len());
-        match file.get_u8() {
-            REPLICA_VERSION => Self::take(&mut file).ok_or(InvalidBackup::Damaged),
-            version => Err(InvalidBackup::OtherVersion(version)),
-        }
+        Format::try_from(file.get_u8())?;
+        Self::take(&mut file).ok_or(InvalidBackup::Damaged)
     }
 
     fn take(file: &mut Bytes) -> Option<Self> {
@@ -155,7 +155,7 @@ mod tests {
             groups: vec![saved_group(
                 GroupId(2),
                 (Term(3), LogIndex(4)),
-                vec!["a".into(), "bc".into()],
+                vec!["\x08a".into(), "\x08bc".into()],
             )],
         };
         let file = backup.encode();

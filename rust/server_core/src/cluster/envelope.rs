@@ -1,12 +1,12 @@
-//! The header of every message between servers: `[version u8][kind u8][hlc u64 LE]`.
+//! The header of every message between servers: `[version u8][kind u8][hlc u64 LE][format u8]`.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use synced_protocol::{error::DecodeError, hlc::HlcTimestamp};
+use synced_protocol::{error::DecodeError, hlc::HlcTimestamp, versions::Format};
 
 /// The version of the header.
 pub const PEER_ENVELOPE_VERSION: u8 = 1;
 /// The length of the header.
-pub(crate) const ENVELOPE_BYTES: usize = 10;
+pub(crate) const ENVELOPE_BYTES: usize = 11;
 
 /// The size of a buffer for small messages. One message to a slow server keeps all of it allocated.
 const SHARED_BYTES: usize = 2 * 1024;
@@ -47,6 +47,8 @@ pub(crate) enum EnvelopeKind {
 pub(crate) struct Envelope {
     pub(crate) kind: EnvelopeKind,
     pub(crate) hlc: HlcTimestamp,
+    /// The number of the sender's format, which this server may not know.
+    pub(crate) format: u8,
     pub(crate) body: Bytes,
 }
 
@@ -55,6 +57,7 @@ pub(crate) fn encode(
     buffer: &mut BytesMut,
     kind: EnvelopeKind,
     hlc: HlcTimestamp,
+    format: Format,
     body: &[u8],
 ) -> Bytes {
     let length = ENVELOPE_BYTES + body.len();
@@ -62,6 +65,7 @@ pub(crate) fn encode(
         buffer.put_u8(PEER_ENVELOPE_VERSION);
         buffer.put_u8(kind as u8);
         buffer.put_u64_le(hlc.0);
+        buffer.put_u8(format.number());
         buffer.put_slice(body);
     };
     if length > SHARED_BYTES / 4 {
@@ -78,7 +82,7 @@ pub(crate) fn encode(
 
 /// Decodes the header; the body is not copied.
 pub(crate) fn decode(bytes: &Bytes) -> Result<Envelope, DecodeError> {
-    let (&[version, kind, h0, h1, h2, h3, h4, h5, h6, h7], _) = bytes
+    let (&[version, kind, h0, h1, h2, h3, h4, h5, h6, h7, format], _) = bytes
         .split_first_chunk::<ENVELOPE_BYTES>()
         .ok_or(DecodeError::Truncated)?;
     if version != PEER_ENVELOPE_VERSION {
@@ -90,6 +94,7 @@ pub(crate) fn decode(bytes: &Bytes) -> Result<Envelope, DecodeError> {
     Ok(Envelope {
         kind: EnvelopeKind::from_tag(kind)?,
         hlc: HlcTimestamp(u64::from_le_bytes([h0, h1, h2, h3, h4, h5, h6, h7])),
+        format,
         body: bytes.slice(ENVELOPE_BYTES..),
     })
 }
@@ -123,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_header_is_version_kind_and_timestamp() {
+    fn the_header_is_version_kind_timestamp_and_format() {
         for kind in [
             EnvelopeKind::Consensus,
             EnvelopeKind::LiveValues,
@@ -134,11 +139,19 @@ mod tests {
             EnvelopeKind::Load,
         ] {
             let hlc = HlcTimestamp(0x0807_0605_0403_0201);
-            let bytes = encode(&mut BytesMut::new(), kind, hlc, b"word");
-            let head = [1, kind as u8, 1, 2, 3, 4, 5, 6, 7, 8];
+            let bytes = encode(&mut BytesMut::new(), kind, hlc, Format::BASELINE, b"word");
+            let head = [1, kind as u8, 1, 2, 3, 4, 5, 6, 7, 8, 8];
             assert_eq!(bytes, [&head, b"word".as_slice()].concat());
             let body = Bytes::from_static(b"word");
-            assert_eq!(decode(&bytes), Ok(Envelope { kind, hlc, body }));
+            assert_eq!(
+                decode(&bytes),
+                Ok(Envelope {
+                    kind,
+                    hlc,
+                    format: 8,
+                    body
+                })
+            );
         }
     }
 
@@ -148,6 +161,7 @@ mod tests {
             &mut BytesMut::new(),
             EnvelopeKind::TimeSync,
             HlcTimestamp::ZERO,
+            Format::BASELINE,
             b"",
         );
         for length in 0..ENVELOPE_BYTES {

@@ -5,7 +5,7 @@ use synced_protocol::{bytes_io::Reader, error::DecodeError, live::Loss};
 use super::config::RegionName;
 
 /// The state of a server:
-/// `[is drained u8][accepts players u8][has failed u8][region 16][games u64 LE]`.
+/// `[is drained u8][accepts players u8][has failed u8][region 16][games u64 LE][newest format u8]`.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ServerLoad {
     pub(super) is_drained: bool,
@@ -14,6 +14,8 @@ pub(crate) struct ServerLoad {
     pub(super) region: RegionName,
     /// The digest of the games and versions that the server carries.
     pub(super) games: u64,
+    /// The number of the newest format that the server reads.
+    pub(super) newest_format: u8,
 }
 
 impl ServerLoad {
@@ -26,6 +28,7 @@ impl ServerLoad {
             ],
             &self.region[..],
             &self.games.to_le_bytes(),
+            &[self.newest_format],
         ]
         .concat()
     }
@@ -38,6 +41,7 @@ impl ServerLoad {
             has_failed: reader.u8()? != 0,
             region: reader.array()?,
             games: u64::from_le_bytes(reader.array()?),
+            newest_format: reader.u8()?,
         };
         reader.finish().map(|()| load)
     }
@@ -76,6 +80,7 @@ mod tests {
             is_drained: true,
             accepts_players: false,
             games: 7,
+            newest_format: 9,
             has_failed: true,
             region: *b"eu-west\0\0\0\0\0\0\0\0\0",
         };

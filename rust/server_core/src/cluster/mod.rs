@@ -1,6 +1,7 @@
 //! The cluster as one server sees it: Raft, the other servers, and the shared clock.
 //!
-//! Every message between servers starts with `[version u8][kind u8][hlc u64 LE]`. The kinds are:
+//! Every message between servers starts with `[version u8][kind u8][hlc u64 LE][format u8]`. The
+//! kinds are:
 //!
 //! | kind | content |
 //! |---|---|
@@ -24,6 +25,7 @@
 mod clock;
 pub mod config;
 mod envelope;
+pub(crate) mod formats;
 pub(crate) mod load;
 pub(crate) mod membership;
 pub(crate) mod outbox;
@@ -54,8 +56,9 @@ use synced_protocol::{
     push::ValuesDatagram,
     refusal::GameId,
     replica::{self, AgreementMessage, LeaderReply, LeaderRequest, LiveSnapshot, ReplicaError},
-    store::{MemberAddress, Members, StoredGroup},
+    store::{MemberAddress, Members, StoreWrite, StoredGroup},
     time::Micros,
+    versions::{Format, UnknownFormat},
     voice::RelayedSpeech,
 };
 
@@ -63,6 +66,7 @@ use self::{
     clock::{ClusterClock, time_sync::TimeSync},
     config::{DIRECTORY_VOTERS, MAX_OFFSET, RegionName},
     envelope::EnvelopeKind,
+    formats::Formats,
     load::{Presence, ServerLoad},
     membership::{Membership, STANDALONE},
     outbox::OutgoingMessage,
@@ -129,6 +133,7 @@ pub(crate) struct Cluster {
     region: RegionName,
     /// The digest of the games and versions that this server carries.
     games: u64,
+    formats: Formats,
     /// The directory's members are the servers of the cluster, and its leader keeps session time.
     directory: Membership,
     peers: Peers,
@@ -243,6 +248,7 @@ impl Cluster {
             consensus,
             is_in_memory: false,
             games: 0,
+            formats: Formats::new(Format::NEWEST, Format::NEWEST),
             name: String::new(),
             region: RegionName::default(),
             directory: Membership::new(own_id, members),
@@ -418,12 +424,33 @@ impl Cluster {
             has_failed: self.has_failed(),
             region: self.region,
             games: self.games,
+            newest_format: self.formats.newest().number(),
         }
     }
 
     pub(crate) const fn with_games(mut self, digest: u64) -> Self {
         self.games = digest;
         self
+    }
+
+    pub(crate) const fn with_formats(mut self, formats: Formats) -> Self {
+        self.formats = formats;
+        self
+    }
+
+    /// The format of all that this server stores, or sends to other servers.
+    pub(crate) const fn format(&self) -> Format {
+        self.formats.active()
+    }
+
+    /// Returns the number of the newest format that a connected server reads.
+    pub(crate) fn newest_format_of(&self, server: ServerId) -> Option<u8> {
+        Some(self.load(server)?.newest_format)
+    }
+
+    /// Changes to a format that every server reads. The others follow with the next message.
+    pub(crate) fn finalize(&mut self, number: u8) -> Result<(), UnknownFormat> {
+        self.formats.adopt(number)
     }
 
     /// Whether a server has reported other games or versions than this one carries.
@@ -723,6 +750,7 @@ impl Cluster {
             return Ok(message.map(|message| PeerMessage::Room(room, message)));
         }
         let envelope = envelope::decode(bytes).map_err(ReplicaError::Broken)?;
+        self.formats.adopt(envelope.format)?;
         let body = envelope.body;
         let handled = match envelope.kind {
             // These messages are used to compare the clocks, so their timestamps cannot be
@@ -793,7 +821,10 @@ impl Cluster {
 
     /// Sends a change to the directory's leader, if there is one.
     pub(crate) fn send_to_directory(&mut self, now: Micros, change: &impl control::Message) {
-        if let (Some(leader), Ok(body)) = (self.directory.leader(), replica::encode(change)) {
+        if let (Some(leader), Ok(body)) = (
+            self.directory.leader(),
+            replica::encode(self.format(), change),
+        ) {
             self.send(now, leader, PeerLane::Frame, EnvelopeKind::Directory, &body);
         }
     }
@@ -814,7 +845,7 @@ impl Cluster {
         room: GroupId,
         message: &TransactionMessage,
     ) {
-        match replica::encode(message) {
+        match replica::encode(self.format(), message) {
             Ok(body) => self.send(
                 now,
                 to,
@@ -854,7 +885,10 @@ impl Cluster {
                 EnvelopeKind::Consensus,
                 &bytes,
             ),
-            RaftOutput::Store(write) => PeerOutput::Store(write),
+            RaftOutput::Store(write) => PeerOutput::Store(StoreWrite {
+                format: self.format(),
+                ..write
+            }),
             RaftOutput::Connect { peers } => PeerOutput::Connect { peers },
         })
     }
@@ -873,7 +907,7 @@ impl Cluster {
         body: &[u8],
     ) -> PeerOutput {
         let hlc = self.stamp(now);
-        let bytes = envelope::encode(&mut self.buffer, kind, hlc, body);
+        let bytes = envelope::encode(&mut self.buffer, kind, hlc, self.formats.active(), body);
         match lane {
             PeerLane::Frame => PeerOutput::Frame { server, bytes },
             PeerLane::Bulk => PeerOutput::Bulk { server, bytes },

@@ -440,7 +440,7 @@ impl RoomCluster<'_> {
         kind: EnvelopeKind,
         message: &impl control::Message,
     ) {
-        match replica::encode(message) {
+        match replica::encode(self.format(), message) {
             Ok(body) => self.send_for_room(now, to, lane, kind, &body),
             Err(error) => internal_error!("cannot encode a message ({kind:?}) for {to}: {error}"),
         }

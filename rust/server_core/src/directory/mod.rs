@@ -7,6 +7,8 @@
 pub(crate) mod change;
 pub(crate) mod copies;
 pub(crate) mod data_rooms;
+#[cfg(test)]
+mod golden;
 mod placement;
 pub(crate) mod record;
 mod ring;
@@ -24,6 +26,7 @@ use synced_protocol::{
     message::{Game, JoinKeyHash},
     replica::{self, ReplicaError},
     time::Micros,
+    versions::Format,
 };
 
 use self::{
@@ -67,6 +70,8 @@ pub(crate) enum DirectoryEvent {
 pub(crate) struct Directory {
     state: DirectoryState,
     applied: LogIndex,
+    /// The format of the last applied entry. A majority of the voters has recorded it.
+    format: Format,
     /// When session time is next stored. Present while this server leads a stored directory.
     record_time_at: Option<Micros>,
     events: Vec<DirectoryEvent>,
@@ -103,6 +108,7 @@ impl Directory {
         Self {
             state: DirectoryState::new(),
             applied: LogIndex::ZERO,
+            format: Format::BASELINE,
             record_time_at: None,
             events: vec![DirectoryEvent::Everything],
             leader: None,
@@ -113,6 +119,10 @@ impl Directory {
 
     pub(crate) const fn state(&self) -> &DirectoryState {
         &self.state
+    }
+
+    pub(crate) const fn format(&self) -> Format {
+        self.format
     }
 
     /// Returns the game and version that a room runs, which this server may not carry.
@@ -281,6 +291,7 @@ impl Directory {
     ) -> Result<(), ReplicaError> {
         let DirectoryEntry { at, change } = replica::decode(data)?;
         self.applied = index;
+        self.format = Format::of_all([data])?;
         let is_recent = cluster.session_time(now).since(at) < RECENT_ENTRY_AGE;
         let needs_plan = matches!(change, DirectoryChange::SetDamaged { .. });
         let applied = self.state.apply(at, change);
@@ -329,7 +340,11 @@ impl Directory {
         else {
             return;
         };
-        match snapshot.parts.next().map(|part| replica::encode(&part)) {
+        match snapshot
+            .parts
+            .next()
+            .map(|part| replica::encode(cluster.format(), &part))
+        {
             None => cluster.store_snapshot(GroupId::DIRECTORY, snapshot.index, snapshot.encoded),
             Some(Ok(part)) => {
                 snapshot.encoded.push(part);
@@ -376,10 +391,13 @@ pub(crate) fn append(
     change: DirectoryChange,
     cluster: &mut Cluster,
 ) -> Option<LogIndex> {
-    let entry = replica::encode(&DirectoryEntry {
-        at: cluster.stamp(now).physical(),
-        change,
-    })
+    let entry = replica::encode(
+        cluster.format(),
+        &DirectoryEntry {
+            at: cluster.stamp(now).physical(),
+            change,
+        },
+    )
     .ok()?;
     cluster.propose(GroupId::DIRECTORY, entry).ok()
 }

@@ -1,6 +1,6 @@
 //! The state of one client connection.
 
-use std::{mem, net::SocketAddr};
+use std::net::SocketAddr;
 
 use bytes::Bytes;
 use synced_protocol::{
@@ -9,13 +9,15 @@ use synced_protocol::{
     id::PlayerId,
     link::{CloseCode, ConnectionId, PathStats},
     live::Loss,
-    message::{ClientMessage, Hello, NetworkHash, ServerMessage},
+    message::{ClientMessage, Hello, NetworkHash},
     time::Micros,
+    versions::Offer,
     view::Observers,
 };
 
 use super::{
     backlog::Backlog,
+    codec::Codec,
     connection_limits::ConnectionLimits,
     event::{ClientEvent, ConnectionState},
     outbound::sender::Sender,
@@ -39,8 +41,7 @@ pub(crate) struct Connection {
     has_watched: bool,
     /// When the client lost its player to a redirect, unless it has sent a hello since.
     released_at: Option<Micros>,
-    /// Only the first frame to a client has a preface.
-    has_sent_first_frame: bool,
+    pub(super) codec: Codec,
     /// `None` until the client has joined, so that a stranger cannot make the server keep values.
     written: Option<WrittenValues>,
     pub(super) limits: ConnectionLimits,
@@ -64,6 +65,7 @@ impl Connection {
         network: NetworkHash,
         handshake_timeout: Micros,
         limits: &Limits,
+        offer: Offer,
     ) -> Self {
         Self {
             handshake_until: now + handshake_timeout,
@@ -73,7 +75,7 @@ impl Connection {
             state: ConnectionState::AwaitingHello,
             has_watched: false,
             released_at: None,
-            has_sent_first_frame: false,
+            codec: Codec::new(offer),
             written: None,
             limits: ConnectionLimits::new(limits, now),
             unsubscribed: UnsubscribedNodes::default(),
@@ -166,6 +168,7 @@ impl Connection {
         now: Micros,
         frame: Bytes,
     ) -> Result<(ClientMessage, Bytes), CloseCode> {
+        let frame = self.codec.incoming(frame)?;
         let message = control::decode(&frame).map_err(|_| CloseCode::Malformed)?;
         let Some(written) = &mut self.written else {
             return Ok((message, frame));
@@ -232,15 +235,6 @@ impl Connection {
                 Ok(Some(ClientEvent::Repair(id, occasion)))
             }
             _ => Err(CloseCode::Malformed),
-        }
-    }
-
-    /// Returns `None` if the message is too large for a frame.
-    pub(super) fn encode(&mut self, message: &ServerMessage) -> Option<Bytes> {
-        if mem::replace(&mut self.has_sent_first_frame, true) {
-            control::encode(message).ok()
-        } else {
-            control::encode_first(message).ok()
         }
     }
 

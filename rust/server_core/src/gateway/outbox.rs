@@ -8,6 +8,7 @@ use synced_protocol::{
     time::Micros,
 };
 
+use super::codec::{Codec, Translations};
 use crate::{config::BACKLOG_TURN_INTERVAL, stats::SentTraffic};
 
 /// The outputs that wait for the driver.
@@ -20,6 +21,7 @@ pub(super) struct Outbox {
     sent: SentTraffic,
     /// The time of the last turn that was reserved for a client with a backlog.
     last_turn: Micros,
+    translations: Translations,
 }
 
 impl Outbox {
@@ -31,7 +33,10 @@ impl Outbox {
         self.sent
     }
 
-    pub(super) fn frame(&mut self, connection: ConnectionId, bytes: Bytes) {
+    pub(super) fn frame(&mut self, connection: ConnectionId, codec: &mut Codec, frame: Bytes) {
+        let Some(bytes) = codec.outgoing(frame, &mut self.translations) else {
+            return;
+        };
         self.sent.frames += 1;
         self.sent.frame_bytes += bytes.len() as u64;
         self.urgent.push_back(Output::Frame { connection, bytes });

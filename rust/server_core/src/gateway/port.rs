@@ -13,6 +13,7 @@ use synced_protocol::{
     message::{JoinKeyHash, NetworkHash, Refusal},
     room::RoomCode,
     time::Micros,
+    versions::Offer,
 };
 
 use super::{
@@ -34,6 +35,7 @@ const UNTRUSTED_LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 #[derive(Debug)]
 pub(crate) struct PlayerPort {
     limits: Limits,
+    offer: Offer,
     handshake_timeout: Micros,
     trusts_localhost: bool,
     secret: Secret,
@@ -55,6 +57,7 @@ impl PlayerPort {
     pub(crate) fn new(config: &ServerConfig, secret: Secret, has_disk: bool) -> Self {
         Self {
             limits: config.limits,
+            offer: config.offer,
             handshake_timeout: config.handshake_timeout,
             trusts_localhost: config.trusts_localhost,
             secret: secret.inverted(),
@@ -75,7 +78,14 @@ impl PlayerPort {
     /// Returns the state of a client that has just connected.
     pub(super) fn new_connection(&self, now: Micros, remote: SocketAddr) -> Connection {
         let network = self.network_hash(remote.ip());
-        Connection::new(now, remote, network, self.handshake_timeout, &self.limits)
+        Connection::new(
+            now,
+            remote,
+            network,
+            self.handshake_timeout,
+            &self.limits,
+            self.offer,
+        )
     }
 
     /// Returns the hash of an address's network. Only servers with the same secret can compute it.

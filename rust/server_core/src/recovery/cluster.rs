@@ -15,6 +15,7 @@ use synced_protocol::{
     replica::{self, ReplicaError},
     store::{EntryKind, LogSnapshot, Members, StoredGroup},
     time::Micros,
+    versions::Format,
 };
 use synced_world::World;
 
@@ -112,6 +113,7 @@ impl NewReplicas {
 /// The first state of a recovered or restored service. It has no open transactions.
 #[derive(Debug)]
 pub struct Recovery {
+    format: Format,
     directory: DirectoryState,
     groups: BTreeMap<GroupId, StoredGroup>,
     rooms: Vec<RoomReport>,
@@ -144,6 +146,12 @@ impl Recovery {
     /// # Errors
     /// Fails if there are rooms, but no readable directory.
     pub fn of(remains: &[Remains<'_>], new: &NewReplicas) -> Result<Self, RecoveryError> {
+        let logs = remains.iter().flat_map(|disk| disk.groups);
+        // A damaged copy is passed over below.
+        let format = logs
+            .filter_map(|log| Format::of_all(log.messages()).ok())
+            .max()
+            .unwrap_or(Format::BASELINE);
         let copies = copies_by_group(remains);
         let copies_of = |group| copies.get(&group).map_or(&[][..], Vec::as_slice);
         let directory = match copies_of(GroupId::DIRECTORY) {
@@ -177,6 +185,7 @@ impl Recovery {
             .unwrap_or_default();
         let partial = settlement.partial(&directory).into_iter();
         let mut recovery = Self {
+            format,
             directory: directory.clone(),
             groups: BTreeMap::new(),
             rooms: Vec::new(),
@@ -198,7 +207,7 @@ impl Recovery {
                 last.max((room.status.term, room.status.index)),
                 new.members_of(room),
             );
-            let (group, mut report) = recover_room(room, source, &settlement, log, stamp)?;
+            let (group, mut report) = recover_room(room, source, &settlement, log, stamp, format)?;
             report.is_complete = source.is_some_and(|it| it.is_complete(room, copies));
             recovery.directory.recreate_room(room.id, &group.snapshot);
             recovery.groups.insert(room.id, group);
@@ -208,7 +217,7 @@ impl Recovery {
             .directory
             .continue_on(&new.members.addresses, LOST_IDS);
         recovery.directory.advance_to(stamp.physical());
-        let parts = encode_directory(&recovery.directory)?;
+        let parts = encode_directory(format, &recovery.directory)?;
         let last = copies_of(GroupId::DIRECTORY)
             .first()
             .map(|(_, log)| log.last());
@@ -238,6 +247,13 @@ impl Recovery {
         }
     }
 
+    /// The format of the new stores. It is that of the old data, so a recovery finalizes no
+    /// upgrade.
+    #[must_use]
+    pub const fn format(&self) -> Format {
+        self.format
+    }
+
     /// The latest session time that the service has stored, in microseconds since the Unix epoch.
     #[must_use]
     pub const fn time(&self) -> Micros {
@@ -259,11 +275,11 @@ impl Recovery {
         for log in self.groups.values_mut() {
             let parts = &mut Arc::make_mut(&mut log.snapshot).parts;
             *parts = if log.group == GroupId::DIRECTORY {
-                encode_directory(&self.directory)?
+                encode_directory(self.format, &self.directory)?
             } else {
                 let mut world = read_snapshot(parts)?;
                 world.set_time(from, to);
-                encode_snapshot(world, HlcTimestamp::from_physical(to))?
+                encode_snapshot(self.format, world, HlcTimestamp::from_physical(to))?
             };
         }
         Ok(self)
@@ -370,10 +386,13 @@ impl<'a> Source<'a> {
     }
 }
 
-fn encode_directory(directory: &DirectoryState) -> Result<Vec<Bytes>, RestoreError> {
+fn encode_directory(
+    format: Format,
+    directory: &DirectoryState,
+) -> Result<Vec<Bytes>, RestoreError> {
     let parts: Result<_, _> = directory
         .parts()
-        .map(|part| replica::encode(&part))
+        .map(|part| replica::encode(format, &part))
         .collect();
     parts.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))
 }
@@ -434,6 +453,7 @@ fn recover_room(
     settlement: &Settlement,
     mut log: RecreatedLog,
     stamp: HlcTimestamp,
+    format: Format,
 ) -> Result<(StoredGroup, RoomReport), RecoveryError> {
     let empty = StoredGroup::new(room.id, Members::default());
     let (old, end) = source.map_or((&empty, END), |it| (it.log, it.end));
@@ -459,7 +479,7 @@ fn recover_room(
     log.index = world.log_index();
     let is_unloaded =
         room.settings.is_some() && room.status.players == 0 && world.players().len() == 0;
-    let parts = encode_snapshot(world, stamp)?;
+    let parts = encode_snapshot(format, world, stamp)?;
     // The comparison uses the world that a server will decode.
     let recovered = read_snapshot(&parts)?;
     if report.completed.is_empty() && recovered.digest() != report.digest {

@@ -164,6 +164,7 @@ mod tests {
         message::NetworkHash,
         player_report::ReportReason,
         replica,
+        versions::Format,
     };
 
     use super::*;
@@ -213,7 +214,7 @@ mod tests {
 
         let mut restored = ReportList::default();
         for group in list.snapshot() {
-            replica::encode(&DirectoryPart::Reports(group.clone())).unwrap();
+            replica::encode(Format::NEWEST, &DirectoryPart::Reports(group.clone())).unwrap();
             group.into_iter().for_each(|it| restored.add(it));
         }
         assert!(restored == list);

@@ -1,4 +1,4 @@
-//! Requests that announce maintenance to the players.
+//! Requests that announce maintenance to the players, and finalize an upgrade.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,3 +31,7 @@ pub struct MaintenanceStatus {
     /// Null if there is none, or if it has expired.
     pub announcement: Option<Announcement>,
 }
+
+/// Changes all servers to their newest format. Older releases cannot run the service afterwards.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Finalize {}

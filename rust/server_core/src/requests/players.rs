@@ -57,6 +57,8 @@ pub struct Player {
     // Only the HTTP API writes `default`. Servers and `synced status` write null.
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub room: Option<String>,
+    /// The protocol version of the player's connection.
+    pub protocol: u16,
     /// `synced status` leaves this out.
     #[serde(flatten, deserialize_with = "present")]
     #[cfg_attr(feature = "openapi", schema(inline, value_type = PlayerConnection))]

@@ -8,7 +8,7 @@ use super::{
         CopyParts, CopyReport, GetCopies, GetCopyParts, GetSecret, GetService, HoldCut,
         RecoverRoom, ReleaseCut, Service,
     },
-    maintenance::{Announcement, CancelMaintenance, GetMaintenance, MaintenanceStatus},
+    maintenance::{Announcement, CancelMaintenance, Finalize, GetMaintenance, MaintenanceStatus},
     players::{AddBan, Ban, FindBans, Kick, LiftBan, LiftRoomBan, ListPlayers, Player, Removal},
     reports::{
         BanReported, DismissReport, ForgetReporter, GetReport, GetReportVoice, ListReports,
@@ -21,7 +21,7 @@ use super::{
         ListCurrentRooms, ListRooms, Move, Room, RoomPage, Ticket, Transfer, Transferred,
     },
     servers::{AddServers, Drain, ListMembers, Member, RemoveServers, ServerIds},
-    status::{GetStatus, ServerStatus},
+    status::{GetStatus, ServerStatus, Versions},
     stored_data::{Assigned, EraseIdentity, FindIdentity, IdentityData, SetValue},
     worlds::{BackupParts, Despawn, GetBackupParts, NodeCount, Respawn, RestorePart},
 };
@@ -66,6 +66,7 @@ requests! {
     Maintenance(GetMaintenance) -> MaintenanceStatus,
     Announce(Announcement) -> MaintenanceStatus,
     CancelMaintenance(CancelMaintenance) -> MaintenanceStatus,
+    Finalize(Finalize) -> Versions,
     Players(ListPlayers) -> Vec<Player>,
     Kick(Kick) -> Removal,
     Bans(FindBans) -> Vec<Ban>,
@@ -109,7 +110,7 @@ const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, 
     unban_in_room, current_rooms, find_identity, erase_identity, respawn, despawn, \
     service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
-    maintenance, announce, cancel_maintenance, drain, add or remove";
+    maintenance, announce, cancel_maintenance, finalize, drain, add or remove";
 
 impl Request {
     /// Returns the JSON that a server executes.

@@ -30,6 +30,8 @@ pub struct ServerStatus {
     pub connections: u64,
     /// The version of the program.
     pub version: String,
+    /// The protocols and formats of the program.
+    pub versions: Versions,
     /// `quorum-memory` or `quorum-disk`.
     pub durability: String,
     /// The game servers that this server supervises.
@@ -45,6 +47,20 @@ pub struct ServerStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<RecentLatencies>))]
     pub recent: Option<Option<RecentLatencies>>,
+}
+
+/// What a server speaks with games, and in which format it stores data.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Versions {
+    /// The protocol version of the oldest games that can join.
+    pub oldest_protocol: u16,
+    /// The protocol version of this release's games.
+    pub newest_protocol: u16,
+    /// The format that the server writes. Every release that reads it can take the server's place.
+    pub format: u8,
+    /// The format that the server writes once its upgrade is finalized.
+    pub newest_format: u8,
 }
 
 /// An active ban.

@@ -11,6 +11,7 @@ use synced_protocol::{
     store::LogSnapshot,
     time::Micros,
     value::Value,
+    versions::Format,
 };
 use synced_server_core::{ServerCounters, read_snapshot, write_snapshot};
 use synced_testbed::{ConnectionLane, SimulatedDisk};
@@ -25,7 +26,7 @@ const SECOND: Micros = Micros::from_secs(1);
 const CUPS: u32 = 1_000;
 /// The kind of an [`AgreementMessage`], and the size of the header that precedes it.
 const KIND: u8 = 12;
-const HEADER_BYTES: usize = 14;
+const HEADER_BYTES: usize = 15;
 const FORGED: Value = Value::Int(-666);
 /// The only player of most tests.
 const ANN: usize = 0;
@@ -117,7 +118,7 @@ fn steps_sent(net: &Net, id: ServerId) -> impl Iterator<Item = ExchangeStep> {
 fn forge(net: &mut Net, from: ServerId, to: ServerId, message: &AgreementMessage) {
     let mut bytes = vec![0; HEADER_BYTES];
     bytes[..2].copy_from_slice(&[1, KIND]);
-    bytes.extend(replica::encode(message).unwrap());
+    bytes.extend(replica::encode(Format::NEWEST, message).unwrap());
     net.handle_peer(to, ConnectionLane::Frame.peer_event(from, bytes.into()));
 }
 
@@ -263,11 +264,14 @@ fn the_last_state_of_a_quiet_room_is_compared_and_then_costs_nothing() {
     net.run(Micros::from_millis(1_500));
     let world = net.core(server(1)).world();
     let (index, digest) = (world.log_index(), world.replica_digest());
-    let last = replica::encode(&AgreementMessage::Digest {
-        index,
-        digest,
-        asks: true,
-    })
+    let last = replica::encode(
+        Format::NEWEST,
+        &AgreementMessage::Digest {
+            index,
+            digest,
+            asks: true,
+        },
+    )
     .unwrap();
     for id in net.alive() {
         assert!(sent(&net, id).any(|bytes| bytes.ends_with(&last)));

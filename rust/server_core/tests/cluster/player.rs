@@ -219,7 +219,7 @@ impl Player {
             .insert(connection)
             .then(|| control::decode_first(bytes).unwrap())
         {
-            Some(FirstFrame::SameVersion(message)) => message,
+            Some(FirstFrame::Compatible(message)) => message,
             _ => control::decode(bytes).unwrap(),
         };
         match message {
@@ -443,7 +443,7 @@ impl Logic for Player {
 
 fn replace_cursor(frame: &mut Bytes, cursor: LogIndex) {
     let (mut message, is_first) = match control::decode_first(frame) {
-        Ok(FirstFrame::SameVersion(message)) => (message, true),
+        Ok(FirstFrame::Compatible(message)) => (message, true),
         _ => (control::decode(frame).unwrap(), false),
     };
     if let ClientMessage::Hello(hello) = &mut message {

@@ -38,7 +38,7 @@ fn hello_gets(hello: Hello) -> Option<Refusal> {
 fn a_protocol_mismatch_is_refused_and_reports_both_versions() {
     let client = PROTOCOL_VERSION + 1;
     let mut frame = MAGIC.to_vec();
-    frame.extend_from_slice(&client.to_le_bytes());
+    frame.extend_from_slice(&client.to_le_bytes().repeat(2));
     frame.extend_from_slice(b"whatever that version says");
     let (session, id) = first_frame_gets(frame);
     let server = PROTOCOL_VERSION;

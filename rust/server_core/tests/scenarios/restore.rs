@@ -13,6 +13,7 @@ use synced_protocol::{
     store::{EntryKind, LogSnapshot, RaftEntry, StoredGroup},
     time::Micros,
     value::Value,
+    versions::Format,
 };
 use synced_server_core::{
     Server,
@@ -133,7 +134,7 @@ fn a_server_with_an_invalid_snapshot_stops() {
 fn an_internal_error_fails_the_test() {
     let session = TestSession::with_slow_disk(config(), raft_config());
     let mut stored = session.stored.to_stored(GroupId(0));
-    add_entry(&mut stored, vec![replica::REPLICA_VERSION].into());
+    add_entry(&mut stored, vec![Format::NEWEST.number()].into());
     restarted(stored);
 }
 
@@ -164,7 +165,7 @@ fn rejections_for_skipped_sequence_numbers_are_limited() {
         let hlc = HlcTimestamp::default();
         add_entry(
             &mut stored,
-            replica::encode(&LogEntry { hlc, change }).unwrap(),
+            replica::encode(Format::NEWEST, &LogEntry { hlc, change }).unwrap(),
         );
     }
     let mut session = restarted(stored);

@@ -8,6 +8,7 @@ use std::{path::PathBuf, sync::Arc};
 use synced_protocol::{
     id::GroupId,
     store::{Durability, Lifecycle, LogSnapshot, StoreWrite, StoredGroup},
+    versions::Format,
 };
 
 use crate::{
@@ -51,7 +52,7 @@ pub struct OpenedStore {
 #[derive(Debug)]
 pub struct Store {
     folder: PathBuf,
-    durability: Durability,
+    identity: StoreIdentity,
     log: Log,
     mark: Mark,
     /// `None` while all work is done on the writing thread.
@@ -64,14 +65,14 @@ pub struct Store {
 impl Store {
     const fn new(
         folder: PathBuf,
-        durability: Durability,
+        identity: StoreIdentity,
         log: Log,
         mark: Mark,
         lock: FolderLock,
     ) -> Self {
         Self {
             folder,
-            durability,
+            identity,
             log,
             mark,
             background: None,
@@ -83,7 +84,13 @@ impl Store {
     /// The durability that the store was created with. An individual write may request more.
     #[must_use]
     pub const fn durability(&self) -> Durability {
-        self.durability
+        self.identity.durability
+    }
+
+    /// The format that the store has recorded. A write with a newer one waits for the disk.
+    #[must_use]
+    pub const fn format(&self) -> Format {
+        self.identity.format
     }
 
     /// Moves slow work to the returned [`Background`], which the caller must run on another thread:
@@ -119,6 +126,12 @@ impl Store {
     /// Same as [`Store::write`].
     pub fn write_all(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         self.attempt(|store| {
+            if let Some(format) = writes.iter().map(|write| write.format).max()
+                && format > store.format()
+            {
+                store.identity.format = format;
+                store.identity.write(&store.folder)?;
+            }
             store.use_written_snapshots()?;
             // A record has at most one snapshot, at its start, and one change of lifecycle, at its
             // end.
@@ -133,7 +146,7 @@ impl Store {
             store.acknowledge(if writes.iter().any(asks_for_disk) {
                 Durability::Disk
             } else {
-                store.durability
+                store.identity.durability
             })
         })
     }
@@ -252,7 +265,7 @@ impl Store {
     /// Appends one record, and then deletes the files that it makes obsolete.
     fn append(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         if self.log.wants_segment(writes) {
-            if self.durability == Durability::Disk {
+            if self.identity.durability == Durability::Disk {
                 // After a power loss, a segment must not exist without the end of the previous one.
                 self.log.sync()?;
             }

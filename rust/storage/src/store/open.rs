@@ -77,7 +77,16 @@ impl Store {
         let serial = former
             .first()
             .map_or(0, |(latest, _)| latest.saturating_add(1));
-        create_replica(folder, &lock, serial, identity, groups)?;
+        let mut identity = identity.clone();
+        // The folder keeps earlier data, and its service has not gone back to an older format.
+        for (_, replica) in &former {
+            match StoreIdentity::read(replica) {
+                Ok(earlier) => identity.format = identity.format.max(earlier.format),
+                Err(error) if error.needs_other_release() => return Err(error),
+                Err(_) => {}
+            }
+        }
+        create_replica(folder, &lock, serial, &identity, groups)?;
         let has_data =
             |replica: &Path| read_left(replica).is_ok_and(|(_, groups)| has_data(&groups));
         if let Some(kept) = former.iter().position(|(_, replica)| has_data(replica)) {
@@ -119,7 +128,7 @@ fn open_locked(folder: &Path, lock: FolderLock) -> StorageResult<OpenedStore> {
         delete(replicas);
     }
     Ok(OpenedStore {
-        store: Store::new(replica, identity.durability, log, mark, lock),
+        store: Store::new(replica, identity.clone(), log, mark, lock),
         identity,
         last_stop,
         groups,
@@ -148,11 +157,17 @@ fn create_replica(
     during(private_folder().create(&new), "create", &new)?;
     identity.write(&new)?;
     let (log, mark) = (Log::begin(&new, BTreeMap::new(), 0)?, Mark::create(&new)?);
-    let mut store = Store::new(new.clone(), Durability::Memory, log, mark, lock.clone());
+    // Closing syncs all writes at once.
+    let unsynced = StoreIdentity {
+        durability: Durability::Memory,
+        ..identity.clone()
+    };
+    let mut store = Store::new(new.clone(), unsynced, log, mark, lock.clone());
     for stored in groups {
         let write = |entries| StoreWrite {
             id: WriteId(0),
             group: stored.group,
+            format: identity.format,
             durability: Durability::Memory,
             snapshot: None,
             entries,

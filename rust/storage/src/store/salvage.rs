@@ -60,6 +60,7 @@ impl Store {
                     trusted.map(|(_, _, last_stop, _)| last_stop),
                 )
             }
+            (Err(error), _) if error.needs_other_release() => return Err(error),
             (Err(error), Some(former)) => (former, Err(error)),
             (Err(error), None) => return Err(error),
         };

@@ -4,7 +4,9 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
 use if_addrs::IfAddr;
 use mdns_sd::ResolvedService;
-use synced_protocol::{control::PROTOCOL_VERSION, limits::MAX_ROOM_NAME_BYTES, message::Game};
+use synced_protocol::{
+    control::PROTOCOL_VERSION, limits::MAX_ROOM_NAME_BYTES, message::Game, versions::Offer,
+};
 
 use crate::tls::fingerprint::Fingerprint;
 
@@ -24,12 +26,13 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    pub(super) fn properties(&self) -> [(&'static str, String); 5] {
+    pub(super) fn properties(&self) -> [(&'static str, String); 6] {
         [
             ("name", displayable(&self.name)),
             ("game", self.game.name.clone()),
             ("version", self.game.version.clone()),
             ("protocol", PROTOCOL_VERSION.to_string()),
+            ("oldest", Offer::OURS.oldest.to_string()),
             ("sha256", self.fingerprint.to_string()),
         ]
     }
@@ -42,7 +45,7 @@ pub struct LanGame {
     pub name: String,
     /// The version of the game: one line of at most 64 bytes.
     pub version: String,
-    /// Whether the game and the protocol have the same versions as here.
+    /// Whether the game has the same version as here, and a protocol version in common.
     pub is_joinable: bool,
     /// An address in one of this machine's subnets.
     pub address: SocketAddrV4,
@@ -69,7 +72,12 @@ impl LanGame {
             .filter(|ip| subnets.iter().any(|subnet| subnet.has_host(*ip)))
             .min()?;
         let (name, version) = (displayable(text("name")?), text("version")?);
-        let protocol: u16 = text("protocol")?.parse().ok()?;
+        let newest = text("protocol")?.parse().ok()?;
+        let offer = Offer {
+            newest,
+            oldest: text("oldest").map_or(Ok(newest), str::parse).ok()?,
+            ..Offer::BASELINE
+        };
         Some(Self {
             name: if name.is_empty() {
                 ip.to_string()
@@ -77,7 +85,7 @@ impl LanGame {
                 name
             },
             version: displayable(version),
-            is_joinable: version == game.version && protocol == PROTOCOL_VERSION,
+            is_joinable: version == game.version && offer.common(Offer::OURS).is_some(),
             address: SocketAddrV4::new(ip, service.get_port()),
             fingerprint: text("sha256")?.parse().ok()?,
         })

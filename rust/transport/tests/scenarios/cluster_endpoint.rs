@@ -12,6 +12,7 @@ use synced_protocol::{
     link::{CloseReason, Event, Output, Target},
     peer::{PeerEvent, PeerOutput},
     store::{Durability, StoreWrite, WriteId},
+    versions::Format,
 };
 use synced_transport::{Fingerprint, Trust};
 
@@ -24,6 +25,7 @@ fn write(id: u64) -> StoreWrite {
         entries: Vec::new(),
         hard_state: None,
         lifecycle: None,
+        format: Format::NEWEST,
     }
 }
 

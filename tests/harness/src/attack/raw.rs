@@ -126,8 +126,8 @@ impl RawClient {
         let unread = self.unread.as_mut();
         let stream = unread.ok_or_else(|| Failure::new("the hello was already answered"))?;
         match control::decode_first(&read_frame(stream).await?).map_err(Failure::new)? {
-            FirstFrame::SameVersion(message) => Ok(message),
-            other @ FirstFrame::OtherVersion(_) => Err(Failure::new(format_args!("{other:?}"))),
+            FirstFrame::Compatible(message) => Ok(message),
+            other @ FirstFrame::Incompatible(_) => Err(Failure::new(format_args!("{other:?}"))),
         }
     }
 

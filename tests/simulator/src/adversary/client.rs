@@ -88,7 +88,7 @@ impl Client {
     /// The token of the first welcome.
     pub(super) fn token(&self) -> Option<ResumeToken> {
         match control::decode_first(self.received.first()?) {
-            Ok(FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) => Some(welcome.token),
+            Ok(FirstFrame::Compatible(ServerMessage::Welcome(welcome))) => Some(welcome.token),
             _ => None,
         }
     }

@@ -23,7 +23,7 @@ impl Coverage {
 
     pub(super) fn add_frame(&mut self, bytes: &[u8]) {
         let message = match control::decode_first::<ClientMessage>(bytes) {
-            Ok(FirstFrame::SameVersion(message)) => Ok(message),
+            Ok(FirstFrame::Compatible(message)) => Ok(message),
             _ => control::decode(bytes),
         };
         let Ok(message) = message else { return };

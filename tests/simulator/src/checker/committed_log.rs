@@ -185,6 +185,7 @@ mod tests {
         mutation::{Mutation, Spawn},
         replica,
         value::Value,
+        versions::Format,
     };
     use synced_testbed::builders::{authored_node, call, steps};
 
@@ -221,7 +222,7 @@ mod tests {
             index: LogIndex(number + 1),
             term: Term(1),
             kind: EntryKind::Normal,
-            data: replica::encode(&LogEntry { hlc, change }).unwrap(),
+            data: replica::encode(Format::NEWEST, &LogEntry { hlc, change }).unwrap(),
         }
     }
 

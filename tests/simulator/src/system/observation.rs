@@ -37,6 +37,6 @@ pub enum Observation {
 pub fn is_join_request(frame: &[u8]) -> bool {
     // The first frame of a connection starts with the protocol's preface, and `Hello` is the first
     // variant of the messages.
-    let message = frame.strip_prefix(b"SYND").and_then(|rest| rest.get(2..));
+    let message = frame.strip_prefix(b"SYND").and_then(|rest| rest.get(12..));
     message.unwrap_or(frame).first() == Some(&0)
 }

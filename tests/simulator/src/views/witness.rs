@@ -62,8 +62,8 @@ impl Witness {
                 .extend(Marker::find_all(bytes).map(|marker| (marker, is_datagram)));
         }
         if let Event::Frame { bytes, .. } = event
-            && let Ok(FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) =
-                decode_first(bytes).or_else(|_| decode(bytes).map(FirstFrame::SameVersion))
+            && let Ok(FirstFrame::Compatible(ServerMessage::Welcome(welcome))) =
+                decode_first(bytes).or_else(|_| decode(bytes).map(FirstFrame::Compatible))
             && welcome.resumed
         {
             self.evidence.replayed_until = self.evidence.replayed_until.max(welcome.log_index);

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use synced_protocol::{
     id::{LogIndex, Term},
     store::{Durability, EntryKind, HardState, LogSnapshot, Members, RaftEntry},
+    versions::Format,
 };
 
 use super::*;
@@ -54,6 +55,7 @@ fn write(id: u64, entries: Vec<RaftEntry>, snapshot_at: Option<u64>) -> StoreWri
             ..HardState::default()
         }),
         lifecycle: None,
+        format: Format::NEWEST,
     }
 }
 

@@ -66,7 +66,7 @@ impl ScriptedServer {
         self.event(connected(connection));
         match self.frames().as_slice() {
             [frame] => match decode_first(frame) {
-                Ok(FirstFrame::SameVersion(ClientMessage::Hello(hello))) => hello,
+                Ok(FirstFrame::Compatible(ClientMessage::Hello(hello))) => hello,
                 other => panic!("{other:?}"),
             },
             other => panic!("{other:?}"),

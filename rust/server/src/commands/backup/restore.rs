@@ -85,7 +85,7 @@ fn standalone(
     authority.install(data_dir)?;
     new_folder::create(folder, |draft| {
         authority.install_secret(draft)?;
-        world_dir::create(draft, &game.name, &groups).map_err(Failure::storage)
+        world_dir::create(draft, &game.name, restored.format(), &groups).map_err(Failure::storage)
     })?;
     Ok(format!(
         "synced serve --game {:?} --game-version {:?} --world-dir {} --data-dir {}\n",
@@ -123,9 +123,14 @@ fn cluster(
         incarnation,
     )))?;
     warn_of_other_versions(&restored, &game.name, &version);
-    init::create(path, file, authority, incarnation, |server| {
-        restored.held_by(server)
-    })
+    init::create(
+        path,
+        file,
+        authority,
+        incarnation,
+        restored.format(),
+        |server| restored.held_by(server),
+    )
 }
 
 fn warn_of_other_versions(restored: &Recovery, game: &str, served: &str) {

@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{GroupId, ServerId},
     limits::MAX_SERVERS,
     store::{Durability, MemberAddress, StoredGroup},
+    versions::Format,
 };
 use synced_storage::{Store, StoreIdentity};
 use synced_transport::cluster::{CertificateAuthority, ClusterId, OPERATOR_FILES, SERVER_FILES};
@@ -40,7 +41,7 @@ const SERVERS: u16 = 5;
 pub(crate) fn init(path: &Path, new_cluster: &NewCluster) -> Result<ClusterFolder, Failure> {
     let file = cluster_file(new_cluster)?;
     let group = StoredGroup::new(GroupId(0), initial_members(&file.servers.0, 0));
-    create(path, file, &Authority::random()?, 0, |_| {
+    create(path, file, &Authority::random()?, 0, Format::NEWEST, |_| {
         vec![group.clone()]
     })
 }
@@ -51,6 +52,7 @@ pub(crate) fn create(
     mut file: ClusterFile,
     keys: &Authority,
     incarnation: u32,
+    format: Format,
     held_by: impl Fn(ServerId) -> Vec<StoredGroup>,
 ) -> Result<ClusterFolder, Failure> {
     refuse_taken(path)?;
@@ -73,6 +75,7 @@ pub(crate) fn create(
                 server,
                 incarnation,
                 durability: file.durability.0,
+                format,
             };
             let data = folder.server(server).join(DATA_DIR);
             Store::create(&data, &identity, &held_by(server)).map_err(Failure::storage)?;

@@ -53,7 +53,11 @@ impl DiskWriter {
         if self.in_memory && self.inline.is_none() {
             self.inline = self.queue.take_back();
         }
-        if let Some(store) = self.inline.take_if(|_| writes.iter().any(takes_long)) {
+        if let Some(store) = self.inline.take_if(|store| {
+            writes
+                .iter()
+                .any(|write| takes_long(write) || write.format > store.format())
+        }) {
             self.queue.give(store);
         }
     }

@@ -10,6 +10,7 @@ use std::{
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId, Term},
     store::{Durability, EntryKind, LogSnapshot, Members, RaftEntry, StoredGroup, WriteId},
+    versions::Format,
 };
 use synced_storage::{LastStop, StoreIdentity};
 use tempfile::TempDir;
@@ -27,6 +28,7 @@ impl Folder {
             server: ServerId(1),
             incarnation: 0,
             durability,
+            format: Format::NEWEST,
         };
         let group = StoredGroup::new(GroupId(0), Members::default());
         Store::create(folder.path(), &identity, &[group]).unwrap();
@@ -68,6 +70,7 @@ fn append(index: u64, bytes: usize) -> StoreWrite {
         }],
         hard_state: None,
         lifecycle: None,
+        format: Format::NEWEST,
     }
 }
 

@@ -4,7 +4,7 @@ mod datagrams;
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{self, FirstFrame, PROTOCOL_VERSION},
+    control::{FirstFrame, PROTOCOL_VERSION},
     id::{ClientSeq, PlayerId},
     link::{CloseCode, ConnectionId},
     message::{ClientMessage, Hello, Refusal},
@@ -66,7 +66,8 @@ impl Gateway<'_> {
             return Err(CloseCode::Flooding);
         }
         if client.state() == AwaitingHello {
-            return self.read_first_frame(now, id, &frame);
+            let first = client.codec.decode_first(&frame)?;
+            return self.read_first_frame(now, id, first);
         }
         let received_bytes = frame.len();
         let (message, frame) = client.decode(now, frame)?;
@@ -135,24 +136,24 @@ impl Gateway<'_> {
         &mut self,
         now: Micros,
         id: ConnectionId,
-        frame: &[u8],
+        first: FirstFrame<ClientMessage>,
     ) -> Result<Option<ClientEvent>, CloseCode> {
-        match control::decode_first(frame).map_err(|_| CloseCode::Malformed)? {
-            FirstFrame::SameVersion(ClientMessage::Hello(hello)) => {
+        match first {
+            FirstFrame::Compatible(ClientMessage::Hello(hello)) => {
                 Ok(Some(ClientEvent::Hello(id, Box::new(hello))))
             }
-            FirstFrame::SameVersion(ClientMessage::Watch { room }) => {
+            FirstFrame::Compatible(ClientMessage::Watch { room }) => {
                 self.set_state(id, ConnectionState::Watching);
                 Ok(Some(ClientEvent::Watch(id, room)))
             }
-            FirstFrame::SameVersion(ClientMessage::ListRooms(query)) => {
+            FirstFrame::Compatible(ClientMessage::ListRooms(query)) => {
                 Ok(Some(ClientEvent::ListRooms(id, Box::new(query))))
             }
-            FirstFrame::SameVersion(ClientMessage::LateReport(report)) => {
+            FirstFrame::Compatible(ClientMessage::LateReport(report)) => {
                 Ok(Some(ClientEvent::LateReport(id, report)))
             }
-            FirstFrame::SameVersion(_) => Err(CloseCode::Malformed),
-            FirstFrame::OtherVersion(client) => {
+            FirstFrame::Compatible(_) => Err(CloseCode::Malformed),
+            FirstFrame::Incompatible(client) => {
                 let server = PROTOCOL_VERSION;
                 self.refuse(now, id, Refusal::ProtocolVersion { server, client }, "");
                 Ok(None)
@@ -319,7 +320,8 @@ mod tests {
     #[test]
     fn only_joined_clients_can_propose() {
         let (seq, transaction) = (ClientSeq(1), Transaction::default());
-        let frame = control::encode(&ClientMessage::Propose { seq, transaction }).unwrap();
+        let frame =
+            synced_protocol::control::encode(&ClientMessage::Propose { seq, transaction }).unwrap();
         for (state, is_passed_on, stays_open) in [
             (JOINED, true, true),
             (ConnectionState::Watching, false, true),

@@ -7,6 +7,7 @@ pub(crate) mod sender;
 
 use bytes::Bytes;
 use synced_protocol::{
+    control,
     link::{CloseCode, ConnectionId},
     message::{Leader, ServerMessage},
     time::Micros,
@@ -19,6 +20,7 @@ use super::{
     connection::Connection,
     event::ConnectionState,
 };
+use crate::gateway::ledger::price;
 
 impl Gateway<'_> {
     /// Sends a frame to one client, behind its backlog.
@@ -29,7 +31,7 @@ impl Gateway<'_> {
         client.backlog.count_own(&frame);
         if client.backlog.is_empty() {
             client.sender.budget_mut().charge_frame(frame.len());
-            self.port.outbox.frame(id, frame);
+            self.port.outbox.frame(id, &mut client.codec, frame);
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
         }
@@ -63,7 +65,7 @@ impl Gateway<'_> {
             }
             if client.backlog.is_empty() {
                 client.sender.budget_mut().charge_frame(frame.len());
-                self.port.outbox.frame(id, frame.clone());
+                self.port.outbox.frame(id, &mut client.codec, frame.clone());
             } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
             }
@@ -75,10 +77,7 @@ impl Gateway<'_> {
 
     /// Encodes and sends a message that is not part of the log.
     pub(crate) fn send_message(&mut self, id: ConnectionId, message: &ServerMessage) {
-        let Some(client) = self.clients.connections.get_mut(&id) else {
-            return;
-        };
-        if let Some(frame) = client.encode(message) {
+        if let Ok(frame) = control::encode(message) {
             self.send(id, frame);
         }
     }
@@ -143,20 +142,28 @@ impl Gateway<'_> {
     pub(super) fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
         let network = self.network(id);
         let Some(Connection {
-            backlog, sender, ..
+            backlog,
+            sender,
+            codec,
+            ..
         }) = self.clients.connections.get_mut(&id)
         else {
             return;
         };
         let (port, mut work) = (&mut *self.port, 0);
+        let mut sent_bytes = 0;
         let sent = backlog
             .take_due(now, |part| port.parts.encode(part, &mut work))
             .try_for_each(|frame| {
                 frame.map(|frame| {
                     sender.budget_mut().charge_frame(frame.len());
-                    port.outbox.frame(id, frame);
+                    sent_bytes += frame.len();
+                    port.outbox.frame(id, codec, frame);
                 })
             });
+        if sent_bytes > 0 && codec.translates() {
+            work += price::translation(sent_bytes);
+        }
         let mut rests_until = now;
         if work > 0 {
             port.ledger.charge(now, network, work);

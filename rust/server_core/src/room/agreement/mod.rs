@@ -342,7 +342,7 @@ impl Agreement {
             (Phase::Fetching(fetch), _) => fetch.work(&task.channel, io),
             (Phase::Encoding(writer), Purpose::CatchUp(index)) => {
                 let parts = writer
-                    .encode_next()
+                    .encode_next(io.cluster.format())
                     .map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))?;
                 if parts.is_some() {
                     tracing::debug!("reconciled with the snapshot of {source} at {index}");

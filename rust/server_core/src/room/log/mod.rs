@@ -177,7 +177,7 @@ impl RoomLog {
             hlc: io.cluster.stamp(io.now),
             change: Change::BetweenRooms(Box::new(Record::Prepare(intent))),
         };
-        let data = replica::encode(&entry)
+        let data = replica::encode(io.cluster.format(), &entry)
             .ok()
             .filter(|data| data.len() <= INTENT_BYTES_MAX)
             .ok_or(AppendError::TooLarge)?;
@@ -205,7 +205,7 @@ impl RoomLog {
             hlc: io.cluster.stamp(io.now),
             change,
         };
-        let data = replica::encode(&entry).map_err(|_| ProposeError::Size);
+        let data = replica::encode(io.cluster.format(), &entry).map_err(|_| ProposeError::Size);
         let index = match data.and_then(|data| self.propose(data, world, io)) {
             Ok(index) => index,
             Err(error) => {
@@ -332,7 +332,7 @@ impl RoomLog {
             return;
         }
         *next_part_at = io.now + LOG_SNAPSHOT_PART_INTERVAL;
-        match writer.encode_next() {
+        match writer.encode_next(io.cluster.format()) {
             Ok(None) => return,
             Ok(Some(parts)) => io.cluster.store_snapshot(*index, parts),
             Err(error) => internal_error!("cannot encode a snapshot of the world: {error}"),

@@ -6,26 +6,28 @@ use synced_protocol::{
     message::{Change, Commit, LogEntry},
     replica::{self, ReplicaError, ReplicaPart},
     store::{EntryKind, RaftEntry, StoredGroup},
+    versions::Format,
 };
 use synced_world::{ReplicaMismatch, SnapshotError, SnapshotReader, World};
 
 use super::snapshot::ReplicaParts;
 
-/// Encodes a world as the parts of a log snapshot.
+/// Encodes a world as the parts of a log snapshot, in the newest format.
 ///
 /// # Errors
 /// Returns [`RestoreError::Part`] if a part cannot be encoded.
 pub fn write_snapshot(world: World) -> Result<Vec<Bytes>, RestoreError> {
-    encode_snapshot(world, HlcTimestamp::ZERO)
+    encode_snapshot(Format::NEWEST, world, HlcTimestamp::ZERO)
 }
 
 /// Encodes a world that has no entry later than `stamp`.
 pub(crate) fn encode_snapshot(
+    format: Format,
     world: World,
     stamp: HlcTimestamp,
 ) -> Result<Vec<Bytes>, RestoreError> {
     let parts = ReplicaParts::new(world, stamp);
-    let encoded: Result<_, _> = parts.map(|part| replica::encode(&part)).collect();
+    let encoded: Result<_, _> = parts.map(|part| replica::encode(format, &part)).collect();
     encoded.map_err(|error| RestoreError::Part(ReplicaError::Broken(error)))
 }
 
@@ -292,7 +294,9 @@ mod tests {
 
     fn encoded(world: &World) -> Vec<Bytes> {
         let parts = ReplicaParts::new(world.clone(), HlcTimestamp::default());
-        parts.map(|part| replica::encode(&part).unwrap()).collect()
+        parts
+            .map(|part| replica::encode(Format::NEWEST, &part).unwrap())
+            .collect()
     }
 
     #[test]

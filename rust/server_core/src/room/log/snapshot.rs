@@ -11,6 +11,7 @@ use synced_protocol::{
     id::NodeId,
     intent::StoredIntent,
     replica::{self, PlayerRecord, ReplicaPart},
+    versions::Format,
 };
 use synced_world::{SnapshotWriter, World};
 
@@ -47,11 +48,14 @@ impl LogSnapshotWriter {
     }
 
     /// Encodes one part. Returns all parts once the snapshot is complete.
-    pub(crate) fn encode_next(&mut self) -> Result<Option<Vec<Bytes>>, DecodeError> {
+    pub(crate) fn encode_next(
+        &mut self,
+        format: Format,
+    ) -> Result<Option<Vec<Bytes>>, DecodeError> {
         let Some(part) = self.parts.next() else {
             return Ok(Some(mem::take(&mut self.encoded)));
         };
-        self.encoded.push(replica::encode(&part)?);
+        self.encoded.push(replica::encode(format, &part)?);
         Ok(None)
     }
 }

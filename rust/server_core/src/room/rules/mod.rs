@@ -14,6 +14,7 @@ use synced_protocol::{
     mutation::{Guard, Limit, Mutation, Rejection, Transaction},
     replica,
     time::Micros,
+    versions::Format,
 };
 use synced_world::{Player, World};
 
@@ -293,5 +294,7 @@ fn outgrows_entry(transaction: &Transaction) -> bool {
         .steps
         .iter()
         .any(|step| matches!(step, Mutation::Spawn(_)));
-    has_spawns && !replica::encode(transaction).is_ok_and(|bytes| bytes.len() <= MAX_NODE_BYTES)
+    has_spawns
+        && !replica::encode(Format::NEWEST, transaction)
+            .is_ok_and(|bytes| bytes.len() <= MAX_NODE_BYTES)
 }

@@ -143,8 +143,8 @@ impl Client {
     pub fn on_frame(&mut self, frame: &[u8]) {
         let message = if !std::mem::replace(&mut self.received_first_frame, true) {
             match control::decode_first(frame).unwrap() {
-                FirstFrame::SameVersion(message) => message,
-                FirstFrame::OtherVersion(version) => panic!("version {version}"),
+                FirstFrame::Compatible(message) => message,
+                FirstFrame::Incompatible(version) => panic!("version {version}"),
             }
         } else {
             control::decode(frame).unwrap()

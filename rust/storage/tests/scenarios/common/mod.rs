@@ -20,6 +20,7 @@ use synced_protocol::{
         Durability, EntryKind, HardState, Lifecycle, LogSnapshot, MemberAddress, Members,
         RaftEntry, StoreWrite, StoredGroup, WriteId,
     },
+    versions::Format,
 };
 use synced_storage::{OpenedStore, Store, StoreIdentity};
 use synced_testbed::{GroupImage, Purpose, Random};
@@ -102,6 +103,7 @@ pub(crate) fn identity(durability: Durability) -> StoreIdentity {
         server: ServerId(3),
         incarnation: 0,
         durability,
+        format: Format::NEWEST,
     }
 }
 
@@ -147,6 +149,7 @@ pub(crate) fn nothing(group: GroupId) -> StoreWrite {
         entries: Vec::new(),
         hard_state: None,
         lifecycle: None,
+        format: Format::NEWEST,
     }
 }
 

@@ -152,10 +152,10 @@ impl Writer {
     fn receive(&mut self, now: Micros, bytes: &[u8]) {
         if self.player == PlayerId::SERVER {
             return match control::decode_first(bytes) {
-                Ok(control::FirstFrame::SameVersion(ServerMessage::Welcome(welcome))) => {
+                Ok(control::FirstFrame::Compatible(ServerMessage::Welcome(welcome))) => {
                     self.welcomed(welcome.player);
                 }
-                Ok(control::FirstFrame::SameVersion(ServerMessage::Leader(_))) => {
+                Ok(control::FirstFrame::Compatible(ServerMessage::Leader(_))) => {
                     self.fail("the server is no longer the leader");
                 }
                 other => self.fail(format!("expected a welcome, got {other:?}")),

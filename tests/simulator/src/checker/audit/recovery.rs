@@ -16,6 +16,7 @@ use synced_protocol::{
     room::RoomCode,
     store::{EntryKind, RaftEntry},
     time::Micros,
+    versions::Format,
 };
 use synced_server_core::recovery::PartialTransaction;
 use synced_world::{SHARED_COMMITS_MAX, World};
@@ -151,7 +152,7 @@ impl Audit {
                 index: LogIndex(report.kept.0 + step),
                 term: id.term,
                 kind: EntryKind::Normal,
-                data: replica::encode(&entry).unwrap_or_default(),
+                data: replica::encode(Format::NEWEST, &entry).unwrap_or_default(),
             };
             self.commit(now, *code, report.group, &raft)?;
         }

@@ -102,6 +102,7 @@ fn rebuild(
             server: data_folder.server,
             incarnation,
             durability: data_folder.durability,
+            format: recovered.format(),
         };
         swap.draft(&data_folder.data, |draft| {
             write_checked(draft, &identity, &recovered.held_by(data_folder.server))

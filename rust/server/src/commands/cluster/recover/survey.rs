@@ -178,6 +178,7 @@ fn read_folder(folder: &ClusterFolder, data_folder: DataFolder) -> Result<Folder
             "{} is running: {error}; all servers must be stopped first",
             data_folder.server
         ))),
+        Err(error) if error.needs_other_release() => Err(Failure::storage(error)),
         Ok(salvage) => {
             check_owner(folder, &data_folder, &salvage)?;
             Ok(FolderState::Here(data_folder, Ok(salvage)))

@@ -7,6 +7,7 @@ use synced_protocol::{
     control::PROTOCOL_VERSION,
     mutation::{Access, Lane, Policy},
     value::Value,
+    versions::BASELINE_PROTOCOL,
 };
 
 use super::spawners::SpawnerPolicy;
@@ -114,7 +115,7 @@ impl SceneRulesFile {
     /// Parses the JSON text of the file.
     ///
     /// # Errors
-    /// Returns a message for the operator if the text is invalid or has another protocol version.
+    /// Returns a message for the operator if the text is invalid, or needs another release.
     pub fn parse(text: &str) -> Result<Self, String> {
         #[derive(Deserialize)]
         struct Version {
@@ -122,13 +123,18 @@ impl SceneRulesFile {
         }
         let Version { protocol } = serde_json::from_str(text)
             .map_err(|error| format!("not a scene rules file: {error}"))?;
-        if protocol != PROTOCOL_VERSION {
+        if protocol < BASELINE_PROTOCOL {
             return Err(format!(
-                "the file has protocol version {protocol}, but this server has \
-                 {PROTOCOL_VERSION}: export the scene rules again"
+                "the file has the obsolete protocol {protocol}: export the scene rules again"
             ));
         }
-        let file: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        // A newer file is accepted if it uses nothing new, so that a server can be rolled back.
+        let advice = if protocol > PROTOCOL_VERSION {
+            "; a newer addon has exported the file, so update the server"
+        } else {
+            ""
+        };
+        let file: Self = serde_json::from_str(text).map_err(|error| format!("{error}{advice}"))?;
         file.balances
             .iter()
             .try_for_each(|it| file.check_balance(it))?;

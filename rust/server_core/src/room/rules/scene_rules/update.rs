@@ -10,6 +10,7 @@ use synced_protocol::{
     mutation::{Limit, Mutation, Origin, Rejection, Reshape, Transaction},
     replica,
     value::Value,
+    versions::Format,
 };
 use synced_world::{Node, SceneProperty, ShapeChange, World, plan_reshape};
 
@@ -169,7 +170,7 @@ fn try_step(step: &Mutation, trial: &mut World) -> Result<(usize, usize), Reject
             transaction,
         },
     };
-    let size = replica::encode(&entry)
+    let size = replica::encode(Format::NEWEST, &entry)
         .ok()
         .map(|encoded| (encoded.len(), memory_bytes));
     let size = size

@@ -1,0 +1,20 @@
+//! How programs of different releases understand each other, and each other's data.
+//!
+//! Every addition to a message is one of the [`Features`]. Code works with the newest types only,
+//! and an encoder leaves out what its reader lacks:
+//!
+//! - A connection has the [`Dialect`] that follows from the [`Offer`]s of its two ends.
+//! - Stored data, and what servers send each other, starts with the number of its [`Format`].
+//!
+//! `CONTRIBUTING.md` lists the steps of a change.
+
+mod features;
+mod format;
+mod offer;
+
+pub(crate) use self::features::frozen;
+pub use self::{
+    features::{Features, NewField, NewKind},
+    format::{Format, UnknownFormat},
+    offer::{BASELINE_PROTOCOL, Dialect, Offer, PROTOCOL_VERSION},
+};
