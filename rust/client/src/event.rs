@@ -13,6 +13,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
+    versions::Release,
     view::{Audience, Location, Team},
     whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
@@ -39,6 +40,8 @@ pub enum SessionEvent {
         server: ServerId,
         /// The cluster's current Raft term.
         term: Term,
+        /// The server's release, unless the server is too old to name it.
+        release: Option<Release>,
     },
     /// The server list has changed. The most likely next leader is first. Not sent for a standalone
     /// server.

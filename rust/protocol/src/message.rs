@@ -20,7 +20,7 @@ use crate::{
     time::Micros,
     update::Update,
     value::Value,
-    versions::frozen,
+    versions::{Features, NewField, NewKind, Release, frozen},
     view::Observers,
     voice::VoiceSettings,
     whereabouts::{LevelEntry, SceneKey},
@@ -99,6 +99,8 @@ pub enum ClientMessage {
     /// Reports another player to the operator. The client resends this on each new connection until
     /// it is [answered](ServerMessage::Reported).
     Report(Box<PlayerReport>),
+    /// Names the addon's release for the operator. The client sends this on each new connection.
+    Release(#[serde(with = "NewKind::<{ Features::RELEASES.0 }>")] Release),
 }
 
 /// A report by a player who has [recently](crate::moderation::DEPARTURE_TIME) left a room.
@@ -348,6 +350,9 @@ pub struct Welcome {
     pub has_all_in_range: bool,
     /// The accepted probability that a refresh of live values misses a difference.
     pub epsilon: Epsilon,
+    /// The server's release, unless the server is too old to name it.
+    #[serde(with = "NewField::<{ Features::RELEASES.0 }>")]
+    pub release: Option<Release>,
 }
 
 /// A part of a world snapshot. Parents come before their children.

@@ -20,7 +20,7 @@ use crate::{
     short_text::Role,
     sketch::{Correction, SketchCells, SketchRequest},
     time::Micros,
-    versions::{Format, UnknownFormat},
+    versions::{Features, Format, NewField, Release, UnknownFormat},
 };
 
 /// A part of a replica's snapshot. The world comes first, then the player records, and `End` comes
@@ -43,6 +43,9 @@ pub enum ReplicaPart {
         touched_until: Micros,
         /// The digest of the whole replica, to detect errors.
         digest: u64,
+        /// The release that has written the snapshot, unless the format is too old to name it.
+        #[serde(with = "NewField::<{ Features::RELEASES.0 }>")]
+        release: Option<Release>,
     },
     /// The network that spawned each node and tombstone, excluding nodes spawned by the host.
     Creators {

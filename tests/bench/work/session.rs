@@ -155,6 +155,7 @@ impl SessionFixture {
 
 fn welcome() -> Welcome {
     Welcome {
+        release: None,
         last_between_rooms: None,
         has_all_in_range: false,
         player: ME,

@@ -7,7 +7,8 @@ use synced_protocol::{
     id::LogIndex,
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
-    message::{Leader, Refusal, ServerMessage, Welcome},
+    message::{ClientMessage, Refusal, ServerMessage, Welcome},
+    versions::Release,
 };
 use synced_world::World;
 
@@ -187,10 +188,14 @@ impl Session {
         self.lost(CloseReason::ByUs(CloseCode::Done));
     }
 
-    fn emit_server_changed(&mut self, leader: &Leader) {
-        let (server, term) = (leader.from, leader.term);
-        if self.reported_server.replace((server, term)) != Some((server, term)) {
-            self.emit(SessionEvent::ServerChanged { server, term });
+    fn emit_server_changed(&mut self, welcome: &Welcome) {
+        let (server, term, release) = (welcome.leader.from, welcome.leader.term, welcome.release);
+        if self.reported_server.replace((server, term, release)) != Some((server, term, release)) {
+            self.emit(SessionEvent::ServerChanged {
+                server,
+                term,
+                release,
+            });
         }
     }
 
@@ -275,7 +280,8 @@ impl Session {
             self.backoff
                 .give_up_after(self.config.retry.give_up_host_after);
         }
-        self.emit_server_changed(&welcome.leader);
+        self.send_message(connection, &ClientMessage::Release(Release::OURS));
+        self.emit_server_changed(welcome);
         let resumed = self.has_joined();
         if resumed {
             self.player_reports.resumed();

@@ -45,6 +45,7 @@ use synced_protocol::{
     maintenance::Maintenance,
     message::{JoinKey, ResumeToken, Welcome},
     time::Micros,
+    versions::Release,
 };
 use synced_world::{Effect, World};
 
@@ -108,7 +109,7 @@ pub struct Session {
     /// Commits up to this index may be received again, and are ignored.
     replayed_until: LogIndex,
     update_parts: UpdateParts,
-    reported_server: Option<(ServerId, Term)>,
+    reported_server: Option<(ServerId, Term, Option<Release>)>,
     clock: Option<ClockSync>,
     /// Session time when the current connection was welcomed.
     up_since: Micros,

@@ -143,7 +143,7 @@ impl Session {
     }
 
     pub(super) fn server_stats(&self) -> KnownServersStats {
-        let (server, term) = self.reported_server.unwrap_or_default();
+        let (server, term, _) = self.reported_server.unwrap_or_default();
         let watched = self
             .standby_connections()
             .filter(|connection| self.is_up(*connection));

@@ -248,7 +248,9 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             session.with(|state| state.connection.welcomed(player));
         }
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
-        SessionEvent::ServerChanged { server, .. } => lifecycle::server_changed(session, server),
+        SessionEvent::ServerChanged {
+            server, release, ..
+        } => lifecycle::server_changed(session, server, release),
         SessionEvent::Reconnecting { attempt, reason } => {
             lifecycle::reconnecting(session, attempt, &reason);
         }

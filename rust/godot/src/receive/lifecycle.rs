@@ -8,6 +8,7 @@ use synced_protocol::{
     link::CloseReason,
     message::PlayerEntry,
     time::Micros,
+    versions::Release,
     whereabouts::Whereabouts,
 };
 use synced_transport::clock;
@@ -96,9 +97,9 @@ pub(crate) fn show_joined(session: &SessionHandle) {
 }
 
 /// Emits `server_changed`, except for the first server, which is part of joining.
-pub(super) fn server_changed(session: &SessionHandle, server: ServerId) {
+pub(super) fn server_changed(session: &SessionHandle, server: ServerId, release: Option<Release>) {
     let is_change = session.with(|state| {
-        let before = state.roster.set_server(server);
+        let before = state.roster.set_server(server, release);
         state.connection.is_joined() && before != server
     });
     if is_change {

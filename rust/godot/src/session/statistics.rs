@@ -11,11 +11,14 @@ use crate::{
 };
 
 /// Returns `client` (the network thread's stages and counters), `frame` (the main thread's work),
-/// `capture` (the sampling of this player's controllers), `transport` (bytes and packet loss) and
-/// the library's `version`.
+/// `capture` (the sampling of this player's controllers), `transport` (bytes and packet loss),
+/// the library's `version` and the `server_version`.
 pub(crate) fn dictionary(state: &SessionState) -> VarDictionary {
     let mut all = VarDictionary::new();
     all.set("version", env!("CARGO_PKG_VERSION"));
+    if let Some(release) = state.roster.server_release() {
+        all.set("server_version", release.to_string());
+    }
     if let Some(stats) = state.client_stats() {
         all.set("client", &client(stats));
     }

@@ -17,8 +17,10 @@ thread_local! {
 impl Features {
     /// The messages of the baseline.
     pub const NONE: Self = Self(0);
+    /// Programs name their [`Release`](super::Release) to each other, and in snapshots.
+    pub const RELEASES: Self = Self(1);
     /// All features that this program knows.
-    pub const ALL: Self = Self::NONE;
+    pub const ALL: Self = Self::RELEASES;
 
     /// Whether this set has all of `other`.
     #[must_use]

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::Features;
 
 /// The features of each format, from [`Format::BASELINE`] on. A row is never changed or removed.
-const FORMATS: &[Features] = &[Features::NONE];
+const FORMATS: &[Features] = &[Features::NONE, Features::RELEASES];
 
 /// The number of an encoding of logs, snapshots, backups, saved worlds and recordings. It also
 /// fixes the digests in them, and the effect of each log entry.

@@ -11,10 +11,12 @@
 mod features;
 mod format;
 mod offer;
+mod release;
 
 pub(crate) use self::features::frozen;
 pub use self::{
     features::{Features, NewField, NewKind},
     format::{Format, UnknownFormat},
     offer::{BASELINE_PROTOCOL, Dialect, Offer, PROTOCOL_VERSION},
+    release::Release,
 };

@@ -5,7 +5,7 @@ use super::Features;
 /// The first protocol version that negotiates.
 pub const BASELINE_PROTOCOL: u16 = 22;
 /// The newest protocol version that this program speaks.
-pub const PROTOCOL_VERSION: u16 = 22;
+pub const PROTOCOL_VERSION: u16 = 23;
 
 /// What one end of a connection speaks. Each end sends its own in the preface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -113,6 +113,7 @@ fn new_and_resuming_hellos_match_golden_bytes() {
 #[test]
 fn a_welcome_matches_golden_bytes() {
     let welcome = Welcome {
+        release: None,
         player: PlayerId(7),
         incarnation: 0x0102,
         token: ResumeToken(*b"0123456789abcdefghijklmn"),
@@ -192,7 +193,10 @@ fn a_cluster_status_matches_golden_bytes() {
 #[test]
 fn a_watch_may_be_the_first_message() {
     let frame = hex(&[PREFACE, "04 00 # Watch: the default room"].concat());
-    let first = control::encode_first(&ClientMessage::Watch { room: None }).unwrap();
+    let watch = control::encode(&ClientMessage::Watch { room: None }).unwrap();
+    let first = Negotiation::new(Offer::BASELINE)
+        .with_preface(watch)
+        .unwrap();
     assert_eq!(dump(&first), dump(&frame));
 }
 

@@ -19,7 +19,7 @@ use synced_protocol::{
     sketch::{Correction, Epsilon, SketchCells, SketchKey, SketchRequest},
     time::Micros,
     value::Value,
-    versions::{Format, UnknownFormat},
+    versions::{Format, Release, UnknownFormat},
 };
 
 use crate::golden::{dump, hex};
@@ -154,6 +154,7 @@ fn each_replica_part_matches_golden_bytes() {
          01 41414141 41414141 41414141 41414141 04  03  fb2c01 02 05",
     );
     let end = ReplicaPart::End {
+        release: None,
         last_player: PlayerId(9),
         touched_until: Micros(6),
         digest: 0x0123_4567_89ab_cdef,
@@ -233,5 +234,29 @@ fn departures_and_mutes_match_golden_bytes() {
     assert_replica(
         &ReplicaPart::Moderation(records),
         &format!("08  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
+    );
+}
+
+#[test]
+fn releases_match_golden_bytes() {
+    let release = Release([1, 2, 300]);
+    let end = ReplicaPart::End {
+        last_player: PlayerId(4),
+        touched_until: Micros(5),
+        digest: 6,
+        release: Some(release),
+    };
+    assert_eq!(
+        replica::encode(Format::try_from(9).unwrap(), &end).unwrap(),
+        hex("09 02 04 05 06  01 01 02 fb2c01")
+    );
+    assert_eq!(
+        replica::encode(Format::BASELINE, &end).unwrap(),
+        hex("08 02 04 05 06")
+    );
+    let message = synced_protocol::message::ClientMessage::Release(release);
+    assert_eq!(
+        synced_protocol::control::encode(&message).unwrap(),
+        hex("0e 01 02 fb2c01")
     );
 }

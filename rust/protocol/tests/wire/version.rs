@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use synced_protocol::id::mix;
 
 /// The digest of all golden bytes in these tests.
-const RECORDED: u64 = 17_333_930_681_685_219_319;
+const RECORDED: u64 = 17_540_438_582_217_909_036;
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.

@@ -92,7 +92,9 @@ pub(crate) fn list(servers: &Target, room: Option<RoomName>) -> Result<Vec<Playe
 /// Formats a table of players, or an empty string if there are none.
 pub(crate) fn table(players: &[Player]) -> String {
     let mut table = Table::with_left(&[1, 2, 3, 4]);
-    table.row(["player", "name", "address", "roles", "room", "protocol"]);
+    table.row([
+        "player", "name", "address", "roles", "room", "protocol", "release",
+    ]);
     for player in players {
         let (number, name) = (player.player.to_string(), shown(&player.name));
         table.row([
@@ -102,6 +104,7 @@ pub(crate) fn table(players: &[Player]) -> String {
             player.roles.join(", "),
             player.room.clone().unwrap_or_default(),
             player.protocol.to_string(),
+            player.release.clone().unwrap_or_default(),
         ]);
     }
     below(!players.is_empty(), &table)

@@ -47,6 +47,7 @@ pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<requests::Player> {
             roles: roles.map(str::to_owned).collect(),
             room: code.clone(),
             protocol: io.gateway.dialect(id)?.version,
+            release: io.gateway.release_of(id).map(|release| release.to_string()),
             connection: Some(PlayerConnection {
                 server: None,
                 round_trip_us: path.map(|path| path.round_trip.0),

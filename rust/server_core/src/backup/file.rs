@@ -7,14 +7,17 @@
 //! ```
 //! Numbers are little-endian. The format is the newest among the snapshots.
 
+use std::collections::BTreeSet;
+
 use bytes::{Buf, BufMut, Bytes};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use synced_consensus::RecreatedLog;
 use synced_protocol::{
     hexadecimal,
     id::{GroupId, LogIndex, Term},
+    replica::{self, ReplicaPart},
     store::{Members, StoredGroup},
-    versions::{Format, UnknownFormat},
+    versions::{Format, Release, UnknownFormat},
 };
 
 use crate::{requests::Service, secret::Secret};
@@ -94,6 +97,22 @@ impl ServiceBackup {
         file.advance(MAGIC.len());
         Format::try_from(file.get_u8())?;
         Self::take(&mut file).ok_or(InvalidBackup::Damaged)
+    }
+
+    /// Returns the releases that have written the rooms' snapshots, in ascending order. A snapshot
+    /// in format 8 names none.
+    #[must_use]
+    pub fn releases(&self) -> BTreeSet<Release> {
+        let rooms = self
+            .groups
+            .iter()
+            .filter(|log| log.group != GroupId::DIRECTORY);
+        rooms
+            .filter_map(|log| match replica::decode(log.snapshot.parts.last()?) {
+                Ok(ReplicaPart::End { release, .. }) => release,
+                _ => None,
+            })
+            .collect()
     }
 
     fn take(file: &mut Bytes) -> Option<Self> {

@@ -11,7 +11,7 @@ use synced_protocol::{
     live::Loss,
     message::{ClientMessage, Hello, NetworkHash},
     time::Micros,
-    versions::Offer,
+    versions::{Offer, Release},
     view::Observers,
 };
 
@@ -42,6 +42,7 @@ pub(crate) struct Connection {
     /// When the client lost its player to a redirect, unless it has sent a hello since.
     released_at: Option<Micros>,
     pub(super) codec: Codec,
+    release: Option<Release>,
     /// `None` until the client has joined, so that a stranger cannot make the server keep values.
     written: Option<WrittenValues>,
     pub(super) limits: ConnectionLimits,
@@ -76,6 +77,7 @@ impl Connection {
             has_watched: false,
             released_at: None,
             codec: Codec::new(offer),
+            release: None,
             written: None,
             limits: ConnectionLimits::new(limits, now),
             unsubscribed: UnsubscribedNodes::default(),
@@ -119,6 +121,10 @@ impl Connection {
 
     pub(super) const fn has_world(&self) -> bool {
         self.has_world
+    }
+
+    pub(super) const fn release(&self) -> Option<Release> {
+        self.release
     }
 
     pub(super) const fn path(&self) -> Option<PathStats> {
@@ -197,6 +203,11 @@ impl Connection {
             ClientMessage::Away(is_away) => {
                 self.limits.charge_query(now)?;
                 Ok(Some(ClientEvent::Away(player, is_away)))
+            }
+            ClientMessage::Release(release) => {
+                self.limits.charge_subscription(now)?;
+                self.release = Some(release);
+                Ok(None)
             }
             ClientMessage::Observe(observers) => {
                 self.limits.charge_subscription(now)?;

@@ -38,7 +38,7 @@ use synced_protocol::{
     message::{Leader, NetworkHash, Refusal, ServerMessage},
     player_report::REPORT_TIMEOUT,
     time::Micros,
-    versions::Dialect,
+    versions::{Dialect, Release},
     view::Observers,
 };
 
@@ -185,6 +185,11 @@ impl<'a> Gateway<'a> {
     /// Returns what a client speaks, once its first frame has arrived.
     pub(crate) fn dialect(&self, id: ConnectionId) -> Option<Dialect> {
         self.clients.connections.get(&id)?.codec.dialect()
+    }
+
+    /// Returns the release that a client claims to have.
+    pub(crate) fn release_of(&self, id: ConnectionId) -> Option<Release> {
+        self.clients.connections.get(&id)?.release()
     }
 
     pub(crate) fn on_path(&mut self, id: ConnectionId, stats: PathStats) {

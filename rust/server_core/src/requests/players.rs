@@ -59,6 +59,8 @@ pub struct Player {
     pub room: Option<String>,
     /// The protocol version of the player's connection.
     pub protocol: u16,
+    /// The release of the player's addon. Null if the addon is too old to name it.
+    pub release: Option<String>,
     /// `synced status` leaves this out.
     #[serde(flatten, deserialize_with = "present")]
     #[cfg_attr(feature = "openapi", schema(inline, value_type = PlayerConnection))]

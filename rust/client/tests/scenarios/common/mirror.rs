@@ -89,7 +89,7 @@ impl Mirror {
                 self.joins.push(joined);
             }
             SessionEvent::Reconnecting { attempt, .. } => self.attempts.push(attempt),
-            SessionEvent::ServerChanged { server, term } => {
+            SessionEvent::ServerChanged { server, term, .. } => {
                 let before = self.leaders.last().map(|(_, before)| *before);
                 assert!(before.is_none_or(|before| before <= term));
                 self.leaders.push((server, term));

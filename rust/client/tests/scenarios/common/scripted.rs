@@ -203,6 +203,7 @@ impl ScriptedServer {
 
 pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
     Welcome {
+        release: None,
         player,
         incarnation: 3,
         token: TOKEN,

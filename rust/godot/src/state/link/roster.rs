@@ -9,6 +9,7 @@ use synced_protocol::{
     moderation::{DEPARTURE_TIME, MAX_DEPARTURES, Rank},
     short_text::{Role, ShortText},
     time::Micros,
+    versions::Release,
     view::Team,
     whereabouts::Whereabouts,
 };
@@ -42,6 +43,7 @@ pub(crate) struct SessionRoster {
     /// The server that this player is connected to. Zero for a standalone server or without a
     /// connection.
     server: ServerId,
+    server_release: Option<Release>,
     /// Ordered by likelihood of becoming the next leader. Empty for a standalone server.
     servers: Vec<ServerEntry>,
 }
@@ -222,8 +224,17 @@ impl SessionRoster {
     }
 
     /// Returns the previous server.
-    pub(crate) const fn set_server(&mut self, server: ServerId) -> ServerId {
+    pub(crate) const fn set_server(
+        &mut self,
+        server: ServerId,
+        release: Option<Release>,
+    ) -> ServerId {
+        self.server_release = release;
         std::mem::replace(&mut self.server, server)
+    }
+
+    pub(crate) const fn server_release(&self) -> Option<Release> {
+        self.server_release
     }
 
     pub(crate) fn servers(&self) -> &[ServerEntry] {

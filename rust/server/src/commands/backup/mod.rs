@@ -156,9 +156,10 @@ fn back_up_room(target: &Target, RoomName(code): RoomName, path: &Path) -> Resul
 fn verify(options: &Backup) -> Result<(), Failure> {
     let saved = Saved::read(&options.file)?;
     output::print(&format!(
-        "{} is intact, with {}\n",
+        "{} is intact, with {}\n{}",
         options.file.display(),
-        summarize(&saved)?
+        summarize(&saved)?,
+        saved.releases()
     ))?;
     let Some(service) = saved.service().filter(|_| !options.without_authority) else {
         return Ok(());

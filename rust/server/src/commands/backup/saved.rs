@@ -74,6 +74,15 @@ impl<'a> Saved<'a> {
         })
     }
 
+    /// Returns a line for each release that has written a room.
+    pub(super) fn releases(&self) -> String {
+        self.backup
+            .releases()
+            .iter()
+            .map(|release| format!("written by release {release}\n"))
+            .collect()
+    }
+
     pub(super) fn game(&self) -> Game {
         Game {
             name: self.backup.service.game.clone(),

@@ -110,6 +110,7 @@ impl Gateway<'_> {
                 ClientMessage::Propose { .. }
                 | ClientMessage::Interest { .. }
                 | ClientMessage::Away(_)
+                | ClientMessage::Release(_)
                 | ClientMessage::Observe(_)
                 | ClientMessage::Voice(_)
                 | ClientMessage::Report(_)

@@ -188,6 +188,7 @@ impl SnapshotContent {
                 last_player,
                 touched_until,
                 digest,
+                ..
             } => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
                 world.finish_restore(last_player, touched_until, digest)?;

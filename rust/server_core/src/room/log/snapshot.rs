@@ -11,7 +11,7 @@ use synced_protocol::{
     id::NodeId,
     intent::StoredIntent,
     replica::{self, PlayerRecord, ReplicaPart},
-    versions::Format,
+    versions::{Format, Release},
 };
 use synced_world::{SnapshotWriter, World};
 
@@ -101,6 +101,7 @@ pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
         last_player: world.last_player(),
         touched_until: world.touched_until(),
         digest: world.replica_digest(),
+        release: Some(Release::OURS),
     };
     let (open, small): (Vec<_>, Vec<_>) = world
         .intents()

@@ -22,6 +22,7 @@ use synced_protocol::{
     replica::LeaderRequest,
     room::{RoomInfo, RoomRefusal},
     time::Micros,
+    versions::Release,
 };
 use synced_world::{Player, World};
 
@@ -552,6 +553,7 @@ impl Players {
             return false;
         };
         let welcome = Welcome {
+            release: Some(Release::OURS),
             player,
             incarnation: self.sessions.incarnation(player),
             token,

@@ -87,6 +87,7 @@ impl HostileServer {
         (self.connection, _) = self.frames.recv_timeout(HELLO_TIME_MAX).map_err(failure)?;
         _ = self.apply(joined(VICTIM, false));
         let welcome = ServerMessage::Welcome(Welcome {
+            release: None,
             last_between_rooms: None,
             has_all_in_range: false,
             player: VICTIM,

@@ -13,7 +13,8 @@ use crate::{
 impl SyncedSessionDebug {
     /// Returns the session's statistics, under the keys `client`, `frame`, `capture` and
     /// `transport`. Times are in microseconds. `transport.kind` is the result of [method
-    /// get_transport]. The key `version` has the addon's version.
+    /// get_transport]. The key `version` has the addon's version, and `server_version` that of the
+    /// server or the hosting game, if it is known.
     ///
     /// `capture` describes the thread that samples this player's controllers. Its `source` is
     /// `"openxr"` for the OpenXR sampling thread, `"thread"` for a single controller's thread, and
