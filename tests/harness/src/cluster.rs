@@ -295,6 +295,11 @@ impl SyncedCluster {
         self.settings.push((key.to_owned(), value.to_string()));
     }
 
+    /// Uses another `synced` for all later starts and commands.
+    pub fn set_program(&mut self, program: PathBuf) {
+        self.program = program;
+    }
+
     /// Returns the command that runs a server, for [`run_with`](Self::run_with).
     #[must_use]
     pub fn serve(&self, server: u16) -> Command {

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The project that players run.
-pub(crate) const PROJECT: &str = "tests/godot/e2e";
+pub const PROJECT: &str = "tests/godot/e2e";
 /// The timeout for a player to connect. Allows for a busy machine.
 const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The default timeout for a condition. Allows for a busy machine.

@@ -26,6 +26,7 @@ pub type Stats = StatsReport<TransportCounters>;
 /// The options of `synced serve`.
 #[derive(Debug, Clone)]
 pub struct ServerOptions {
+    program: Option<PathBuf>,
     game: (String, String),
     listen: String,
     flags: Vec<String>,
@@ -37,6 +38,7 @@ impl ServerOptions {
     #[must_use]
     pub fn new(game: &str, version: &str) -> Self {
         Self {
+            program: None,
             game: (game.to_owned(), version.to_owned()),
             listen: "127.0.0.1:0".to_owned(),
             flags: Vec::new(),
@@ -48,6 +50,13 @@ impl ServerOptions {
     #[must_use]
     pub fn at(mut self, listen: SocketAddr) -> Self {
         self.listen = listen.to_string();
+        self
+    }
+
+    /// Runs this `synced` instead of the workspace's.
+    #[must_use]
+    pub fn program(mut self, program: PathBuf) -> Self {
+        self.program = Some(program);
         self
     }
 
@@ -84,7 +93,7 @@ impl SyncedServer {
     /// Fails if `synced` is not built or does not start.
     pub fn start(folder: &Path, options: &ServerOptions) -> Outcome<Self> {
         let stats = folder.join("server-stats.json");
-        let mut command = Command::new(program()?);
+        let mut command = Command::new(options.program.clone().map_or_else(program, Ok)?);
         command.args([
             "serve",
             "--listen",

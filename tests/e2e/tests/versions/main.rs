@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "so a test fails")]
 
+mod baseline;
 mod files;
 mod scene;
 mod transcripts;

@@ -200,6 +200,9 @@ impl Customer {
                 .take()
                 .map(|order| Receipt::Ended(order.id, Err("failover"), Micros::ZERO)),
             SessionEvent::Ended(reason) if *reason != EndReason::Left => {
+                // A player who arrives before its room exists has had no session.
+                self.receipts
+                    .extend(self.last_spawned.map(|_| Receipt::Lost));
                 self.order.take().map(|order| Receipt::Unknown(order.id))
             }
             _ => None,

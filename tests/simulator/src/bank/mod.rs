@@ -38,6 +38,8 @@ pub struct Journey {
 /// Something that a player of the bank has done or learned. Durations start at the proposal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Receipt {
+    /// The session has ended against the player's will.
+    Lost,
     /// The player has proposed a transaction between rooms.
     Ordered(OrderId, Vec<Leg>),
     /// The player was told that the transaction is certain to commit.

@@ -98,6 +98,9 @@ pub enum Procedure {
     ReplaceDisk,
     /// All servers restart with the next version of the game, or with the previous one again.
     Release,
+    /// The next step of an upgrade from the baseline, if the cluster is healthy. The servers are
+    /// upgraded one at a time, taken back, upgraded again, and finalized.
+    Upgrade,
 }
 
 impl FaultKind {

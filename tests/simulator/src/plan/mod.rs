@@ -233,6 +233,15 @@ struct PlanFile {
 }
 
 impl FaultPlan {
+    /// Returns whether the servers begin as the baseline, because they are
+    /// [upgraded](Procedure::Upgrade).
+    #[must_use]
+    pub fn has_upgrade(&self) -> bool {
+        self.faults
+            .iter()
+            .any(|fault| matches!(fault.kind, FaultKind::Procedure(Procedure::Upgrade)))
+    }
+
     /// Returns whether an operator carries out [procedures](Procedure).
     #[must_use]
     pub fn has_procedures(&self) -> bool {

@@ -9,6 +9,7 @@ use synced_protocol::{
     peer::{PeerAddress, PeerEvent, PeerLogic, PeerOutput},
     store::{MemberAddress, StoreWrite},
     time::Micros,
+    versions::Format,
 };
 use synced_server_core::Server;
 
@@ -19,7 +20,7 @@ use synced_transport::{
 };
 
 use super::checker::{ServerView, SharedChecker, replica};
-use crate::system::{GROUP, ServerBoot, System};
+use crate::system::{GROUP, Program, ServerBoot, System};
 
 /// The Raft tick. Tokio's timers have a resolution of one millisecond.
 pub const TICK: Micros = Micros::from_millis(5);
@@ -106,6 +107,8 @@ impl QuicServer {
         let replica = replica(self.host);
         let groups = checker.lock().open_disk(self.host);
         let boot = ServerBoot {
+            format: Format::NEWEST,
+            program: Program::Current,
             consensus: RaftConfig {
                 tick: TICK,
                 ..RaftConfig::new(replica)

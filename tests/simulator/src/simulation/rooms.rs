@@ -350,6 +350,7 @@ impl Rooms {
                         Err(reason) => report.count(format!("{ABORTED}{reason}")),
                     }
                 }
+                Receipt::Lost => report.count("lost sessions"),
                 Receipt::Unknown(_) => report.count("transactions whose session was lost"),
                 Receipt::Written(wait) => report.waits.local.0.push(wait.0),
                 Receipt::Witnessed(_) | Receipt::Joined(..) => {}

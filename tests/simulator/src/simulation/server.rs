@@ -10,8 +10,9 @@ use synced_protocol::{
     link::{Logic, Output},
     peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,
-    store::{Durability, Lifecycle, Members, StoreWrite, StoredGroup, WriteId},
+    store::{Durability, EntryKind, Lifecycle, Members, StoreWrite, StoredGroup, WriteId},
     time::Micros,
+    versions::Format,
 };
 use synced_server_core::Server;
 use synced_testbed::{
@@ -26,9 +27,9 @@ use super::{
 };
 use crate::{
     bug::InjectedBug,
-    checker::{Invariant, Violation},
+    checker::{Invariant, Violation, ensure},
     report::{MISMATCHES, RECONCILED, RunReport},
-    system::{GROUP, ServerBoot},
+    system::{GROUP, Program, ServerBoot},
 };
 
 /// The wall-clock time at the start of a run, since the Unix epoch.
@@ -48,6 +49,9 @@ pub(super) struct SimulatedServer {
     /// The sum of the clock's jumps since the last start.
     jumped: Micros,
     disk: SimulatedDisk,
+    /// The format that the disk has recorded. Like the real store, it syncs a change at once.
+    format: Format,
+    program: Program,
     /// Additional mean duration of a sync.
     disk_delay: Micros,
     is_syncing: bool,
@@ -74,6 +78,11 @@ impl SimulatedServer {
     /// Creates a stopped server.
     pub(super) fn new(env: &mut Environment, host: HostId) -> Self {
         let (plan, random) = (&env.config.plan, &mut env.random.clocks);
+        let program = if plan.has_upgrade() {
+            Program::Baseline
+        } else {
+            Program::Current
+        };
         Self {
             host,
             replica: ReplicaId::new(ServerId(host.0), 0),
@@ -84,6 +93,8 @@ impl SimulatedServer {
             wall_fault_us: 0,
             jumped: Micros::ZERO,
             disk: SimulatedDisk::new(vec![initial_group(plan.cluster.servers)]),
+            format: program.newest_format(),
+            program,
             disk_delay: Micros::ZERO,
             is_syncing: false,
             stalls: 0,
@@ -206,6 +217,13 @@ impl SimulatedServer {
             let min = PeerVersions::OURS.max;
             consensus.versions = PeerVersions { min, max: min + 1 };
         }
+        ensure!(
+            self.format <= self.program.newest_format(),
+            SaneStore,
+            "server {} cannot go back from {}",
+            self.host.0,
+            self.format
+        );
         let groups = self.disk.open();
         // The disk may have stored more than it had acknowledged before the crash.
         for group in groups.iter().filter(|group| group.group == GROUP) {
@@ -213,6 +231,8 @@ impl SimulatedServer {
         }
         let wall_offset = self.wall(env.now()) - now;
         let logic = env.system.server(ServerBoot {
+            format: self.format,
+            program: self.program,
             consensus,
             groups,
             wall_offset,
@@ -259,12 +279,19 @@ impl SimulatedServer {
     /// Replaces the disk with one that holds these groups, and the replica with a new incarnation.
     pub(super) fn recreate(&mut self, groups: Vec<StoredGroup>, incarnation: u32) {
         self.replica = ReplicaId::new(ServerId(self.host.0), incarnation);
+        self.format =
+            Format::of_all(groups.iter().flat_map(StoredGroup::messages)).unwrap_or(Format::NEWEST);
         self.disk = SimulatedDisk::new(groups);
     }
 
     /// Switches the version of the peer protocol that the next process supports.
     pub(super) const fn toggle_upgrade(&mut self) {
         self.is_upgraded = !self.is_upgraded;
+    }
+
+    /// Sets the release of the next process.
+    pub(super) const fn install(&mut self, program: Program) {
+        self.program = program;
     }
 
     pub(super) fn begin_stop(&mut self, now: Micros) {
@@ -434,6 +461,7 @@ impl SimulatedServer {
     }
 
     fn store(&mut self, env: &mut Environment, write: StoreWrite) -> Result<(), Violation> {
+        self.record_format(&write)?;
         let (id, is_memory) = (write.id, write.durability == Durability::Memory);
         let position = self
             .logic()
@@ -482,6 +510,25 @@ impl SimulatedServer {
             }
         }
         self.begin_sync(env);
+        Ok(())
+    }
+
+    /// Checks that the server's release can read what it stores.
+    fn record_format(&mut self, write: &StoreWrite) -> Result<(), Violation> {
+        self.format = self.format.max(write.format);
+        let changes = write
+            .entries
+            .iter()
+            .filter(|entry| entry.kind == EntryKind::Normal);
+        let parts = write.snapshot.iter().flat_map(|snapshot| &snapshot.parts);
+        let written = Format::of_all(parts.chain(changes.map(|entry| &entry.data)));
+        ensure!(
+            written.is_ok_and(|written| written <= self.format.min(self.program.newest_format())),
+            SaneStore,
+            "server {} has recorded {}, but stores {written:?}",
+            self.host.0,
+            self.format
+        );
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use synced_protocol::{
     message::{Game, JoinKey},
     store::StoredGroup,
     time::Micros,
+    versions::{Format, Offer},
 };
 use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, Server, ServerConfig};
 
@@ -38,6 +39,26 @@ pub struct System {
     pub is_updated: bool,
 }
 
+/// A release of the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Program {
+    /// The current code, limited to the protocol and the format of the baseline.
+    Baseline,
+    /// The current code with all of its features.
+    Current,
+}
+
+impl Program {
+    /// The newest format that the release reads.
+    #[must_use]
+    pub const fn newest_format(self) -> Format {
+        match self {
+            Self::Baseline => Format::BASELINE,
+            Self::Current => Format::NEWEST,
+        }
+    }
+}
+
 /// The parameters of a starting server.
 #[derive(Debug)]
 pub struct ServerBoot {
@@ -45,6 +66,10 @@ pub struct ServerBoot {
     pub consensus: RaftConfig,
     /// The contents of the disk.
     pub groups: Vec<StoredGroup>,
+    /// The format that the disk has recorded.
+    pub format: Format,
+    /// The release that the server acts as.
+    pub program: Program,
     /// Wall-clock time minus local time.
     pub wall_offset: Micros,
     /// The local time.
@@ -70,6 +95,12 @@ impl System {
     pub fn server(&self, boot: ServerBoot) -> Result<Server, String> {
         let config = ServerConfig {
             epoch_offset: boot.wall_offset,
+            format: boot.format,
+            newest_format: boot.program.newest_format(),
+            offer: match boot.program {
+                Program::Baseline => Offer::BASELINE,
+                Program::Current => Offer::OURS,
+            },
             resume_grace: RESUME_GRACE,
             // The simulated worlds are small, and would otherwise always be downloaded.
             reconciled_bytes_min: 0,

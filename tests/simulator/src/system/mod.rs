@@ -8,7 +8,7 @@ mod workload;
 
 use synced_protocol::id::GroupId;
 
-pub use boot::{PlayerBoot, ServerBoot, System};
+pub use boot::{PlayerBoot, Program, ServerBoot, System};
 pub use observation::{Observation, Op, is_join_request};
 pub use oracle::{EntryEffect, WorldOracle};
 pub use player::Player;

@@ -75,6 +75,21 @@ fn the_bank_stays_intact_when_a_leader_crashes_at_any_step_of_a_transaction() {
 }
 
 #[test]
+fn an_upgrade_and_its_rollback_lose_no_coin_and_no_session() {
+    for seed in 1..=2 {
+        let counts = run("bank-upgrade", seed, 25).counts;
+        assert_eq!(
+            (counts["servers upgraded"], counts["servers taken back"]),
+            (10, 5)
+        );
+        assert!(
+            counts.contains_key("finalized upgrades") && !counts.contains_key("lost sessions"),
+            "{counts:?}"
+        );
+    }
+}
+
+#[test]
 fn a_seed_replays_the_same_run_of_the_bank() {
     assert_eq!(run("bank-moves", 3, 2), run("bank-moves", 3, 2));
 }

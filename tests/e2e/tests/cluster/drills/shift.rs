@@ -66,7 +66,7 @@ impl Shift {
             .collect()
     }
 
-    fn wait_for_progress(&self) -> Outcome {
+    pub(super) fn wait_for_progress(&self) -> Outcome {
         let before = self.confirmed();
         self.until_all("each clerk appends and pays", |room, clerk| {
             assert_eq!(clerk.bot().seen().end, None, "the session in room {room}");

@@ -320,7 +320,7 @@ impl Audit {
                 }
                 return Ok(());
             }
-            Receipt::Unknown(_) | Receipt::Written(_) => return Ok(()),
+            Receipt::Lost | Receipt::Unknown(_) | Receipt::Written(_) => return Ok(()),
             Receipt::Decided(id, _) | Receipt::Witnessed(id) => (id, true),
             Receipt::Ended(id, result, _) => (id, result.is_ok()),
         };

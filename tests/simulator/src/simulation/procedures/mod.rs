@@ -1,6 +1,7 @@
 //! The operator's procedures, one at a time. They use the same logic as the commands of `synced`.
 
 mod stage;
+mod upgrade;
 
 use synced_protocol::{id::ServerId, time::Micros};
 use synced_server_core::{
@@ -10,11 +11,15 @@ use synced_server_core::{
 };
 
 pub(super) use self::stage::Stage;
-use self::stage::{DOWNTIME, failed};
+use self::{
+    stage::{DOWNTIME, failed},
+    upgrade::Upgrade,
+};
 use super::event::SimulatorEvent;
 use crate::{
     checker::{Audit, Violation},
     plan::Procedure,
+    system::Program,
 };
 
 const STEP_INTERVAL: Micros = Micros::from_millis(20);
@@ -24,6 +29,7 @@ pub(super) struct Procedures {
     running: Option<(Procedure, Phase)>,
     /// The last backup, with the audit as it was at the cut.
     backup: Option<(ServiceBackup, Audit)>,
+    upgrade: Upgrade,
 }
 
 enum Phase {
@@ -33,6 +39,8 @@ enum Phase {
     Collecting(Box<(Collector, Audit)>),
     /// These dead rooms have yet to begin their new logs.
     Installing(Vec<(ServerId, RecoverRoom)>),
+    /// The server hands its rooms over, and then restarts with this release.
+    Replacing(ServerId, Program),
 }
 
 impl Procedures {
@@ -61,6 +69,13 @@ impl Procedures {
                 None
             }
             Procedure::RecoverRooms => stage.lose_room().then(|| collecting(&mut stage)),
+            Procedure::Upgrade => match self.upgrade.next(&mut stage) {
+                Some((server, program)) => {
+                    stage.begin_stop(server)?;
+                    Some(Phase::Replacing(server, program))
+                }
+                None => None,
+            },
             Procedure::Backup => Some(collecting(&mut stage)),
             Procedure::Restore if self.backup.is_none() => Some(collecting(&mut stage)),
             _ => Some(Phase::Halted),
@@ -104,6 +119,10 @@ impl Procedures {
                     Some(collecting(&mut stage))
                 }
             },
+            Phase::Replacing(server, program) => {
+                stage.replace_program(server, program);
+                None
+            }
             Phase::Installing(requests) => install(requests, &mut stage)?,
         };
         self.enter(procedure, next, stage)

@@ -20,6 +20,7 @@ use crate::{
         cluster::Cluster, environment::Environment, event, operator::Operator, players::Players,
         server::SimulatedServer,
     },
+    system::Program,
 };
 
 /// How long the servers stay down. The players receive all earlier messages meanwhile.
@@ -147,6 +148,27 @@ impl<'a> Stage<'a> {
             lost.into_iter().for_each(|host| self.wipe(host));
         }
         is_possible
+    }
+
+    pub(super) fn begin_stop(&mut self, ServerId(id): ServerId) -> Result<(), Violation> {
+        self.cluster
+            .server_mut(HostId(id))
+            .begin_stop(self.env.now());
+        self.cluster.drain(self.env, HostId(id))
+    }
+
+    pub(super) fn replace_program(&mut self, ServerId(id): ServerId, program: Program) {
+        self.cluster.kill(self.env, HostId(id));
+        let server = self.cluster.server_mut(HostId(id));
+        server.disk_mut().sync_all();
+        server.install(program);
+        self.env.report.count(match program {
+            Program::Baseline => "servers taken back",
+            Program::Current => "servers upgraded",
+        });
+        self.env
+            .scheduler
+            .after(DOWNTIME, event::Recovery::Restart(HostId(id)));
     }
 
     pub(super) fn release(&mut self) -> Result<(), Violation> {
