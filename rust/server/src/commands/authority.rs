@@ -124,8 +124,17 @@ impl Authority {
     /// # Errors
     /// Fails instead of replacing anything but an authority of the same service.
     pub(super) fn save(&self, path: &Path, service: &Service) -> Result<bool, Failure> {
-        if path.exists() && Self::read(path, service)? == *self {
-            return Ok(false);
+        if path.exists() {
+            let saved = Self::read(path, service)?;
+            if saved == *self {
+                return Ok(false);
+            }
+            if saved.files.get(AUTHORITY_FILE) != self.files.get(AUTHORITY_FILE) {
+                return Err(unusable(
+                    path,
+                    &"has another certificate authority than the given folder; check --directory",
+                ));
+            }
         }
         let json = serde_json::to_string(self).map_err(Failure::internal)?;
         replace_private(path, format!("{json}\n{}\n", checksum(&json)).as_bytes())?;

@@ -90,10 +90,7 @@ fn bootstrap(config: &ClusterConfig, unix_now: Micros) -> Result<bool, Failure> 
              its disk before that time can lose confirmed changes; set an earlier time",
         ));
     }
-    let identity = StoreIdentity {
-        format: Format::NEWEST,
-        ..new_replica(config, 0).0
-    };
+    let (identity, _) = new_replica(config, 0);
     let group = StoredGroup::new(GroupId(0), initial_members(&config.servers, 0));
     Store::create(&config.store_dir, &identity, &[group]).map_err(Failure::storage)?;
     tracing::info!("this server starts as an initial server of a new cluster");

@@ -8,6 +8,7 @@ use synced_protocol::{
     id::{GroupId, ServerId},
     store::StoredGroup,
     time::Micros,
+    versions::{Format, UnknownFormat},
 };
 
 use super::{
@@ -66,6 +67,9 @@ pub enum CollectError {
     /// A room has a majority, which does not make progress.
     #[error("room {0} does not commit its log, or cannot be read from disk: see `synced status`")]
     Stalled(RoomName),
+    /// The servers run a newer release than this program.
+    #[error("this program cannot read the service: {0}")]
+    OtherFormat(#[from] UnknownFormat),
 }
 
 /// One attempt at reading the whole service.
@@ -232,6 +236,7 @@ impl Collector {
     }
 
     fn add(&mut self, stored: StoredGroup) -> Result<(), CollectError> {
+        Format::of_all(stored.messages())?;
         if stored.group == GroupId::DIRECTORY {
             let directory = read_directory(&stored).map_err(|_| CollectError::NoDirectory)?;
             for room in directory.rooms_from(GroupId::DEFAULT_ROOM) {

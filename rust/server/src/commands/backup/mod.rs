@@ -4,13 +4,13 @@ mod restore;
 mod saved;
 mod stopped;
 
-use std::path::Path;
+use std::{fs, path::Path};
 
 use bytes::Bytes;
 use synced_api::BackUp;
 use synced_events::RoomName;
 use synced_server_core::{
-    backup::ServiceBackup,
+    backup::{InvalidBackup, ServiceBackup},
     recovery::NewReplicas,
     requests::{GetSecret, Room, Service},
 };
@@ -23,7 +23,7 @@ use super::{
     authority::Authority,
     recovery_report::{names, time},
     service::ServiceClient,
-    target::{DATA_DIR, Target},
+    target::Target,
 };
 use crate::{
     cli::{Backup, TargetDirectory},
@@ -42,11 +42,11 @@ pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<
     }
     check_replaceable(options)?;
     if let Some(world_dir) = &options.world_dir {
+        // Nothing ties a world to a data_dir, so a default could save another server's keys.
+        let data_dir = target_dir.directory.as_deref().ok_or_else(|| {
+            Failure::configuration("--world-dir needs --directory with that server's data_dir")
+        })?;
         let (backup, secret) = stopped::collect(world_dir, options)?;
-        let data_dir = target_dir
-            .directory
-            .as_deref()
-            .unwrap_or(Path::new(DATA_DIR));
         return save(&backup, || Ok(secret), data_dir, options);
     }
     let (target, path) = (Target::find(target_dir)?, &options.file);
@@ -91,7 +91,10 @@ fn save(
 /// A mistyped name must not cost the keys, or the backup of all rooms.
 fn check_replaceable(options: &Backup) -> Result<(), Failure> {
     let path = &options.file;
-    let is_whole = || Saved::read(path).is_ok_and(|saved| saved.service().is_some());
+    let is_whole = || {
+        fs::read(path)
+            .is_ok_and(|file| ServiceBackup::decode(file.into()) != Err(InvalidBackup::OtherFormat))
+    };
     let content = if Authority::is_at(path) {
         "the keys of a service"
     } else if options.room.is_some() && is_whole() {
@@ -134,12 +137,10 @@ fn back_up_room(target: &Target, RoomName(code): RoomName, path: &Path) -> Resul
     let mut backup = target.client().ask(&BackUp { room: code.into() })?;
     backup.room = backup.room.map(Room::without_activity);
     let bytes = Bytes::from(serde_json::to_vec(&backup).map_err(Failure::internal)?);
+    let saved = Saved::parse(path, &bytes)?;
     // The server keeps one such backup at a time, so a concurrent one can mix its parts into this
     // one. Such a result must not replace a good file.
-    if Saved::parse(path, &bytes)
-        .and_then(|saved| summarize(&saved))
-        .is_err()
-    {
+    if summarize(&saved).is_err() {
         return Err(Failure::new(
             Exit::Declined,
             "another backup was started meanwhile: start the backup again",

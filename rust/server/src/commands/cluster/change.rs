@@ -9,6 +9,7 @@ use synced_api::{DrainServer, Endpoint};
 use synced_protocol::{id::ServerId, store::MemberAddress};
 use synced_server_core::requests::{
     self, AddServers, GetStatus, InRoom, NewServer, NewServers, RemoveServers, ServerIds,
+    ServerStatus,
 };
 
 use super::{folder::ClusterFolder, new_servers::new_servers};
@@ -219,7 +220,7 @@ pub(super) fn check_running(
     member: &MemberAddress,
 ) -> Result<(), Failure> {
     let status = operator.ask_at(&member.peer.address, &GetStatus {});
-    status.map(drop).map_err(|error| {
+    let status = status.map_err(|error| {
         let server = member.peer.server;
         Failure::new(
             Exit::Unanswered,
@@ -230,7 +231,19 @@ pub(super) fn check_running(
                 folder.server_config(server).display()
             ),
         )
-    })
+    })?;
+    let is_newer =
+        |(_, other): &(_, ServerStatus)| other.versions.format > status.versions.newest_format;
+    if operator.statuses().iter().any(is_newer) {
+        return Err(Failure::new(
+            Exit::Declined,
+            format_args!(
+                "{} cannot read the cluster's format; update its program, then repeat this command",
+                member.peer.server
+            ),
+        ));
+    }
+    Ok(())
 }
 
 /// Requests a membership change, and returns the number of servers once it is complete. The

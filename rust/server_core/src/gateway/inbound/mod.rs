@@ -57,11 +57,11 @@ impl Gateway<'_> {
         };
         self.port.counters.count_frame(frame.len());
         client.limits.charge_bytes(now, frame.len())?;
-        if !self
-            .port
-            .ledger
-            .charge_input(now, client.network(), price::frame(frame.len()))
-        {
+        let mut work = price::frame(frame.len());
+        if client.codec.dialect().is_some() && client.codec.translates() {
+            work += price::translation(frame.len());
+        }
+        if !self.port.ledger.charge_input(now, client.network(), work) {
             self.log_exhausted(now, id, Resource::AddressWork);
             return Err(CloseCode::Flooding);
         }
