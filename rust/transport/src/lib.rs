@@ -103,7 +103,7 @@
 //! per message. The client requests `/synced/PORT`, with the server's UDP port; see [`TcpRoute`].
 //! A hosting game and its guests can also exchange them through a [`Carrier`].
 //!
-//! Peers use `synced-peer/2` with two streams. The first byte of a stream, in each direction, is
+//! Peers use `synced-peer/3` with two streams. The first byte of a stream, in each direction, is
 //! its type: 1 for the ordered stream and 2 for the bulk stream. Length-prefixed frames follow.
 //! Operators use `h3`, and so do servers for the requests that they forward.
 //!

@@ -62,10 +62,10 @@ async fn repeated_refusals_are_logged_once_for_each_reason() {
     let mut refused = 0;
     for _ in 0..5 {
         for (certificate, protocol) in [
-            (None, "synced-peer/2"),
-            (Some((&*foreigner, SERVER_FILES)), "synced-peer/2"),
+            (None, "synced-peer/3"),
+            (Some((&*foreigner, SERVER_FILES)), "synced-peer/3"),
             (Some((&*foreigner, SERVER_FILES)), "synced-peer/9"),
-            (Some((&*stranger, SERVER_FILES)), "synced-peer/2"),
+            (Some((&*stranger, SERVER_FILES)), "synced-peer/3"),
         ] {
             if let Ok((_endpoint, connection)) =
                 dial(&cluster, server.peer_addr, certificate, protocol).await

@@ -23,7 +23,7 @@ use synced_transport::{
     limits::PEER_QUEUE_BYTES_MAX,
 };
 
-const PEER: &str = "synced-peer/2";
+const PEER: &str = "synced-peer/3";
 const OPERATOR: &str = "h3";
 
 /// Starts server 2 with server 1 in its peer list. Server 1 is not running.
@@ -126,7 +126,7 @@ async fn other_protocols_and_versions_are_refused() {
     let server = start_server_2(&cluster);
     let dir = cluster.server_files(1);
     for protocol in [
-        "synced-peer/3",
+        "synced-peer/4",
         "synced-peer/1",
         "synced",
         "synced-operator/1",

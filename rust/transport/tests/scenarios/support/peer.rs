@@ -85,7 +85,7 @@ pub(crate) async fn as_server_1(
         cluster,
         server.peer_addr,
         Some((&dir, SERVER_FILES)),
-        "synced-peer/2",
+        "synced-peer/3",
     );
     dialed.await.unwrap()
 }
