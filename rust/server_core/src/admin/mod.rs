@@ -297,6 +297,10 @@ fn as_leader<T>(
         return Err(not_leader(referral(record, io.cluster).go_to, io.cluster));
     }
     held.keep_awake(record.id, io);
+    if held.leader(record.id).is_none() {
+        // A room that was just loaded is idle, so its own timeout takes a hundred ticks.
+        io.cluster.consensus_mut().campaign(record.id, io.now);
+    }
     let result = held.with_room(record.id, io, |room, io| {
         if !io.cluster.is_leader() {
             Err(not_leader(io.cluster.membership().leader(), io.cluster))

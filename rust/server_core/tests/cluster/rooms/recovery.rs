@@ -116,6 +116,24 @@ fn a_backup_reads_saved_rooms_from_a_majority_without_loading_them() {
 }
 
 #[test]
+fn an_operators_request_for_a_saved_room_waits_for_no_election_timeout() {
+    let mut net = cluster(3, |net| net.config.rooms.unload_after = SECOND);
+    let bank = net.bank(persistent());
+    net.leave(bank.player);
+    net.run_until(Micros::from_secs(10), |net| {
+        net.holders(bank.code).is_empty()
+    });
+    net.run(SECOND);
+    let request = json!({"do": "backup", "room": bank.code.to_string(), "from": 0}).to_string();
+    let tick = net.cluster.consensus.tick;
+    let ticks = (0..200).position(|_| {
+        net.run(tick);
+        net.request(server(1), &request)["ok"].is_object()
+    });
+    assert!(ticks.is_some_and(|ticks| ticks < 30), "{ticks:?}");
+}
+
+#[test]
 fn a_backup_has_no_payment_and_no_closure_from_after_its_cut() {
     let mut net = cluster(3, |_| {});
     let (shop, vault) = (net.bank(persistent()), net.bank(persistent()));
