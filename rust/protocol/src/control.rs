@@ -121,7 +121,8 @@ pub fn decode_with<M: Message>(features: Features, frame: &[u8]) -> Result<M, De
         return Err(TOO_LONG);
     }
     let decode = || bincode::serde::borrow_decode_from_slice(frame, CONFIG);
-    let decoded = memory::with_message_budget(|| features.scope(decode))?;
+    let _scope = features.enter();
+    let decoded = memory::with_message_budget(decode)?;
     let (message, read) = decoded.map_err(|_| DecodeError::BadMessage)?;
     if read == frame.len() {
         Ok(message)
@@ -176,6 +177,20 @@ impl Negotiation {
     pub fn features(&self) -> Features {
         self.dialect
             .map_or(Features::NONE, |dialect| dialect.features)
+    }
+
+    /// Whether the next frame is sent as it is, without a preface or a translation.
+    #[must_use]
+    #[inline]
+    pub const fn is_plain(&self) -> bool {
+        self.has_sent
+            && matches!(
+                self.dialect,
+                Some(Dialect {
+                    features: Features::ALL,
+                    ..
+                })
+            )
     }
 
     /// Returns the next frame to send, behind the preface if it is the first. The frame must have
@@ -259,8 +274,8 @@ pub(crate) fn encode_behind(
 ) -> Result<Bytes, DecodeError> {
     scratch::with_buffer(|bytes| {
         bytes.extend_from_slice(prefix);
-        features
-            .scope(|| bincode::serde::encode_into_std_write(message, bytes, CONFIG))
+        let _scope = features.enter();
+        bincode::serde::encode_into_std_write(message, bytes, CONFIG)
             .map_err(|_| DecodeError::Unsupported)?;
         if bytes.len() > MAX_FRAME_BYTES {
             return Err(TOO_LONG);

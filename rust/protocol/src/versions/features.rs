@@ -28,12 +28,25 @@ impl Features {
         self.0 & other.0 == other.0
     }
 
-    /// Runs an encoder or a decoder with these features.
-    pub(crate) fn scope<T>(self, run: impl FnOnce() -> T) -> T {
-        let outer = ACTIVE.replace(self);
-        let result = run();
-        ACTIVE.set(outer);
-        result
+    /// Gives encoders and decoders these features, until the result is dropped.
+    #[inline]
+    pub(crate) fn enter(self) -> Scope {
+        Scope {
+            outer: ACTIVE.replace(self),
+        }
+    }
+}
+
+/// Restores the previous features when it is dropped.
+#[must_use]
+pub(crate) struct Scope {
+    outer: Features,
+}
+
+impl Drop for Scope {
+    #[inline]
+    fn drop(&mut self) {
+        ACTIVE.set(self.outer);
     }
 }
 
@@ -121,7 +134,8 @@ pub(crate) mod frozen {
         value: &T,
         to: S,
     ) -> Result<S::Ok, S::Error> {
-        Features::NONE.scope(|| value.serialize(to))
+        let _scope = Features::NONE.enter();
+        value.serialize(to)
     }
 
     pub(crate) fn deserialize<'de, T, D>(from: D) -> Result<T, D::Error>
@@ -129,6 +143,7 @@ pub(crate) mod frozen {
         T: Deserialize<'de>,
         D: Deserializer<'de>,
     {
-        Features::NONE.scope(|| T::deserialize(from))
+        let _scope = Features::NONE.enter();
+        T::deserialize(from)
     }
 }

@@ -35,6 +35,11 @@ impl Codec {
         self.0.dialect()
     }
 
+    #[inline]
+    pub(super) const fn is_plain(&self) -> bool {
+        self.0.is_plain()
+    }
+
     pub(super) fn translates(&self) -> bool {
         self.0.features() != Features::ALL
     }

@@ -34,9 +34,15 @@ impl Outbox {
     }
 
     pub(super) fn frame(&mut self, connection: ConnectionId, codec: &mut Codec, frame: Bytes) {
-        let Some(bytes) = codec.outgoing(frame, &mut self.translations) else {
-            return;
-        };
+        if codec.is_plain() {
+            self.push_frame(connection, frame);
+        } else if let Some(bytes) = codec.outgoing(frame, &mut self.translations) {
+            self.push_frame(connection, bytes);
+        }
+    }
+
+    #[inline]
+    fn push_frame(&mut self, connection: ConnectionId, bytes: Bytes) {
         self.sent.frames += 1;
         self.sent.frame_bytes += bytes.len() as u64;
         self.urgent.push_back(Output::Frame { connection, bytes });
