@@ -17,8 +17,9 @@ use crate::room::log::{
     restore::{RestoreError, StoredSession, snapshot_stamp},
 };
 
-/// The number of ids of players and rooms that are skipped after a loss. Resume tokens are derived
-/// from these ids, so the holder of a lost id could otherwise take the place of a new player.
+/// The number of ids of players, rooms and scenes that are skipped after a loss. Otherwise the
+/// resume token of a lost player could take the place of a new one, and a pending request for a
+/// lost scene could reach another scene.
 pub(super) const LOST_IDS: u32 = 100_000;
 /// Stands for the end of any log.
 pub(super) const END: LogIndex = LogIndex(u64::MAX);
@@ -99,7 +100,7 @@ pub(super) fn continue_at(
     outcomes: impl IntoIterator<Item = (TransactionId, Outcome)>,
 ) -> Result<(), RecoveryError> {
     world.skip_to(start);
-    world.skip_player_ids(LOST_IDS);
+    world.skip_ids(LOST_IDS);
     // The next recovery must not report the same losses again.
     world.restore_intent(StoredIntent::SharedSince(lost_until));
     for (id, outcome) in outcomes {

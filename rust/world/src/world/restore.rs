@@ -198,9 +198,12 @@ impl World {
         self.log_index = self.log_index.max(log_index);
     }
 
-    /// Leaves out the next `count` player ids, because lost entries may have assigned them.
-    pub fn skip_player_ids(&mut self, count: u32) {
+    /// Leaves out the next `count` ids of players, and of scenes that the server spawns or that
+    /// arrive from other rooms, because lost entries may have assigned them.
+    pub fn skip_ids(&mut self, count: u32) {
         self.last_player.0 = self.last_player.0.saturating_add(count);
+        let counter = self.last_shared_counter().saturating_add(count);
+        self.intents.set_last_spawn_counter(counter);
     }
 
     /// Returns a digest of all state that affects later decisions, including the state that

@@ -277,6 +277,14 @@ fn game_rules_may_do_everything_and_never_reuse_an_id() {
         Err(Rejection::ForeignId(spawned))
     );
     assert_eq!(session.world.last_shared_counter(), 1);
+
+    // After a recovery, an id that a lost entry may have used is not given out again.
+    session.world.skip_ids(10);
+    assert_eq!(session.world.last_shared_counter(), 11);
+    assert_eq!(
+        session.propose(SERVER, spawn(11, B)),
+        Err(Rejection::ForeignId(NodeId::spawned(SERVER, 11)))
+    );
 }
 
 #[test]

@@ -73,7 +73,7 @@ pub(super) struct Clerk {
     journal: NodeId,
     /// The content and the version of the journal.
     written: (Vec<i64>, LogIndex),
-    items: BTreeMap<NodeId, (i64, LogIndex)>,
+    items: BTreeMap<NodeId, i64>,
     last_commit: Option<Receipt>,
     next_work: Instant,
     records: Records,
@@ -193,24 +193,15 @@ impl Clerk {
                 parent: "Shelf".to_owned(),
                 ..SceneTransfer::default()
             }));
-        let mut transaction = steps(
+        let seq = self.bot.propose(steps(
             parts
                 .into_iter()
                 .map(|part| Mutation::InRoom(Box::new(part))),
-        );
-        // After a recovery, another arrival can get the id of a lost one, but never its version.
-        transaction
-            .guards
-            .extend(item.map(|(&node, &(_, version))| Guard::VersionIs {
-                node,
-                property: NUMBER,
-                version,
-            }));
-        let seq = self.bot.propose(transaction);
+        ));
         self.records.payments.push(Payment {
             seq,
             legs,
-            item: item.map(|(_, (item, _))| *item),
+            item: item.map(|(_, item)| *item),
             answer: Answer::Pending,
         });
     }
@@ -223,19 +214,10 @@ impl Clerk {
                         (node.spawn.node, (list.clone(), node.versions[0]));
                 }
                 Value::Int(item) if node.spawn.name.starts_with(ITEM) => {
-                    self.items
-                        .insert(node.spawn.node, (*item, node.versions[0]));
+                    self.items.insert(node.spawn.node, *item);
                 }
                 _ => {}
             },
-            SessionEvent::PropertySet {
-                node,
-                value: Value::Int(item),
-                version,
-                ..
-            } if self.items.contains_key(&node) => {
-                self.items.insert(node, (item, version));
-            }
             SessionEvent::Despawned { node } | SessionEvent::Left { node } => {
                 self.items.remove(&node);
             }
