@@ -192,6 +192,21 @@ fn a_datagram_with_one_bad_block_is_not_relayed_at_all() {
     }
 }
 
+#[test]
+fn a_hello_with_any_byte_changed_affects_only_its_sender() {
+    let valid = control::encode_first(&ClientMessage::Hello(hello("Mal"))).unwrap();
+    for at in 0..valid.len() {
+        for byte in 0..=u8::MAX {
+            let (mut session, ann, _) = session();
+            let (stranger, mut message) = (session.connect(), valid.to_vec());
+            message[at] = byte;
+            session.send_frame(stranger, message);
+            session.spawn(ann, 1);
+            session.assert_same_world(&[ann]);
+        }
+    }
+}
+
 proptest! {
     #[test]
     fn random_frames_and_datagrams_only_disconnect_their_sender(
@@ -214,7 +229,7 @@ proptest! {
 
     #[test]
     fn corrupted_messages_only_disconnect_their_sender(
-        at in any::<prop::sample::Index>(), byte in any::<u8>(), which in 0..4_usize,
+        at in any::<prop::sample::Index>(), byte in any::<u8>(), which in 0..3_usize,
     ) {
         let (mut session, ann, mal) = session();
         let player = session.player(mal);
@@ -226,17 +241,12 @@ proptest! {
         let mut message = match which {
             0 => propose(Mutation::Spawn(instance(player, 2))),
             1 => propose(set(cup, CONFIRMED, Value::Array(vec![Value::Int(1), Value::Nil]))),
-            2 => live(0, session.session_time(), &[(cup, LIVE, Value::Vector3([0.0; 3]))]),
-            _ => control::encode_first(&ClientMessage::Hello(hello("Mal"))).unwrap().to_vec(),
+            _ => live(0, session.session_time(), &[(cup, LIVE, Value::Vector3([0.0; 3]))]),
         };
         let at = at.index(message.len());
         message[at] = byte;
         match which {
             2 => session.send_datagram(mal, message),
-            3 => {
-                let stranger = session.connect();
-                session.send_frame(stranger, message);
-            }
             _ => session.send_frame(mal, message),
         }
         session.spawn(ann, 1);

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{self, FirstFrame},
+    control::{self, FirstFrame, Negotiation},
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     intent::Outcome,
     link::{CloseCode, ConnectionId},
@@ -14,6 +14,7 @@ use synced_protocol::{
     mutation::{Rejection, Transaction},
     push::{Ack, ValueName, ValueReceiver},
     update::{Cause, Update},
+    versions::{Features, Offer},
 };
 use synced_world::{Effect, SnapshotReader, World};
 
@@ -42,6 +43,8 @@ pub struct Client {
     parts: Vec<synced_protocol::message::SnapshotPart>,
     world: Option<World>,
     received_first_frame: bool,
+    /// The result of the preface that this client has sent, which a test may have changed.
+    negotiation: Negotiation,
     pub last_seq: ClientSeq,
 }
 
@@ -136,18 +139,34 @@ impl Client {
     pub fn on_same_connection(self) -> Self {
         Self {
             received_first_frame: self.received_first_frame,
+            negotiation: self.negotiation,
             ..self.reconnected()
         }
     }
 
+    pub fn on_sent(&mut self, frame: &[u8]) {
+        if self.negotiation.dialect().is_none() {
+            // Only the preface matters, and tests send invalid frames on purpose.
+            let _ = self.negotiation.decode::<ClientMessage>(frame);
+        }
+    }
+
     pub fn on_frame(&mut self, frame: &[u8]) {
+        let dialect = self.negotiation.dialect();
+        let features = dialect.map_or(Features::ALL, |dialect| dialect.features);
         let message = if !std::mem::replace(&mut self.received_first_frame, true) {
-            match control::decode_first(frame).unwrap() {
+            match Negotiation::new(Offer {
+                features,
+                ..Offer::OURS
+            })
+            .decode(frame)
+            .unwrap()
+            {
                 FirstFrame::Compatible(message) => message,
                 FirstFrame::Incompatible(version) => panic!("version {version}"),
             }
         } else {
-            control::decode(frame).unwrap()
+            control::decode_with(features, frame).unwrap()
         };
         self.on_message(message);
     }
