@@ -179,7 +179,6 @@ func _await_rest() -> String:
 
 func _write_report(problem: String) -> void:
 	var report := _witness.report().merged({is_at_rest = problem.is_empty(), problem = problem, actions = counts})
-	say("reports its view")
 	FileAccess.open(Arguments.value("--report", "user://report.json"), FileAccess.WRITE).store_string(JSON.stringify(report, "  "))
 
 

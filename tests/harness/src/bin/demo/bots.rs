@@ -3,7 +3,6 @@
 use std::{
     path::{Path, PathBuf},
     process::Command,
-    time::{Duration, Instant},
 };
 
 use synced_harness::{Failure, Outcome, godot_log, process::Process};
@@ -37,8 +36,7 @@ pub(crate) struct Bot {
     has_ended: bool,
     /// The code of the player's room, which is empty for the default room.
     code: String,
-    joined_at: Option<Instant>,
-    reported_at: Option<Instant>,
+    is_joined: bool,
 }
 
 /// A player that has exited without errors.
@@ -46,8 +44,6 @@ pub(crate) struct Bot {
 pub(crate) struct BotResult {
     pub(crate) name: String,
     pub(crate) report: Report,
-    /// The time from joining to writing the report.
-    pub(crate) played: Duration,
 }
 
 impl Bot {
@@ -86,8 +82,7 @@ impl Bot {
             lines_shown: 0,
             has_ended: false,
             code: String::new(),
-            joined_at: None,
-            reported_at: None,
+            is_joined: false,
         })
     }
 
@@ -111,8 +106,8 @@ impl Bot {
         self.has_ended
     }
 
-    pub(crate) fn is_joined(&self) -> bool {
-        self.joined_at.is_some()
+    pub(crate) const fn is_joined(&self) -> bool {
+        self.is_joined
     }
 
     pub(crate) fn code(&self) -> &str {
@@ -138,14 +133,9 @@ impl Bot {
     pub(crate) fn end(self) -> Outcome<BotResult> {
         self.check_log()?;
         let report = Report::read(&self.report)?;
-        let played = self
-            .joined_at
-            .zip(self.reported_at)
-            .map_or(Duration::ZERO, |(joined, reported)| reported - joined);
         Ok(BotResult {
             name: self.name,
             report,
-            played,
         })
     }
 
@@ -159,9 +149,7 @@ impl Bot {
             };
             if let Some(code) = said.strip_prefix("is in the room") {
                 code.trim().clone_into(&mut self.code);
-                self.joined_at = Some(Instant::now());
-            } else if said.starts_with("reports") {
-                self.reported_at = Some(Instant::now());
+                self.is_joined = true;
             }
             println!("  {line}");
         }

@@ -3,12 +3,11 @@
 //! Exit codes: 0 if all checks passed, 1 if a check or the run failed, 2 for an invalid argument.
 
 mod bots;
+mod figures;
 mod host;
 mod options;
 mod report;
 mod session;
-mod table;
-mod tables;
 mod verdict;
 
 use std::process::ExitCode;
@@ -32,8 +31,7 @@ fn main() -> ExitCode {
 /// Returns whether all checks passed.
 fn run(options: &Options) -> Outcome<bool> {
     let played = session::play(options)?;
-    println!("\n{}", tables::latencies(&played));
-    println!("{}", tables::players(&played));
+    println!("\n{}", figures::summary(&played));
     let checks = verdict::checks(&played);
     for check in &checks {
         println!("{check}");

@@ -28,6 +28,8 @@ pub(crate) struct Report {
     pub(crate) score: u32,
     /// The distance that a ball traveled after its thrower had left.
     pub(crate) flown_on_meters: f64,
+    /// The median age of the other players' hands before prediction, over all frames.
+    pub(crate) hand_age_us: u64,
     pub(crate) actions: BTreeMap<String, u64>,
     /// The ownership changes of each mug, in the order in which the player saw them.
     pub(crate) ownership_changes: BTreeMap<String, Vec<(u32, u32)>>,
@@ -39,15 +41,10 @@ pub(crate) struct Report {
 #[derive(Debug, Deserialize)]
 pub(crate) struct PlayerStats {
     pub(crate) client: ClientStats,
-    pub(crate) frame: FrameStats,
-    pub(crate) transport: TransportStats,
 }
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct ClientStats {
-    pub(crate) capture: LatencySummary,
-    pub(crate) relay: LatencySummary,
-    pub(crate) publish: LatencySummary,
     pub(crate) confirm: LatencySummary,
     pub(crate) counters: ClientCounters,
 }
@@ -56,23 +53,7 @@ pub(crate) struct ClientStats {
 pub(crate) struct ClientCounters {
     pub(crate) confirmed: u64,
     pub(crate) rejected: u64,
-    pub(crate) live_received: u64,
-    pub(crate) live_lost: u64,
-    pub(crate) live_healed: u64,
     pub(crate) divergences: u64,
-}
-
-#[derive(Debug, Deserialize)]
-pub(crate) struct FrameStats {
-    pub(crate) apply: LatencySummary,
-    pub(crate) time: LatencySummary,
-}
-
-#[derive(Debug, Deserialize)]
-pub(crate) struct TransportStats {
-    pub(crate) bytes_sent: u64,
-    pub(crate) bytes_received: u64,
-    pub(crate) packets_lost: u64,
 }
 
 impl Report {
