@@ -69,7 +69,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         .set("bytes_per_second_max", NO_LIMIT_BYTES)
         .set("bytes_burst_max", NO_LIMIT_BYTES);
     // One interrupted load does not end the others.
-    let mut failure = None;
+    let (mut failure, mut interrupted) = (None, Vec::new());
     for round in 1..=bench.by_length(3, 1, 1) {
         let mut run = |subject, write: &mut dyn FnMut(WriteLoad) -> Outcome<WriteFigures>| {
             for load in loads {
@@ -81,7 +81,9 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         {
             let folder = memory_folder()?;
             let mut cluster = SyncedCluster::start(folder.path(), &options)?;
-            run(OURS, &mut |load| write_to_leader(&mut cluster, load));
+            run(OURS, &mut |load| {
+                write_to_leader(&mut cluster, load, &mut interrupted)
+            });
             cluster.end()?;
         }
         for (subject, peers) in [
@@ -92,6 +94,12 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             let mut cluster = EtcdCluster::start(&program, folder.path(), 5, peers)?;
             run(subject, &mut |load| write_to_etcd(cluster.leader()?, load));
         }
+    }
+    for settings in interrupted {
+        bench.remark(format!(
+            "**Repeated measurement.** A load on SyncedNode ({settings}) was interrupted without \
+             a result."
+        ));
     }
     failure.map_or(Ok(()), Err)
 }
@@ -154,8 +162,12 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
 }
 
 /// Runs a load against the leader. The writer does not follow a leader change, so in that case the
-/// load is repeated, and the repetition is reported.
-fn write_to_leader(cluster: &mut SyncedCluster, load: WriteLoad) -> Outcome<WriteFigures> {
+/// load is repeated, and added to `interrupted`.
+fn write_to_leader(
+    cluster: &mut SyncedCluster,
+    load: WriteLoad,
+    interrupted: &mut Vec<RunSettings>,
+) -> Outcome<WriteFigures> {
     let mut attempts = 0;
     loop {
         let leader = cluster.leader()?;
@@ -169,7 +181,8 @@ fn write_to_leader(cluster: &mut SyncedCluster, load: WriteLoad) -> Outcome<Writ
         attempts += 1;
         match write_to_cluster(&target, load) {
             Err(failure) if attempts < ATTEMPTS_MAX => {
-                eprintln!("repeating {load:?}: {failure}")
+                eprintln!("repeating {load:?}: {failure}");
+                interrupted.push(settings((load.value_bytes, load.pace)));
             }
             done => return done,
         }

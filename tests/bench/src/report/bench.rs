@@ -11,7 +11,7 @@ use synced_harness::{
     meter::{Surroundings, Watch},
 };
 
-use super::samples::{RunSettings, Sample};
+use super::samples::{RunSettings, Sample, table};
 use crate::hand_motion::HandMotion;
 
 /// How thorough a run is.
@@ -26,12 +26,15 @@ pub(crate) enum RunLength {
 }
 
 /// The maximum number of attempts per repetition if the measurement is disturbed.
-const ATTEMPTS_MAX: u32 = 3;
+const ATTEMPTS_MAX: usize = 3;
 /// The longest scheduling delay of an idle thread in an undisturbed measurement.
 const STALL_MS_MAX: f64 = 30.0;
 /// The largest step of the system clock that is tolerated while timestamps from several processes
 /// are compared.
 const CLOCK_SET_MS_MAX: f64 = 2.0;
+
+/// The values of one measurement, and the machine's state during it.
+type Attempt = (Vec<Sample>, Surroundings);
 
 /// Measures one section.
 pub(crate) struct Bench<'a> {
@@ -48,6 +51,8 @@ pub(crate) struct Bench<'a> {
     motion: HandMotion,
     /// The samples measured so far.
     samples: Vec<Sample>,
+    /// The samples of the attempts that a less disturbed one has replaced.
+    discarded: Vec<Sample>,
     /// Remarks for the section's chapter.
     remarks: Vec<String>,
     progress: &'a mut dyn FnMut(&str),
@@ -72,6 +77,7 @@ impl<'a> Bench<'a> {
             soak,
             motion,
             samples: Vec::new(),
+            discarded: Vec::new(),
             remarks: Vec::new(),
             progress,
         }
@@ -115,10 +121,8 @@ impl<'a> Bench<'a> {
                 ));
                 done += 1;
                 let due = self.began + self.time_max * done / all;
-                match self.undisturbed(due, |bench| measure(bench, work)) {
-                    Ok((values, surroundings)) => {
-                        self.add(&settings, repetition, values, surroundings)
-                    }
+                match self.attempts(due, |bench| measure(bench, work)) {
+                    Ok(attempts) => self.add_attempts(&settings, repetition, attempts),
                     Err(failure) if self.is_out_of_time() => return outcome.and(Err(failure)),
                     Err(failure) => outcome = outcome.and(Err(failure)),
                 }
@@ -164,28 +168,46 @@ impl<'a> Bench<'a> {
         self.began.elapsed() > self.time_max
     }
 
-    /// Starts no further attempt after `due`.
-    fn undisturbed<T>(
+    /// Measures until an attempt is undisturbed. Starts no further attempt after `due`.
+    fn attempts(
         &mut self,
         due: Instant,
-        mut measure: impl FnMut(&mut Self) -> Outcome<T>,
-    ) -> Outcome<(T, Surroundings)> {
-        let mut attempt = |bench: &mut Self| -> Outcome<_> {
+        mut measure: impl FnMut(&mut Self) -> Outcome<Vec<Sample>>,
+    ) -> Outcome<Vec<Attempt>> {
+        let mut attempts = Vec::new();
+        loop {
             let watch = Watch::begin();
-            Ok((measure(bench)?, watch.end()))
-        };
-        let mut best = attempt(self)?;
-        for _ in 1..ATTEMPTS_MAX {
-            if disturbance(&best.1) <= 1.0 || Instant::now() > due {
-                break;
+            let (values, surroundings) = (measure(self)?, watch.end());
+            let is_undisturbed = disturbance(&surroundings) <= 1.0;
+            attempts.push((values, surroundings));
+            if is_undisturbed || attempts.len() == ATTEMPTS_MAX || Instant::now() > due {
+                return Ok(attempts);
             }
             (self.progress)("the machine was busy; repeating");
-            let next = attempt(self)?;
-            if disturbance(&next.1) < disturbance(&best.1) {
-                best = next;
-            }
         }
-        Ok(best)
+    }
+
+    /// Adds the least disturbed attempt as the repetition, and keeps the others for the remarks.
+    fn add_attempts(
+        &mut self,
+        settings: &RunSettings,
+        repetition: u32,
+        mut attempts: Vec<Attempt>,
+    ) {
+        attempts.sort_by(|(_, one), (_, other)| disturbance(one).total_cmp(&disturbance(other)));
+        let mut attempts = attempts.into_iter();
+        if let Some((values, surroundings)) = attempts.next() {
+            self.add(settings, repetition, values, surroundings);
+        }
+        for attempt in attempts {
+            let earlier = self
+                .discarded
+                .iter()
+                .rfind(|sample| sample.settings == *settings);
+            let number = earlier.map_or(1, |sample| sample.repetition + 1);
+            self.discarded
+                .extend(self.labeled(settings, number, attempt));
+        }
     }
 
     /// Adds one repetition. Non-finite values count as not measured.
@@ -196,15 +218,26 @@ impl<'a> Bench<'a> {
         values: Vec<Sample>,
         surroundings: Surroundings,
     ) {
-        let measured = values.into_iter().filter(|it| it.value.is_finite());
-        self.samples.extend(measured.map(|sample| Sample {
+        self.samples
+            .extend(self.labeled(settings, repetition, (values, surroundings)));
+    }
+
+    fn labeled(
+        &self,
+        settings: &RunSettings,
+        repetition: u32,
+        (values, surroundings): Attempt,
+    ) -> Vec<Sample> {
+        let measured = values.into_iter().filter(|sample| sample.value.is_finite());
+        let labeled = measured.map(|sample| Sample {
             section: self.section.to_owned(),
             settings: settings.clone(),
             repetition,
             load: surroundings.load,
             stall_ms: surroundings.stall_ms_max,
             ..sample
-        }));
+        });
+        labeled.collect()
     }
 
     /// Returns the seed of the simulated networks.
@@ -231,7 +264,15 @@ impl<'a> Bench<'a> {
     }
 
     /// Returns the samples and the remarks.
-    pub(crate) fn finish(self) -> (Vec<Sample>, Vec<String>) {
+    pub(crate) fn finish(mut self) -> (Vec<Sample>, Vec<String>) {
+        if !self.discarded.is_empty() {
+            self.remark(format!(
+                "**Repeated measurements.** The machine was disturbed during these attempts, so \
+                 the figures above come from others.\n\n{}",
+                table(&self.discarded).trim_end()
+            ));
+        }
+
         (self.samples, self.remarks)
     }
 }
@@ -245,6 +286,40 @@ fn disturbance(surroundings: &Surroundings) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_least_disturbed_attempt_counts_and_the_other_is_reported() {
+        let mut progress = |_: &str| {};
+        let mut bench = Bench::new(
+            ("crowd", Duration::ZERO),
+            RunLength::Quick,
+            1,
+            None,
+            HandMotion::default(),
+            &mut progress,
+        );
+        let attempt = |value, stall_ms_max| {
+            (
+                vec![Sample::new("live", "mean", "ms", value)],
+                Surroundings {
+                    load: 0.0,
+                    stall_ms_max,
+                    clock_set_ms: 0.0,
+                },
+            )
+        };
+        bench.add_attempts(
+            &RunSettings::default(),
+            1,
+            vec![attempt(111.0, 90.0), attempt(222.0, 5.0)],
+        );
+        let (samples, remarks) = bench.finish();
+        assert!(
+            table(&samples).contains("| live | 222 | 1 |"),
+            "{samples:?}"
+        );
+        assert!(remarks[0].contains("| live | 111 | 1 |"), "{remarks:?}");
+    }
 
     #[test]
     fn each_repetition_runs_all_workloads_in_rotated_order() {

@@ -22,7 +22,7 @@ use super::{
     bench::{Bench, RunLength},
     chart::Chart,
     overview,
-    samples::{Sample, csv},
+    samples::{Sample, csv, table},
     section::{Chapter, Section},
 };
 use crate::{hand_motion::HandMotion, sections};
@@ -64,7 +64,11 @@ equally. p50 is the median of single events, and p99 their 99th percentile. *loa
 one-minute load average. *stall* is the longest time that an idle \
 thread waited for the CPU, which limits the accuracy of latency measurements. Compare figures only \
 within this report, because results vary between machines and days. `raw.csv` has the values of \
-every repetition.";
+every repetition.
+
+Some chapters repeat a measurement up to twice if its stall exceeded 30 ms or the clock was set. \
+They use the least disturbed attempt, whatever its result, and list the others under *Repeated \
+measurements*. A chapter that was measured again as a whole ends with its *Earlier result*.";
 
 impl Suite {
     /// Runs the sections, and writes the report and samples to `out` after each one. A failing
@@ -117,11 +121,7 @@ impl Suite {
                 }
             }
             let (samples, remarks) = bench.finish();
-            run.samples.retain(|sample| sample.section != name);
-            run.samples.extend(samples);
-            run.remarks.retain(|(section, _)| section != name);
-            run.remarks
-                .extend(remarks.into_iter().map(|remark| (name.to_owned(), remark)));
+            run.replace(name, samples, remarks);
             let json =
                 serde_json::to_string(&run).map_err(|error| Failure::new(error.to_string()))?;
             folder::make(out)?;
@@ -195,6 +195,30 @@ impl BenchRun {
                 path.display()
             ))
         })
+    }
+
+    /// Sets a section's results. Its earlier results stay in its remarks, so that measuring again
+    /// cannot hide them.
+    fn replace(&mut self, name: &str, samples: Vec<Sample>, mut remarks: Vec<String>) {
+        let earlier: Vec<_> = self
+            .samples
+            .extract_if(.., |sample| sample.section == name)
+            .collect();
+        let earlier_remarks: Vec<_> = self
+            .remarks
+            .extract_if(.., |(section, _)| section == name)
+            .collect();
+        let was_measured = !earlier.is_empty() || !earlier_remarks.is_empty();
+        if was_measured && name == sections::SOAK && table(&earlier) == table(&samples) {
+            // The same soak test was imported again.
+            remarks.clear();
+        } else if was_measured {
+            remarks.push("**Earlier result.** The run above has replaced this one.".to_owned());
+            remarks.extend((!earlier.is_empty()).then(|| table(&earlier).trim_end().to_owned()));
+        }
+        self.samples.extend(samples);
+        let remarks = remarks.into_iter().map(|remark| (name.to_owned(), remark));
+        self.remarks.extend(remarks.chain(earlier_remarks));
     }
 
     /// Replaces the repository's report, and updates every figure that the documentation quotes.
@@ -355,4 +379,26 @@ fn machine() -> String {
         value("/proc/sys/kernel/osrelease", ""),
         output(&godot, &["--version"]),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::samples::{RunSettings, tests::measured};
+
+    #[test]
+    fn a_chapter_that_is_measured_again_keeps_every_earlier_result() {
+        let result = |value| measured(&[("live", &RunSettings::default(), "mean", value)]);
+        let mut run = BenchRun::default();
+        run.replace("crowd", Vec::new(), vec!["It failed.".to_owned()]);
+        run.replace("crowd", result(111.0), Vec::new());
+        run.replace("crowd", result(222.0), Vec::new());
+        assert_eq!(run.samples, result(222.0));
+        let report = run.report(&[], &[("crowd", Chapter::default())]);
+        let earlier: Vec<_> = report.split("**Earlier result.**").skip(1).collect();
+        assert!(
+            earlier[0].contains("| live | 111 |") && earlier[1].contains("It failed."),
+            "{report}"
+        );
+    }
 }
