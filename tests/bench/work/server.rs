@@ -140,7 +140,7 @@ impl RelayDatagram {
             datagrams: Datagrams::new(HAND),
             receivers,
         };
-        // A new sender is encoded at all fine levels until the first two plans have passed.
+        // A new sender is encoded at all fine LODs until the first two plans have passed.
         for _ in 0..Micros::from_millis(520).0 / BATCH.0 {
             let input = benchmark.input();
             benchmark.run(input);

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     error::DecodeError,
-    input::Level,
+    input::Lod,
     live::{BundleItem, Group, TrackerBundle},
     time::Micros,
 };
@@ -27,9 +27,9 @@ impl Downstream {
         bundle.read(|item| {
             let (group, record, waited) = match item {
                 BundleItem::Record(group, record, waited) => (group, record, waited),
-                BundleItem::Notice(player, level) => {
+                BundleItem::Notice(player, lod) => {
                     if let Some(remote) = self.remotes.get_mut(&player) {
-                        remote.notice(at, level);
+                        remote.notice(at, lod);
                         remote
                             .changed_delay(at)
                             .into_iter()
@@ -38,11 +38,7 @@ impl Downstream {
                     return Ok(());
                 }
             };
-            let Group {
-                player,
-                level,
-                time,
-            } = group;
+            let Group { player, lod, time } = group;
             let node = record.node.resolve(player, |ids| world.only_node_in(ids));
             let node = node.and_then(|node| world.node(node));
             let Some(node) = node
@@ -62,24 +58,24 @@ impl Downstream {
                 self.trackers
                     .receive_detail(node, stamp, packed, &mut emit)?;
             }
-            // The records of paused trackers have no level.
-            if level != Level::EXACT && newest > before {
+            // The records of paused trackers have no LOD.
+            if lod != Lod::EXACT && newest > before {
                 let mut summary = DatagramSummary::default();
                 summary.observe_motion(
                     before,
                     newest,
-                    TRACKER_PAUSE + Micros(2 * level.interval().0),
+                    TRACKER_PAUSE + Micros(2 * lod.interval().0),
                     at,
                 );
                 let remote = remote(&mut self.remotes, player, self.config);
-                remote.reduced(level, at.since(time));
+                remote.reduced(lod, at.since(time));
                 let delay = summary.lateness.and_then(|lateness| {
                     let lost = remote.measure(Waits {
                         interval: summary.interval,
                         uplink: bundle.sent_at.since(time) - waited,
                         server: waited,
                         downlink: at.since(bundle.sent_at),
-                        is_reduced: level >= Level::HALF_RATE,
+                        is_reduced: lod >= Lod::HALF_RATE,
                     });
                     remote.arrived(at, lateness - lost)
                 });

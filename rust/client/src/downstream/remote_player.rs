@@ -1,6 +1,6 @@
 //! Loss, jitter and playout delay for one remote player.
 
-use synced_protocol::{input::Level, live::Loss, time::Micros};
+use synced_protocol::{input::Lod, live::Loss, time::Micros};
 
 use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
     stats::Counters,
 };
 
-/// How long the notice of a coarser level holds. Servers repeat it until the level changes.
+/// How long the notice of a coarser LOD holds. Servers repeat it until the LOD changes.
 const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
 /// The longest network delay that is assumed on the basis of one bundle.
 const GUESS_MAX: Micros = Micros::from_millis(100);
@@ -26,11 +26,11 @@ pub(super) struct RemotePlayer {
     /// interruption and does not reflect the network.
     is_first: bool,
     loss: LossMeter,
-    /// The delay that the network needs. The level of the player's trackers adds to it.
+    /// The delay that the network needs. The LOD of the player's trackers adds to it.
     delay: PlayoutDelay,
-    level: Level,
-    /// The level that is about to follow, and the time at which that notice expires.
-    notice: (Level, Micros),
+    lod: Lod,
+    /// The LOD that is about to follow, and the time at which that notice expires.
+    notice: (Lod, Micros),
     /// Replaces the network's delay until that has been measured.
     guess: Micros,
     delay_min: Micros,
@@ -45,8 +45,8 @@ impl RemotePlayer {
             is_first: true,
             loss: LossMeter::default(),
             delay: PlayoutDelay::new(config.delay_max),
-            level: Level::EXACT,
-            notice: (Level::EXACT, Micros::ZERO),
+            lod: Lod::EXACT,
+            notice: (Lod::EXACT, Micros::ZERO),
             guess: Micros::ZERO,
             delay_min: config.delay_min,
             reported: None,
@@ -57,7 +57,7 @@ impl RemotePlayer {
     /// Counts a datagram, and returns whether earlier datagrams may be missing.
     pub(super) fn count(&mut self, now: Micros, sequence: u32, counters: &mut Counters) -> bool {
         self.is_first = self.window.is_none();
-        self.level = Level::EXACT;
+        self.lod = Lod::EXACT;
         let window = self
             .window
             .get_or_insert_with(|| SequenceWindow::before(sequence));
@@ -84,21 +84,21 @@ impl RemotePlayer {
             return None;
         }
         self.delay
-            .arrived(now, lateness - self.level.delay(), WhenLate::Continues);
+            .arrived(now, lateness - self.lod.delay(), WhenLate::Continues);
         self.changed_delay(now)
     }
 
-    /// Records that the player's trackers arrive at a reduced level, `transit` after they were
+    /// Records that the player's trackers arrive at a reduced LOD, `transit` after they were
     /// sampled. The datagrams that the server omits meanwhile do not count as lost.
-    pub(super) fn reduced(&mut self, level: Level, transit: Micros) {
-        if let Some(waits) = self.waits.as_mut().filter(|_| level != self.level) {
-            waits.interval = level.interval();
+    pub(super) fn reduced(&mut self, lod: Lod, transit: Micros) {
+        if let Some(waits) = self.waits.as_mut().filter(|_| lod != self.lod) {
+            waits.interval = lod.interval();
         }
-        (self.level, self.window, self.is_first) = (level, None, false);
+        (self.lod, self.window, self.is_first) = (lod, None, false);
         if self.reported.is_none() {
             self.guess = self
                 .guess
-                .max(transit.min(GUESS_MAX) + Level::FINEST_REDUCED.interval());
+                .max(transit.min(GUESS_MAX) + Lod::FINEST_REDUCED.interval());
         }
     }
 
@@ -107,9 +107,9 @@ impl RemotePlayer {
     pub(super) fn measure(&mut self, new: Waits) -> Micros {
         let mean = self.waits.get_or_insert(new);
         let excess = new.interval.since(mean.interval);
-        // A level that does not divide the sender's frames has uneven intervals without any loss.
+        // An LOD that does not divide the sender's frames has uneven intervals without any loss.
         let is_gap =
-            excess.0 > mean.interval.0 / 2 && new.interval.0 > self.level.interval().0 * 7 / 4;
+            excess.0 > mean.interval.0 / 2 && new.interval.0 > self.lod.interval().0 * 7 / 4;
         for (mean, new) in [
             (&mut mean.interval, new.interval),
             (&mut mean.uplink, new.uplink),
@@ -126,21 +126,21 @@ impl RemotePlayer {
         self.waits
     }
 
-    /// Records that a coarser level is about to follow.
-    pub(super) fn notice(&mut self, now: Micros, level: Level) {
-        self.notice = (level, now + NOTICE_LIFETIME);
+    /// Records that a coarser LOD is about to follow.
+    pub(super) fn notice(&mut self, now: Micros, lod: Lod) {
+        self.notice = (lod, now + NOTICE_LIFETIME);
     }
 
     /// Returns the playout delay if it differs from the last one that was returned.
     pub(super) fn changed_delay(&mut self, now: Micros) -> Option<Micros> {
         let (next, until) = self.notice;
-        let level = if now < until {
-            self.level.max(next)
+        let lod = if now < until {
+            self.lod.max(next)
         } else {
-            self.level
+            self.lod
         };
-        let is_known = level != Level::EXACT || self.reported.is_some();
-        let delay = self.delay.delay().or(is_known.then_some(self.guess))? + level.delay();
+        let is_known = lod != Lod::EXACT || self.reported.is_some();
+        let delay = self.delay.delay().or(is_known.then_some(self.guess))? + lod.delay();
         let delay = delay.max(self.delay_min);
         (self.reported.replace(delay) != Some(delay)).then_some(delay)
     }
@@ -148,7 +148,7 @@ impl RemotePlayer {
     /// Like [`Self::arrived`], for live values, which have datagrams of their own.
     pub(super) fn value_arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
         self.delay
-            .arrived(now, lateness - self.level.delay(), WhenLate::Stops);
+            .arrived(now, lateness - self.lod.delay(), WhenLate::Stops);
         self.changed_delay(now)
     }
 

@@ -281,7 +281,7 @@ impl Session {
             Datagram::TrackerBundle(bundle) => self.handle_bundle(&bundle),
             Datagram::Demand(demand) => {
                 for entry in demand.entries() {
-                    let (player, level) = entry?;
+                    let (player, lod) = entry?;
                     if let Some(clock) = self
                         .clock
                         .as_ref()
@@ -289,7 +289,7 @@ impl Session {
                     {
                         let phase = Micros::from_millis(demand.phase_ms.into());
                         self.upstream
-                            .set_demand(self.now, level, phase, clock.uplink());
+                            .set_demand(self.now, lod, phase, clock.uplink());
                     }
                 }
                 Ok(())

@@ -1,7 +1,7 @@
 //! Sends less of the trackers while no receiver needs their full detail.
 
 use synced_protocol::{
-    input::Level,
+    input::Lod,
     live::DEMAND_LIFETIME,
     time::{Micros, Now},
 };
@@ -10,14 +10,14 @@ use super::noise::ErrorBounds;
 
 /// The longest interval that a server can demand. Only an overloaded one does.
 const INTERVAL_MAX: Micros = Micros::from_millis(40);
-/// The share of a level's error that the sender may use. The rest is left to the server.
+/// The share of an LOD's error that the sender may use. The rest is left to the server.
 const ERROR_SHARE: f32 = 0.2;
 
-/// The finest level that any receiver needs. It expires, so a lost message never costs detail for
+/// The finest LOD that any receiver needs. It expires, so a lost message never costs detail for
 /// long.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TrackerDemand {
-    level: Level,
+    lod: Lod,
     /// The offset of the times at which to send, in session time.
     phase_us: i64,
     until: Micros,
@@ -26,25 +26,25 @@ pub struct TrackerDemand {
 impl TrackerDemand {
     /// The datagrams are to reach the server at `phase`, after travelling for `uplink`.
     #[must_use]
-    pub fn new(now: Micros, level: Level, phase: Micros, uplink: Micros) -> Self {
+    pub fn new(now: Micros, lod: Lod, phase: Micros, uplink: Micros) -> Self {
         Self {
-            level,
+            lod,
             phase_us: phase.offset_from(uplink),
             until: now + DEMAND_LIFETIME,
         }
     }
 
-    pub(super) fn level(self, now: Micros) -> Level {
+    pub(super) fn lod(self, now: Micros) -> Lod {
         if now < self.until {
-            self.level
+            self.lod
         } else {
-            Level::EXACT
+            Lod::EXACT
         }
     }
 
     /// Returns the interval between datagrams, which is at least the configured one.
     pub(super) fn interval(self, now: Micros, configured: Micros) -> Micros {
-        self.level(now).interval().min(INTERVAL_MAX).max(configured)
+        self.lod(now).interval().min(INTERVAL_MAX).max(configured)
     }
 
     /// Returns the wait until the next datagram that arrives together with those of the other
@@ -59,17 +59,15 @@ impl TrackerDemand {
     }
 }
 
-/// Widens the bounds within which samples are omitted to what a level allows.
-pub(super) fn loosen(bounds: ErrorBounds, level: Level) -> ErrorBounds {
-    if level == Level::EXACT {
+/// Widens the bounds within which samples are omitted to what an LOD allows.
+pub(super) fn loosen(bounds: ErrorBounds, lod: Lod) -> ErrorBounds {
+    if lod == Lod::EXACT {
         return bounds;
     }
     ErrorBounds {
-        position_m: bounds
-            .position_m
-            .max(level.position_error_m() * ERROR_SHARE),
+        position_m: bounds.position_m.max(lod.position_error_m() * ERROR_SHARE),
         angle_rad: bounds
             .angle_rad
-            .max(level.orientation_error_rad() * ERROR_SHARE),
+            .max(lod.orientation_error_rad() * ERROR_SHARE),
     }
 }

@@ -22,7 +22,7 @@ mod values;
 use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    input::Level,
+    input::Lod,
     limits::MAX_DATAGRAM_BYTES,
     live::{Fit, LiveWriter, Loss, MAX_UP_DATAGRAM_BYTES},
     push::{Ack, ValueCheck},
@@ -252,10 +252,10 @@ impl Upstream {
         self.redundancy.learn_uplink(up);
     }
 
-    /// Records the finest level at which any player needs this player's trackers.
-    pub(crate) fn set_demand(&mut self, now: Micros, level: Level, phase: Micros, uplink: Micros) {
+    /// Records the finest LOD at which any player needs this player's trackers.
+    pub(crate) fn set_demand(&mut self, now: Micros, lod: Lod, phase: Micros, uplink: Micros) {
         let before = self.pace(now);
-        self.demand = TrackerDemand::new(now, level, phase, uplink);
+        self.demand = TrackerDemand::new(now, lod, phase, uplink);
         if self.pace(now) < before {
             self.tick_at = self.tick_at.min(now + self.pace(now));
         }
@@ -283,8 +283,8 @@ impl Upstream {
     /// The number of previous batches that each datagram repeats.
     pub(crate) fn redundancy(&self, now: Micros) -> u8 {
         let redundancy = self.redundancy.within(self.bytes.percent(now));
-        match self.demand.level(now) {
-            Level::EXACT => redundancy,
+        match self.demand.lod(now) {
+            Lod::EXACT => redundancy,
             _ => redundancy.min(self.redundancy.to_server()),
         }
     }
@@ -341,9 +341,9 @@ impl Upstream {
     }
 
     fn read_trackers(&mut self, now: Micros, clock: &ClockSync, meter: &mut SessionMeter) {
-        let (tick, level) = (self.pace(now), self.demand.level(now));
+        let (tick, lod) = (self.pace(now), self.demand.lod(now));
         for tracker in &mut self.trackers {
-            tracker.read(now, clock, tick, self.config.thinning, level, meter);
+            tracker.read(now, clock, tick, self.config.thinning, lod, meter);
         }
         self.trackers.retain(|tracker| !tracker.is_done());
     }
@@ -351,7 +351,7 @@ impl Upstream {
     fn next_tick(&self, now: Micros, clock: &ClockSync) -> Micros {
         let pace = self.pace(now);
         // The next frame brings the next samples. Ticks in between would double the packets, which
-        // only the short interval of the exact level is worth.
+        // only the short interval of the exact LOD is worth.
         if self.tick_at == self.frame_sent_at && pace > FRAME_EARLY_MAX {
             return now + pace + pace;
         }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rtrb::Consumer;
 use synced_protocol::{
-    input::{InputFrame, Level, Precision},
+    input::{InputFrame, Lod, Precision},
     time::Micros,
 };
 
@@ -27,7 +27,7 @@ pub(super) struct SampleSource {
     source: Consumer<InputFrame>,
     precision: Precision,
     noise: NoiseEstimator,
-    level: Level,
+    lod: Lod,
     /// The last sample that was returned, if any, followed by the new samples.
     read: Vec<InputFrame>,
     kept: Vec<bool>,
@@ -44,7 +44,7 @@ impl SampleSource {
             source,
             precision,
             noise: NoiseEstimator::default(),
-            level: Level::EXACT,
+            lod: Lod::EXACT,
             read: Vec::with_capacity(TRACKER_BACKLOG_MAX),
             kept: Vec::with_capacity(TRACKER_BACKLOG_MAX),
             newest: Micros::ZERO,
@@ -59,12 +59,12 @@ impl SampleSource {
 
     /// The maximum error of an interpolated sample.
     pub(super) fn bounds(&self) -> ErrorBounds {
-        loosen(self.noise.bounds(self.precision), self.level)
+        loosen(self.noise.bounds(self.precision), self.lod)
     }
 
-    /// Sets the finest level that any receiver needs.
-    pub(super) const fn set_level(&mut self, level: Level) {
-        self.level = level;
+    /// Sets the finest LOD that any receiver needs.
+    pub(super) const fn set_lod(&mut self, lod: Lod) {
+        self.lod = lod;
     }
 
     pub(super) fn replace(&mut self, source: Consumer<InputFrame>, precision: Precision) {

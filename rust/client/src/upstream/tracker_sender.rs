@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::NodeId,
-    input::{InputFrame, Level, MAX_BATCH_FRAMES, Pose},
+    input::{InputFrame, Lod, MAX_BATCH_FRAMES, Pose},
     live::{Fit, LiveWriter},
     time::Micros,
 };
@@ -116,7 +116,7 @@ impl TrackerSender {
         self.waiting_since = None;
     }
 
-    /// Reads the sources. `tick` is the interval between flushes, and `level` the finest one that
+    /// Reads the sources. `tick` is the interval between flushes, and `lod` the finest one that
     /// any receiver needs.
     pub(super) fn read(
         &mut self,
@@ -124,10 +124,10 @@ impl TrackerSender {
         clock: &ClockSync,
         tick: Micros,
         thinning: bool,
-        level: Level,
+        lod: Lod,
         meter: &mut SessionMeter,
     ) {
-        self.samples.set_level(level);
+        self.samples.set_lod(lod);
         let new = self.samples.read(now, clock, thinning, meter);
         meter.counters.samples_dropped += self.buffer.push(new) as u64;
         let quiet = Micros(tick.0 * REPEAT_AFTER_TICKS);

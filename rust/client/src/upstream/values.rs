@@ -86,7 +86,7 @@ impl OwnValues {
             self.interval
         };
         self.sender
-            .changed(now, name(key), Detail { level: 0, interval });
+            .changed(now, name(key), Detail { lod: 0, interval });
         self.batch = Batch::Open;
         true
     }

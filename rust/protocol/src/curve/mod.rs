@@ -19,7 +19,7 @@ pub const EXTRAPOLATION_MAX: Micros = Micros::from_millis(50);
 pub const PREDICTION_MAX: Micros = Micros::from_millis(30);
 /// Samples further apart than this are interpolated linearly, because their velocities do not
 /// describe the motion in between. This spans the interval of the coarsest
-/// [`Level`](crate::input::Level).
+/// [`Lod`](crate::input::Lod).
 pub const HERMITE_SPAN_MAX: Micros = Micros::from_millis(440);
 /// Faster movement, in meters per second, is treated as a jump.
 pub const SPEED_M_S_MAX: f32 = 50.0;

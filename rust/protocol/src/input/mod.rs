@@ -15,7 +15,7 @@ mod flags;
 mod frame;
 mod interval;
 mod keyframe;
-mod level;
+mod lod;
 mod model;
 mod model_selection;
 mod motion;
@@ -35,7 +35,7 @@ use crate::{bits::BitWriter, error::DecodeError, time::Micros};
 
 pub use detail::{Detail, DetailKind, MAX_DETAIL_BYTES, decode_detail, encode_detail};
 pub use frame::{Controls, InputFrame, MAX_BATCH_FRAMES, MAX_FRAME_AGE};
-pub use level::{Level, PIXEL_ERROR_PER_M};
+pub use lod::{Lod, PIXEL_ERROR_PER_M};
 pub use pose::Pose;
 pub use precision::Precision;
 pub use reduced::ReducedCodec;

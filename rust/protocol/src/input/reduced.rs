@@ -1,9 +1,9 @@
-//! Encodes the few samples of a reduced [`Level`]. They are too far apart for prediction to pay.
+//! Encodes the few samples of a reduced [`Lod`]. They are too far apart for prediction to pay.
 
 use glam::{DQuat, IVec3, Vec3};
 
 use super::{
-    InputFrame, Level,
+    InputFrame, Lod,
     controls::QuantizedControls,
     quaternion::{QuantizedQuaternion, QuaternionGrid},
     rotation::valid_or_identity,
@@ -24,7 +24,7 @@ const AGE_MS_MAX: u64 = (1 << 15) - 1;
 const POSITION_MAX: f32 = (1 << 28) as f32;
 const VELOCITY_MAX: f32 = ((1 << 14) - 1) as f32;
 
-/// The quantization of a reduced level. It uses less than half of the level's error.
+/// The quantization of a reduced LOD. It uses less than half of the LOD's error.
 #[derive(Debug, Clone, Copy)]
 pub struct ReducedCodec {
     position_m: f32,
@@ -44,18 +44,18 @@ struct Quantized {
 }
 
 impl ReducedCodec {
-    /// Returns the codec of a level. The exact level has that of the finest reduced one.
+    /// Returns the codec of an LOD. The exact LOD has that of the finest reduced one.
     #[must_use]
-    pub fn of(level: Level) -> Self {
-        let level = level.max(Level::FINEST_REDUCED);
-        let (position, angle) = (level.position_error_m(), level.orientation_error_rad());
-        let seconds = level.interval().max(PREDICTION_MAX).as_secs_f64() as f32;
+    pub fn of(lod: Lod) -> Self {
+        let lod = lod.max(Lod::FINEST_REDUCED);
+        let (position, angle) = (lod.position_error_m(), lod.orientation_error_rad());
+        let seconds = lod.interval().max(PREDICTION_MAX).as_secs_f64() as f32;
         Self {
             position_m: position / 2.0,
             linear_m_s: position / seconds,
             angular_rad_s: angle / seconds,
             orientations: QuaternionGrid {
-                steps: (2048 >> (level.doublings() - 1)) - 1,
+                steps: (2048 >> (lod.doublings() - 1)) - 1,
             },
         }
     }

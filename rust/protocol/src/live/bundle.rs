@@ -1,6 +1,6 @@
 //! Tracker bundles: the trackers of many players at reduced levels of detail, in one datagram.
 //!
-//! A server encodes a [`Record`] once per tracker and level, and copies it into the bundle of each
+//! A server encodes a [`Record`] once per tracker and LOD, and copies it into the bundle of each
 //! player who needs it. No record depends on another, so a lost bundle harms no later one.
 
 use super::{
@@ -11,7 +11,7 @@ use crate::{
     bytes_io::{Reader, put_varint, put_varint_u32},
     error::DecodeError,
     id::PlayerId,
-    input::{InputFrame, Level, MAX_DETAIL_BYTES, Pose, ReducedCodec},
+    input::{InputFrame, Lod, MAX_DETAIL_BYTES, Pose, ReducedCodec},
     time::Micros,
 };
 
@@ -30,8 +30,8 @@ const COUNT_SHIFT: u32 = 4;
 pub struct Group {
     /// The player whose trackers the records describe.
     pub player: PlayerId,
-    /// The level of the records.
-    pub level: Level,
+    /// The LOD of the records.
+    pub lod: Lod,
     /// A whole millisecond of session time. No sample or detail of the records is newer.
     pub time: Micros,
 }
@@ -70,7 +70,7 @@ impl Record<'_> {
             out.extend_from_slice(packed);
         }
         let mut writer = BitWriter::new(out);
-        ReducedCodec::of(group.level).put(frames.iter(), group.time, &mut writer);
+        ReducedCodec::of(group.lod).put(frames.iter(), group.time, &mut writer);
         writer.finish();
     }
 }
@@ -78,9 +78,9 @@ impl Record<'_> {
 /// An item of a [`TrackerBundle`].
 #[derive(Debug, Clone, Copy)]
 pub enum BundleItem<'a> {
-    /// The player's trackers are about to change to this coarser level, which needs a longer
+    /// The player's trackers are about to change to this coarser LOD, which needs a longer
     /// playout delay.
-    Notice(PlayerId, Level),
+    Notice(PlayerId, Lod),
     /// An update of one tracker, and how long it has waited in the server, up to 255 ms.
     Record(Group, Record<'a>, Micros),
 }
@@ -107,21 +107,17 @@ impl TrackerBundle<'_> {
         let mut frames = [InputFrame::default(); MAX_RECORD_FRAMES];
         while !reader.rest().is_empty() {
             let (player, byte) = (take_player(reader)?, reader.u8()?);
-            let (level, count) = (
-                Level::from_code(byte % (1 << COUNT_SHIFT))?,
+            let (lod, count) = (
+                Lod::from_code(byte % (1 << COUNT_SHIFT))?,
                 byte >> COUNT_SHIFT,
             );
             if count == 0 {
-                each(BundleItem::Notice(player, level))?;
+                each(BundleItem::Notice(player, lod))?;
                 continue;
             }
             let age_ms = unzigzag(reader.varint_u32("age of a group")?);
             let time = Micros(self.sent_at.0 / 1_000 * 1_000).shifted(-1_000 * i64::from(age_ms));
-            let group = Group {
-                player,
-                level,
-                time,
-            };
+            let group = Group { player, lod, time };
             let waited = Micros::from_millis(reader.u8()?.into());
             for _ in 0..count {
                 each(BundleItem::Record(
@@ -152,7 +148,7 @@ fn take_record<'a: 'b, 'b>(
         detail = Some((group.time - Micros(age as u64), reader.take(length)?));
     }
     let (mut bits, mut count) = (BitReader::new(reader.rest()), 0);
-    ReducedCodec::of(group.level).take(
+    ReducedCodec::of(group.lod).take(
         usize::from(first >> COUNT_SHIFT) + 1,
         group.time,
         &mut bits,
@@ -192,7 +188,7 @@ impl BundleWriter {
     }
 
     /// Adds an [encoded](Record::encode) record, or a [notice](BundleItem::Notice) of the group's
-    /// level if `record` is empty. Returns `false` and changes nothing if the bundle would exceed
+    /// LOD if `record` is empty. Returns `false` and changes nothing if the bundle would exceed
     /// `bytes_max`. `waited` is the time that the record has spent in the server.
     pub fn add(&mut self, group: Group, record: &[u8], waited: Micros, bytes_max: usize) -> bool {
         let before = self.out.len();
@@ -223,7 +219,7 @@ impl BundleWriter {
     fn put_header(&mut self, group: Group, waited: Option<Micros>) -> usize {
         put_varint_u32(&mut self.out, group.player.0);
         let count_at = self.out.len();
-        self.out.push(group.level.index() as u8);
+        self.out.push(group.lod.index() as u8);
         if let Some(waited) = waited {
             let age_ms =
                 (self.sent_at.0 / 1_000).cast_signed() - (group.time.0 / 1_000).cast_signed();

@@ -4,16 +4,14 @@ use super::{
     KIND_DEMAND, MAX_UP_DATAGRAM_BYTES,
     positions::{entries, take_player},
 };
-use crate::{
-    bytes_io::put_varint_u32, error::DecodeError, id::PlayerId, input::Level, time::Micros,
-};
+use crate::{bytes_io::put_varint_u32, error::DecodeError, id::PlayerId, input::Lod, time::Micros};
 
 /// How long a [`Demand`] holds. Servers repeat it several times within this time.
 pub const DEMAND_LIFETIME: Micros = Micros::from_secs(1);
-/// A player and a level.
+/// A player and an LOD.
 const ENTRY_BYTES_MAX: usize = 5 + 1;
 
-/// The finest level at which the trackers of each listed player are needed. A server reports the
+/// The finest LOD at which the trackers of each listed player are needed. A server reports the
 /// needs of its own players to the other servers, and the needs of all players to the sender.
 #[derive(Debug, Clone, Copy)]
 pub struct Demand<'a> {
@@ -27,23 +25,23 @@ impl<'a> Demand<'a> {
     /// Replaces `out` with a datagram that holds as many of the next `needs` as fit.
     pub fn write(
         phase_ms: u8,
-        needs: &mut impl Iterator<Item = (PlayerId, Level)>,
+        needs: &mut impl Iterator<Item = (PlayerId, Lod)>,
         out: &mut Vec<u8>,
     ) {
         out.clear();
         out.extend([KIND_DEMAND, phase_ms]);
         while out.len() + ENTRY_BYTES_MAX <= MAX_UP_DATAGRAM_BYTES
-            && let Some((player, level)) = needs.next()
+            && let Some((player, lod)) = needs.next()
         {
             put_varint_u32(out, player.0);
-            out.push(level.index() as u8);
+            out.push(lod.index() as u8);
         }
     }
 
-    /// Iterates over the senders and their levels, up to the first error.
-    pub fn entries(&self) -> impl Iterator<Item = Result<(PlayerId, Level), DecodeError>> + 'a {
+    /// Iterates over the senders and their LODs, up to the first error.
+    pub fn entries(&self) -> impl Iterator<Item = Result<(PlayerId, Lod), DecodeError>> + 'a {
         entries(self.body, |reader| {
-            Ok((take_player(reader)?, Level::from_code(reader.u8()?)?))
+            Ok((take_player(reader)?, Lod::from_code(reader.u8()?)?))
         })
     }
 }

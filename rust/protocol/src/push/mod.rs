@@ -29,7 +29,7 @@ pub use check::ValueCheck;
 pub use config::PushConfig;
 pub(crate) use entry::KIND_VALUES;
 pub use entry::{MAX_ALIASES, MAX_VALUES_DATAGRAM_BYTES, ValueName, ValueUpdate, ValuesDatagram};
-pub use numbers::LEVEL_MAX;
+pub use numbers::LOD_MAX;
 pub use packed::Packed;
 pub use receiver::ValueReceiver;
 pub use sender::{Batch, Detail, ValueSender};

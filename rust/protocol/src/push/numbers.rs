@@ -26,9 +26,9 @@ const GRIDS: [(f32, i32); 5] = [
 ];
 /// The grid of [`Precision::Coarse`], which bodies use too.
 const COARSE: u8 = 3;
-/// The coarsest level of detail. Level 0 is the sender's precision. At the levels 1, 2 and 3, a
+/// The coarsest level of detail. LOD 0 is the sender's precision. At the LODs 1, 2 and 3, a
 /// point 1 m from a node's origin is off by at most 1.9, 5.2 and 21 mm.
-pub const LEVEL_MAX: u8 = 3;
+pub const LOD_MAX: u8 = 3;
 /// A resolution of 1.6 cm/s and 0.9 degrees per second.
 const VELOCITY_STEPS: f32 = 64.0;
 /// The exclusive limit of a coordinate, in steps. `f32` represents every smaller number exactly.
@@ -110,9 +110,9 @@ impl Numbers {
         })
     }
 
-    /// Returns the value on the coarsest suitable grid of a level, if that is coarser than its own.
+    /// Returns the value on the coarsest suitable grid of an LOD, if that is coarser than its own.
     /// Bodies keep their grid, because receivers continue to simulate them.
-    pub(super) fn coarser(&self, level: u8) -> Option<Self> {
+    pub(super) fn coarser(&self, lod: u8) -> Option<Self> {
         let Shape::Quantized { kind, grid, .. } = self.shape else {
             return None;
         };
@@ -120,7 +120,7 @@ impl Numbers {
             .value(|_| Ok(Value::Nil))
             .ok()
             .filter(|_| kind != Kind::Body)?;
-        let mut grids = (grid + 1..=level.min(LEVEL_MAX) + 1).rev();
+        let mut grids = (grid + 1..=lod.min(LOD_MAX) + 1).rev();
         grids.find_map(|grid| Self::on_grid(&value, grid))
     }
 

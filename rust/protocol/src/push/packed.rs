@@ -53,11 +53,11 @@ impl Packed {
         Some(words.map_or_else(|| Self(Content::Bytes(scratch.clone())), Self::from))
     }
 
-    /// Returns the value at a level of detail from 1 to [`LEVEL_MAX`](super::LEVEL_MAX), or `None`
+    /// Returns the value at a level of detail from 1 to [`LOD_MAX`](super::LOD_MAX), or `None`
     /// if that would be no coarser. Values that their sender did not quantize stay exact.
     #[must_use]
-    pub fn coarser(&self, level: u8) -> Option<Self> {
-        self.numbers()?.coarser(level).map(Self::from)
+    pub fn coarser(&self, lod: u8) -> Option<Self> {
+        self.numbers()?.coarser(lod).map(Self::from)
     }
 
     /// Returns the value.

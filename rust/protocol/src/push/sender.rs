@@ -38,8 +38,8 @@ const COPIES_MAX: usize = 4;
 /// How much of a property a receiver gets. The default is everything.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Detail {
-    /// The level of precision, from 0 to [`LEVEL_MAX`](super::LEVEL_MAX).
-    pub level: u8,
+    /// The LOD, from 0 to [`LOD_MAX`](super::LOD_MAX).
+    pub lod: u8,
     /// The interval between two values, or zero for every value.
     pub interval: Micros,
 }
@@ -204,12 +204,12 @@ impl ValueSender {
     /// alias, or if the value is more precise than before and has a timestamp that the receiver
     /// accepts.
     #[must_use]
-    pub fn is_missing(&self, name: ValueName, stamp: Micros, level: u8) -> bool {
+    pub fn is_missing(&self, name: ValueName, stamp: Micros, lod: u8) -> bool {
         let slot = self
             .aliases
             .get(&name)
             .and_then(|alias| self.slots[usize::from(*alias)].as_ref());
-        slot.is_none_or(|slot| level < slot.detail.level && stamp > slot.stamp)
+        slot.is_none_or(|slot| lod < slot.detail.lod && stamp > slot.stamp)
     }
 
     /// Schedules the newest value of a property. Does nothing if the property is new and
@@ -385,7 +385,7 @@ impl ValueSender {
     }
 
     /// Returns a datagram of at most `bytes_max` bytes with values that are due, if there are any
-    /// and the first one fits. `newest` returns a property's value at a level of precision, or
+    /// and the first one fits. `newest` returns a property's value at an LOD, or
     /// `None` if the receiver must not get it.
     pub fn write<'a>(
         &mut self,
@@ -400,7 +400,7 @@ impl ValueSender {
             && due_at <= now.local
         {
             if let Some(slot) = &mut self.slots[usize::from(alias)] {
-                if let Some(mut update) = newest(slot.name, slot.detail.level) {
+                if let Some(mut update) = newest(slot.name, slot.detail.lod) {
                     update.is_thinned |=
                         now.local.since(due_at) > self.config.local_delta_max_age + THINNED_AFTER;
                     let needs_copy = self.in_flight.is_lossy()

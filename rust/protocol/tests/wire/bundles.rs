@@ -5,7 +5,7 @@ use synced_protocol::{
     curve::rotation::angle_between,
     error::DecodeError,
     id::PlayerId,
-    input::{Controls, InputFrame, Level, Pose},
+    input::{Controls, InputFrame, Lod, Pose},
     live::{BundleItem, BundleWriter, Datagram, Demand, Group, NodeRef, Positions, Record},
     time::Micros,
 };
@@ -38,10 +38,7 @@ fn positions() {
 
 #[test]
 fn demand() {
-    let needs = [
-        (PlayerId(2), Level::EXACT),
-        (PlayerId(130), Level::COARSEST),
-    ];
+    let needs = [(PlayerId(2), Lod::EXACT), (PlayerId(130), Lod::COARSEST)];
     let mut bytes = Vec::new();
     Demand::write(5, &mut needs.into_iter(), &mut bytes);
     assert_eq!(bytes, hex("07 05 02 00 8201 0c"));
@@ -49,7 +46,9 @@ fn demand() {
     let Ok(Datagram::Demand(demand)) = Datagram::decode(&bytes) else {
         panic!("not a demand")
     };
-    let error = Err(DecodeError::OutOfRange { what: "level" });
+    let error = Err(DecodeError::OutOfRange {
+        what: "level of detail",
+    });
     assert!(
         demand
             .entries()
@@ -86,7 +85,7 @@ fn bundle(group: Group, record: &Record<'_>, sent_at: Micros) -> Vec<u8> {
 fn a_bundle_with_two_records_and_a_notice() {
     let group = Group {
         player: PlayerId(2),
-        level: Level::COARSEST,
+        lod: Lod::COARSEST,
         time: Micros(3_000),
     };
     let frame = InputFrame {
@@ -103,7 +102,7 @@ fn a_bundle_with_two_records_and_a_notice() {
     // The bits of a sample: the width and value of the age, the width and steps of the position,
     // the largest component, three ratios of 0 as digits of base 31, and 9 zero bits.
     let golden = hex("06 7c15000000000000
-        02 2c 04 01         # player 2, two records of level 12, 2 ms old, 1 ms in the server
+        02 2c 04 01         # player 2, two records of LOD 12, 2 ms old, 1 ms in the server
         00 09 5104bfe80000  # own node 9 with one sample
         00 09 5104bfe80000
         03 0c               # a notice for player 3");
@@ -111,7 +110,7 @@ fn a_bundle_with_two_records_and_a_notice() {
 }
 
 #[test]
-fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
+fn records_keep_the_error_of_their_lod_and_everything_else_exactly() {
     let frames = [0_u16, 1, 2].map(|index| InputFrame {
         sampled_at: Micros::from_millis(9_700 + 150 * u64::from(index)),
         position: Vec3::new(-20.123, 1.777, 0.01) * f32::from(index + 1),
@@ -129,10 +128,10 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
         Some(Pose::default()),
         Some((Micros(9_999_123), &[1, 2, 3][..])),
     );
-    for level in Level::all().skip(1) {
+    for lod in Lod::all().skip(1) {
         let group = Group {
             player: PlayerId(200),
-            level,
+            lod,
             time: Micros::from_secs(10),
         };
         let record = Record {
@@ -159,11 +158,11 @@ fn records_keep_the_error_of_their_level_and_everything_else_exactly() {
                     (a.sampled_at, a.controls, a.is_jump),
                     (b.sampled_at, b.controls, b.is_jump)
                 );
-                assert!(a.position.distance(b.position) < level.position_error_m() / 2.0);
+                assert!(a.position.distance(b.position) < lod.position_error_m() / 2.0);
                 let angle = angle_between(a.orientation, b.orientation);
                 assert!(
-                    angle < level.orientation_error_rad() / 2.0,
-                    "{angle} at {level:?}"
+                    angle < lod.orientation_error_rad() / 2.0,
+                    "{angle} at {lod:?}"
                 );
                 samples += 1;
             }

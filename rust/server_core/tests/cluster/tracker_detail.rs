@@ -294,7 +294,7 @@ fn a_short_budget_costs_the_nearest_least_and_starves_nobody() {
 }
 
 #[test]
-fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_level() {
+fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_lod() {
     let places: Vec<_> = [1.2]
         .into_iter()
         .chain((20..100_u8).map(f32::from))

@@ -7,16 +7,16 @@ use bytes::Bytes;
 use synced_client::TrackerDemand;
 use synced_protocol::{
     id::PlayerId,
-    input::{InputFrame, Level, Precision},
+    input::{InputFrame, Lod, Precision},
     live::{Demand, LiveWriter},
     time::{Micros, Now},
 };
 
 use super::people::{Person, TRACKERS, node_of};
 
-/// The default interval of a session at the exact level.
+/// The default interval of a session at the exact LOD.
 const INTERVAL_MIN: Micros = Micros::from_millis(4);
-/// A crowd that began at the exact level would overload the machine until the first demands.
+/// A crowd that began at the exact LOD would overload the machine until the first demands.
 const FIRST_DEMAND_WAIT: Micros = Micros::from_secs(1);
 
 /// One in this many batches repeats a sample. A test compares the bytes with those of sessions.
@@ -41,7 +41,7 @@ impl MotionSender {
             previous: None,
             demand: TrackerDemand::new(
                 first_at + FIRST_DEMAND_WAIT,
-                Level::HALF_RATE,
+                Lod::HALF_RATE,
                 Micros::ZERO,
                 Micros::ZERO,
             ),
@@ -54,9 +54,9 @@ impl MotionSender {
     }
 
     pub(super) fn on_demand(&mut self, now: Micros, demand: &Demand<'_>, uplink: Micros) {
-        if let Some(Ok((_, level))) = demand.entries().next() {
+        if let Some(Ok((_, lod))) = demand.entries().next() {
             let phase = Micros::from_millis(demand.phase_ms.into());
-            self.demand = TrackerDemand::new(now, level, phase, uplink);
+            self.demand = TrackerDemand::new(now, lod, phase, uplink);
         }
     }
 

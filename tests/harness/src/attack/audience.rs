@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use synced_protocol::{
     id::NodeId,
-    input::Level,
+    input::Lod,
     live::{DEMAND_LIFETIME, Datagram},
     message::ClientMessage,
     mutation::Mutation,
@@ -130,7 +130,7 @@ pub(super) async fn probe_for_a_player(attacker: &Attacker) -> Outcome<Ending> {
         demand_at(&mut spy, 500.0).await?,
         demand_at(&mut spy, 2.0).await?,
     );
-    if near < far.min(Level::DISTANT) {
+    if near < far.min(Lod::DISTANT) {
         return Err(Failure::new(format_args!(
             "the demand is {near:?} near the player, and {far:?} far from it"
         )));
@@ -139,7 +139,7 @@ pub(super) async fn probe_for_a_player(attacker: &Attacker) -> Outcome<Ending> {
 }
 
 /// Streams trackers at a place on the x axis, and returns the demand once it has settled.
-async fn demand_at(spy: &mut Streamer, x: f32) -> Outcome<Level> {
+async fn demand_at(spy: &mut Streamer, x: f32) -> Outcome<Lod> {
     let settled_at = Instant::now() + Duration::from_micros(DEMAND_LIFETIME.0 * 3 / 2);
     loop {
         for &node in &spy.nodes {
@@ -149,10 +149,10 @@ async fn demand_at(spy: &mut Streamer, x: f32) -> Outcome<Level> {
         spy.send(Load::Trackers, 0)?;
         if let Ok(bytes) = timeout(PROBE_INTERVAL, spy.intruder.raw().next_datagram()).await
             && let Ok(Datagram::Demand(demand)) = Datagram::decode(&bytes?)
-            && let Some(Ok((_, level))) = demand.entries().next()
+            && let Some(Ok((_, lod))) = demand.entries().next()
             && Instant::now() >= settled_at
         {
-            return Ok(level);
+            return Ok(lod);
         }
     }
 }

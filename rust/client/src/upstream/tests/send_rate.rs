@@ -45,7 +45,7 @@ fn datagrams_are_timed_to_reach_the_server_at_its_phase() {
         let mut test = UpstreamTest::new(LiveConfig::default());
         let mut hands = [test.tracker(HAND)];
         test.upstream
-            .set_demand(START, Level::FINEST_REDUCED, Micros(7_000), uplink);
+            .set_demand(START, Lod::FINEST_REDUCED, Micros(7_000), uplink);
         feed(&mut test, &mut hands, Micros::from_millis(1), 500);
         assert!((49..=51).contains(&test.sent.len()));
         for (at, _) in &test.sent[1..] {
@@ -56,15 +56,15 @@ fn datagrams_are_timed_to_reach_the_server_at_its_phase() {
 
 #[test]
 fn a_sample_that_is_taken_once_per_frame_leaves_at_the_end_of_that_frame() {
-    for (level, fps) in [
-        (Level::EXACT, 90),
-        (Level::FINEST_REDUCED, 72),
-        (Level::FINEST_REDUCED, 120),
+    for (lod, fps) in [
+        (Lod::EXACT, 90),
+        (Lod::FINEST_REDUCED, 72),
+        (Lod::FINEST_REDUCED, 120),
     ] {
         let mut test = UpstreamTest::new(LiveConfig::default());
         let mut hand = test.tracker(HAND);
         test.upstream
-            .set_demand(START, level, Micros::ZERO, Micros::ZERO);
+            .set_demand(START, lod, Micros::ZERO, Micros::ZERO);
         for frame in 0..50 {
             let sampled_at = test.now;
             hand.push(InputFrame {

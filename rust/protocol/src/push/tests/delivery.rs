@@ -298,7 +298,7 @@ fn nothing_starves_when_only_a_few_values_fit() {
 fn a_thinned_value_keeps_its_interval_and_its_last_change_arrives() {
     let (mut path, mut values) = (Path::new(), 0);
     let detail = Detail {
-        level: 0,
+        lod: 0,
         interval: Micros(4 * FRAME.0),
     };
     for frame in 0..42 {

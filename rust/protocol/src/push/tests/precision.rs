@@ -170,15 +170,15 @@ proptest! {
     }
 
     #[test]
-    fn each_level_errs_by_less_than_a_pixel_at_its_distance(
+    fn each_lod_errs_by_less_than_a_pixel_at_its_distance(
         rotation in any_rotation(),
         origin in any_position(),
     ) {
         let sent = transform(rotation, Vec3::ONE, origin);
         let packed =
             Packed::new(&Value::Transform3D(sent), Some(Precision::Fine), &mut Vec::new()).unwrap();
-        for (level, metres) in [(1, 4.0), (2, 8.0), (3, 32.0)] {
-            let Ok(Value::Transform3D(got)) = packed.coarser(level).unwrap().value() else {
+        for (lod, metres) in [(1, 4.0), (2, 8.0), (3, 32.0)] {
+            let Ok(Value::Transform3D(got)) = packed.coarser(lod).unwrap().value() else {
                 panic!("{packed:?}");
             };
             let point =
@@ -191,7 +191,7 @@ proptest! {
     }
 
     #[test]
-    fn a_body_is_within_the_error_bounds_at_any_level(
+    fn a_body_is_within_the_error_bounds_at_any_lod(
         rotation in any_rotation(),
         vectors in prop::array::uniform3(any_position()),
     ) {

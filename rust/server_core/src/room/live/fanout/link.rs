@@ -1,6 +1,6 @@
-//! The level at which one receiver gets one sender's trackers, and its changes.
+//! The LOD at which one receiver gets one sender's trackers, and its changes.
 
-use synced_protocol::{input::Level, time::Micros};
+use synced_protocol::{input::Lod, time::Micros};
 
 /// Clients lengthen their playout delay by about one part in this many of the elapsed time.
 const SLEW_ONE_IN: u64 = 5;
@@ -11,8 +11,8 @@ const LOOKAHEAD_S: f32 = 1.2;
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Link {
     /// `None` while the receiver sees none of the trackers.
-    level: Option<Level>,
-    wanted: Level,
+    lod: Option<Lod>,
+    wanted: Lod,
     /// The additional playout delay that the receiver has had time to build up.
     prepared: Micros,
     distance_m: f32,
@@ -25,13 +25,13 @@ pub(super) struct Link {
 impl Link {
     pub(super) fn exact() -> Self {
         Self {
-            level: Some(Level::EXACT),
+            lod: Some(Lod::EXACT),
             ..Self::default()
         }
     }
 
-    pub(super) const fn level(self) -> Option<Level> {
-        self.level
+    pub(super) const fn lod(self) -> Option<Lod> {
+        self.lod
     }
 
     pub(super) const fn distance_m(self) -> f32 {
@@ -47,7 +47,7 @@ impl Link {
     }
 
     pub(super) const fn close(&mut self) {
-        self.level = None;
+        self.lod = None;
     }
 
     /// Records the distance, `elapsed` after the last call. Returns how many meters nearer the
@@ -59,36 +59,36 @@ impl Link {
         (*mean - distance_m).clamp(0.0, distance_m / 2.0)
     }
 
-    /// Moves toward a level, and returns the current one. A coarser level waits until the receiver
+    /// Moves toward an LOD, and returns the current one. A coarser LOD waits until the receiver
     /// has lengthened its playout delay, unless it is urgent. `elapsed` is the time since the last
     /// call.
     pub(super) fn aim(
         &mut self,
-        wanted: Level,
+        wanted: Lod,
         distance_m: f32,
         elapsed: Micros,
         is_urgent: bool,
-    ) -> Level {
-        let mut level = self.level.unwrap_or(wanted);
-        let had_notice = self.wanted > level;
+    ) -> Lod {
+        let mut lod = self.lod.unwrap_or(wanted);
+        let had_notice = self.wanted > lod;
         self.prepared = if had_notice {
             self.prepared + Micros(elapsed.0 / SLEW_ONE_IN)
         } else {
-            level.delay()
+            lod.delay()
         };
-        if wanted > level {
+        if wanted > lod {
             let is_ready =
-                |next: &Level| *next <= wanted && (is_urgent || next.delay() <= self.prepared);
-            level = Level::all().take_while(is_ready).fold(level, Level::max);
+                |next: &Lod| *next <= wanted && (is_urgent || next.delay() <= self.prepared);
+            lod = Lod::all().take_while(is_ready).fold(lod, Lod::max);
         }
-        self.prepared = self.prepared.max(level.delay());
-        (self.level, self.wanted, self.distance_m) = (Some(level), wanted, distance_m);
-        level
+        self.prepared = self.prepared.max(lod.delay());
+        (self.lod, self.wanted, self.distance_m) = (Some(lod), wanted, distance_m);
+        lod
     }
 
-    /// Records that the current level has just been sent up to its newest sample. Only then can a
-    /// finer level take over without a gap.
+    /// Records that the current LOD has just been sent up to its newest sample. Only then can a
+    /// finer LOD take over without a gap.
     pub(super) fn on_updated(&mut self) {
-        self.level = self.level.map(|level| level.min(self.wanted));
+        self.lod = self.lod.map(|lod| lod.min(self.wanted));
     }
 }

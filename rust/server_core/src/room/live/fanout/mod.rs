@@ -1,12 +1,12 @@
 //! Sends each player the trackers of the others, at the detail that it can see and afford.
 //!
 //! ```text
-//! datagram -> Sender -+- exact level: relayed at once ------------------------> receiver
-//!                     +- Track, encoded once per level -> Queue -> Schedule --> receiver
+//! datagram -> Sender -+- exact LOD: relayed at once ------------------------> receiver
+//!                     +- Track, encoded once per LOD -> Queue -> Schedule --> receiver
 //! observers, positions, budget -> plan -> the Link of each sender and receiver -> demand
 //! ```
 //!
-//! All trackers of a player have the same level, because they share a playout delay.
+//! All trackers of a player have the same LOD, because they share a playout delay.
 
 mod blocks;
 mod link;
@@ -25,7 +25,7 @@ use bytes::{Bytes, BytesMut};
 use synced_protocol::{
     error::DecodeError,
     id::{NodeId, PlayerId},
-    input::{InputFrame, Level},
+    input::{InputFrame, Lod},
     link::ConnectionId,
     live::{BlockKind, BundleWriter, DEMAND_LIFETIME, Demand, NodeRef},
     time::{Micros, Now},
@@ -38,7 +38,7 @@ use self::{
     partners::Partners,
     plan::Candidate,
     queue::Queue,
-    schedule::{Schedule, bundle_gap, finest_level, header_rate},
+    schedule::{Schedule, bundle_gap, finest_lod, header_rate},
     sender::{Encoder, PAUSE, Sender},
     survey::{PlacedTracker, Survey},
 };
@@ -56,7 +56,7 @@ use crate::{
 
 /// A plan uses this share of the budget. The rest absorbs bursts, and changes until the next plan.
 const PLANNED_SHARE: f32 = 0.93;
-/// Beyond this share, levels are lowered without waiting for the receiver's playout delay.
+/// Beyond this share, LODs are lowered without waiting for the receiver's playout delay.
 const URGENT_SHARE: f32 = 0.98;
 /// The interval at which plans, demands and paused senders are checked.
 const TICK: Micros = Micros::from_millis(20);
@@ -102,15 +102,15 @@ struct Receiver {
     schedule: Schedule,
     planned_at: Micros,
     plan_at: Micros,
-    /// Whether the budget has lowered any level.
+    /// Whether the budget has lowered any LOD.
     is_short: bool,
     /// The trackers that have entered the view, and how often each is still to be sent.
     entered: BTreeMap<NodeId, u8>,
     /// The last demand for the player's own trackers, and when it was sent.
-    demand: (Level, Micros),
+    demand: (Lod, Micros),
 }
 
-/// What decides who receives a tracker, and at which level.
+/// What decides who receives a tracker, and at which LOD.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Surroundings<'a> {
     pub(super) views: &'a Views,
@@ -178,7 +178,7 @@ impl Fanout {
         self.tick_at.get_or_insert(now + TICK);
         sender.count(now, sent_at, datagram.len());
         for (link, receiver) in sender.links_mut().iter_mut().zip(&mut self.receivers) {
-            if link.level() != Some(Level::EXACT) {
+            if link.lod() != Some(Lod::EXACT) {
                 link.set_gap(true);
                 continue;
             }
@@ -226,10 +226,10 @@ impl Fanout {
         demand: &Demand<'_>,
     ) -> Result<(), DecodeError> {
         for entry in demand.entries() {
-            let (player, level) = entry?;
+            let (player, lod) = entry?;
             self.senders
                 .entry(player)
-                .and_modify(|sender| sender.need(now, level));
+                .and_modify(|sender| sender.need(now, lod));
         }
         Ok(())
     }
@@ -341,7 +341,7 @@ impl Fanout {
                         plan_at: now,
                         is_short: false,
                         entered: BTreeMap::new(),
-                        demand: (Level::EXACT, now),
+                        demand: (Lod::EXACT, now),
                     },
                 );
                 for sender in self.senders.values_mut() {
@@ -446,7 +446,7 @@ impl Fanout {
         let own = own
             .and_then(|own| self.survey.senders().nth(own))
             .map_or(&[][..], |(_, trackers)| trackers);
-        let finest = finest_level(bundle_gap(f32::MAX, gateway));
+        let finest = finest_lod(bundle_gap(f32::MAX, gateway));
         for ((&player, sender), (rates, trackers)) in
             self.senders.iter_mut().zip(self.survey.senders())
         {
@@ -486,8 +486,8 @@ impl Fanout {
                     is_active,
                     sees_receiver,
                     rates,
-                    current: sender.link(index).level(),
-                    level: Level::EXACT,
+                    current: sender.link(index).lod(),
+                    lod: Lod::EXACT,
                     weight: 0.0,
                     rises_at: 0.0,
                 });
@@ -495,7 +495,7 @@ impl Fanout {
         }
     }
 
-    /// Chooses the levels of one receiver. The survey must be current.
+    /// Chooses the LODs of one receiver. The survey must be current.
     fn plan(
         &mut self,
         now: Micros,
@@ -510,32 +510,32 @@ impl Fanout {
         let gap = bundle_gap(rate, gateway);
         let budget = (rate - header_rate(gap)).max(rate / 2.0);
         let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
-        receiver.is_short = plan::choose(&mut self.candidates, planned, finest_level(gap));
+        receiver.is_short = plan::choose(&mut self.candidates, planned, finest_lod(gap));
 
         let pending: f32 = self
             .candidates
             .iter()
-            .map(|it| it.rate(it.current.unwrap_or(it.level).min(it.level)))
+            .map(|it| it.rate(it.current.unwrap_or(it.lod).min(it.lod)))
             .sum();
         let is_urgent = pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE);
         for candidate in &mut self.candidates {
             let Some(sender) = self.senders.get_mut(&candidate.player) else {
                 continue;
             };
-            let level = sender.links_mut()[index].aim(
-                candidate.level,
+            let lod = sender.links_mut()[index].aim(
+                candidate.lod,
                 candidate.rank_m(),
                 elapsed,
                 is_urgent,
             );
-            candidate.current = Some(level);
-            sender.use_level(now, level);
-            sender.use_level(now, candidate.level.min(level));
+            candidate.current = Some(lod);
+            sender.use_lod(now, lod);
+            sender.use_lod(now, candidate.lod.min(lod));
             if candidate.sees_receiver {
-                sender.ask(now, candidate.level.min(level));
+                sender.ask(now, candidate.lod.min(lod));
             }
-            if candidate.level > level {
-                receiver.queue.notify(candidate.player, candidate.level);
+            if candidate.lod > lod {
+                receiver.queue.notify(candidate.player, candidate.lod);
             }
         }
         receiver.entered.retain(|node, repeats| {
@@ -555,39 +555,38 @@ impl Fanout {
         let active = self.candidates.iter().filter(|it| it.is_active);
         receiver
             .schedule
-            .plan(active.filter_map(|it| Some(it.current?.min(it.level))), gap);
+            .plan(active.filter_map(|it| Some(it.current?.min(it.lod))), gap);
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
         }
         (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
     }
 
-    /// Tells a player at which level its own trackers are needed, if that is news.
+    /// Tells a player at which LOD its own trackers are needed, if that is news.
     fn send_demand(&mut self, index: usize, io: &mut RoomIo<'_>) {
         let (now, receiver) = (io.now, &mut self.receivers[index]);
         let Some(sender) = self.senders.get(&receiver.player) else {
             return;
         };
-        let finest = finest_level(io.gateway.packet_interval());
-        let level = match sender.demand(now) {
-            Level::EXACT => Level::EXACT,
+        let finest = finest_lod(io.gateway.packet_interval());
+        let lod = match sender.demand(now) {
+            Lod::EXACT => Lod::EXACT,
             // A lower rate would delay a receiver who comes closer, and lose more with each packet.
-            needed => needed.min(Level::HALF_RATE).max(finest),
+            needed => needed.min(Lod::HALF_RATE).max(finest),
         };
         let (told, told_at) = receiver.demand;
-        // A return to the exact level is not repeated, because the last demand expires.
-        if level != told || (level != Level::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4)
-        {
-            receiver.demand = (level, now);
+        // A return to the exact LOD is not repeated, because the last demand expires.
+        if lod != told || (lod != Lod::EXACT && now.since(told_at).0 >= DEMAND_LIFETIME.0 / 4) {
+            receiver.demand = (lod, now);
             Demand::write(
                 phase_ms(io),
-                &mut iter::once((receiver.player, level)),
+                &mut iter::once((receiver.player, lod)),
                 &mut self.demand,
             );
             let demand = share(&mut self.chunk, &self.demand);
 
             // A repetition can wait for the next bundle.
-            let due_at = if level == told { now + TICK } else { now };
+            let due_at = if lod == told { now + TICK } else { now };
             io.gateway
                 .queue_datagram(now, due_at, receiver.connection, Source::Trackers, demand);
         }
@@ -629,7 +628,7 @@ impl Fanout {
         receiver.schedule.due_at()
     }
 
-    /// Tells the other servers which levels this server's players use, if a report is due.
+    /// Tells the other servers which LODs this server's players use, if a report is due.
     fn report_demand(&mut self, io: &mut RoomIo<'_>) {
         let now = io.now;
         if now < self.report_at {
@@ -650,10 +649,10 @@ impl Fanout {
 
 /// Spreads the datagrams of different rooms over the longest interval of a sender.
 fn phase_ms(io: &RoomIo<'_>) -> u8 {
-    (u64::from(io.cluster.id().0) * 7 % (Level::HALF_RATE.interval().0 / 1_000)) as u8
+    (u64::from(io.cluster.id().0) * 7 % (Lod::HALF_RATE.interval().0 / 1_000)) as u8
 }
 
-/// Encodes the levels of a sender that are due, and queues each for its receivers.
+/// Encodes the LODs of a sender that are due, and queues each for its receivers.
 fn queue_records(
     sender: &mut Sender,
     encoder: &mut Encoder,
@@ -666,14 +665,14 @@ fn queue_records(
         return;
     }
     for (link, receiver) in sender.links_mut().iter_mut().zip(receivers) {
-        if let Some(level) = link.level()
-            && let Some(update) = &updates[level.index()]
+        if let Some(lod) = link.lod()
+            && let Some(update) = &updates[lod.index()]
         {
             audience.copy(1, update.size());
             audience.open_packet(receiver.queue.is_empty());
             receiver.queue.push(update, link.distance_m());
             let known = receiver.schedule.due_at();
-            receiver.schedule.on_update(io.now, level);
+            receiver.schedule.on_update(io.now, lod);
             let due_at = receiver.schedule.due_at();
             if due_at != known {
                 io.gateway

@@ -1,14 +1,14 @@
-//! Chooses the level of each sender for one receiver: the precision by distance, and the rate by
+//! Chooses the LOD of each sender for one receiver: the precision by distance, and the rate by
 //! the budget.
 
 use std::ops::ControlFlow;
 
-use synced_protocol::{id::PlayerId, input::Level, time::Micros};
+use synced_protocol::{id::PlayerId, input::Lod, time::Micros};
 
-use super::schedule::finest_level;
+use super::schedule::finest_lod;
 
 /// The nearest sender is exact within this distance, in meters. One such sender costs as much as a
-/// handful at the next level, which shows no difference to the eye.
+/// handful at the next LOD, which shows no difference to the eye.
 const EXACT_DISTANCE_M: f32 = 1.0;
 /// A sender that is exact counts as this much nearer, so that the choice is stable.
 const EXACT_HYSTERESIS: f32 = 0.75;
@@ -27,7 +27,7 @@ const SPARE_PLACES: usize = 2;
 const NEAR_HYSTERESIS: f32 = 0.9;
 /// From this place on, only the distance decides. Earlier places lead up to it in equal steps.
 const CROWD_PLACE: usize = 20;
-/// Each stage shortens all intervals by this factor, which is less than a level.
+/// Each stage shortens all intervals by this factor, which is less than an LOD.
 const STAGE_FACTOR: f32 = 0.85;
 /// A rate rises only while this share of the budget stays free, so that it does not fall again at
 /// once.
@@ -63,14 +63,14 @@ pub(super) struct Candidate {
     pub(super) is_partner: bool,
     /// Whether the sender's trackers are streaming.
     pub(super) is_active: bool,
-    /// Whether the sender may be told a level that depends on the receiver's position.
+    /// Whether the sender may be told an LOD that depends on the receiver's position.
     pub(super) sees_receiver: bool,
-    /// The bytes per second of each level.
-    pub(super) rates: [f32; Level::COUNT],
-    pub(super) current: Option<Level>,
+    /// The bytes per second of each LOD.
+    pub(super) rates: [f32; Lod::COUNT],
+    pub(super) current: Option<Lod>,
     /// The result of [`choose`].
-    pub(super) level: Level,
-    /// [`choose`] aims at an interval of this weight times a falling scale, and raises the level
+    pub(super) lod: Lod,
+    /// [`choose`] aims at an interval of this weight times a falling scale, and raises the LOD
     /// when the scale reaches `rises_at`.
     pub(super) weight: f32,
     pub(super) rises_at: f32,
@@ -84,12 +84,12 @@ impl Candidate {
             .max(DISTANCE_MIN_M)
     }
 
-    pub(super) const fn rate(&self, level: Level) -> f32 {
-        self.rates[level.index()]
+    pub(super) const fn rate(&self, lod: Lod) -> f32 {
+        self.rates[lod.index()]
     }
 
     fn is_exact(&self) -> bool {
-        self.current == Some(Level::EXACT)
+        self.current == Some(Lod::EXACT)
     }
 
     /// The distance by which the sender's rate and its place in the queue are chosen, in meters.
@@ -97,51 +97,51 @@ impl Candidate {
         let soon_m = (self.nearest_m() - self.approach_m).max(DISTANCE_MIN_M);
         if self.is_partner {
             0.0
-        } else if self.current.is_some_and(|level| level <= Level::HALF_RATE) {
+        } else if self.current.is_some_and(|lod| lod <= Lod::HALF_RATE) {
             soon_m * NEAR_HYSTERESIS
         } else {
             soon_m
         }
     }
 
-    /// Returns `level`, or a cheaper one if the difference is invisible at the sender's distance.
-    fn sufficient(&self, level: Level) -> Level {
-        if level >= Level::DISTANT {
-            return level;
+    /// Returns `lod`, or a cheaper one if the difference is invisible at the sender's distance.
+    fn sufficient(&self, lod: Lod) -> Lod {
+        if lod >= Lod::DISTANT {
+            return lod;
         }
-        level.max(Level::for_distance(self.nearest_m()))
+        lod.max(Lod::for_distance(self.nearest_m()))
     }
 
-    /// The interval of the next finer level.
+    /// The interval of the next finer LOD.
     fn next_interval(&self) -> Micros {
-        let finer = Level::all().nth(self.level.index().saturating_sub(1));
-        finer.map_or(Micros::ZERO, Level::interval)
+        let finer = Lod::all().nth(self.lod.index().saturating_sub(1));
+        finer.map_or(Micros::ZERO, Lod::interval)
     }
 
-    /// Returns the scale at which the sender gets the next finer level. The current level is
+    /// Returns the scale at which the sender gets the next finer LOD. The current LOD is
     /// reached one stage earlier, so that it is stable.
     fn next_scale(&self) -> f32 {
         let interval = self.next_interval();
-        let is_current = self.current.map(Level::interval) == Some(interval);
+        let is_current = self.current.map(Lod::interval) == Some(interval);
         interval.0 as f32 / self.weight / if is_current { STAGE_FACTOR } else { 1.0 }
     }
 }
 
-/// Returns the bytes per second to plan with. In a large crowd, the coarsest level alone would use
+/// Returns the bytes per second to plan with. In a large crowd, the coarsest LOD alone would use
 /// the whole budget. The plan then exceeds it, and the records of distant senders wait instead.
 pub(super) fn with_reserve(candidates: &[Candidate], budget: f32) -> f32 {
-    let least: f32 = candidates.iter().map(|it| it.rate(Level::COARSEST)).sum();
+    let least: f32 = candidates.iter().map(|it| it.rate(Lod::COARSEST)).sum();
     budget.max(least + NEAR_SHARE * budget)
 }
 
-/// Sorts the candidates, and sets their levels for a budget in bytes per second. No reduced level
-/// is finer than `finest`. Returns whether the budget has lowered any level.
-pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Level) -> bool {
+/// Sorts the candidates, and sets their LODs for a budget in bytes per second. No reduced LOD
+/// is finer than `finest`. Returns whether the budget has lowered any LOD.
+pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Lod) -> bool {
     candidates.sort_unstable_by_key(|it| (it.rank_m().to_bits(), it.player));
     let (mut spare, mut wanted) = (budget, 0.0);
     for candidate in &mut *candidates {
-        candidate.level = Level::COARSEST;
-        spare -= candidate.rate(Level::COARSEST);
+        candidate.lod = Lod::COARSEST;
+        spare -= candidate.rate(Lod::COARSEST);
         wanted += candidate.rate(candidate.sufficient(finest));
     }
     let share = if wanted > budget {
@@ -172,7 +172,7 @@ fn spend(candidates: &mut [Candidate], funds: &mut Funds) -> ControlFlow<()> {
             if place > places || candidate.rank_m() > NEAR_DISTANCE_MAX_M {
                 break;
             }
-            funds.raise(candidate, finest_level(Micros::from_millis(interval_ms)))?;
+            funds.raise(candidate, finest_lod(Micros::from_millis(interval_ms)))?;
         }
     }
     for (place, candidate) in with_places(candidates) {
@@ -186,14 +186,14 @@ fn spend(candidates: &mut [Candidate], funds: &mut Funds) -> ControlFlow<()> {
         candidate.rises_at = candidate.next_scale();
     }
     let least = candidates.iter().map(|it| it.weight).fold(1.0, f32::min);
-    let mut scale = Level::COARSEST.interval().0 as f32 / least;
+    let mut scale = Lod::COARSEST.interval().0 as f32 / least;
     while candidates.iter().any(|it| it.rises_at > 0.0) {
         scale *= STAGE_FACTOR;
         for candidate in candidates.iter_mut().filter(|it| scale <= it.rises_at) {
-            let before = candidate.level;
-            funds.raise(candidate, finest_level(candidate.next_interval()))?;
-            // A sender that is denied one level would be denied all finer ones too.
-            candidate.rises_at = if candidate.level < before {
+            let before = candidate.lod;
+            funds.raise(candidate, finest_lod(candidate.next_interval()))?;
+            // A sender that is denied one LOD would be denied all finer ones too.
+            candidate.rises_at = if candidate.lod < before {
                 candidate.next_scale()
             } else {
                 0.0
@@ -217,21 +217,21 @@ struct Funds {
     /// The most for one sender, and what a rising rate must leave.
     share: f32,
     reserve: f32,
-    finest: Level,
-    /// Whether any sender was denied a level, and whether one was denied a rise.
+    finest: Lod,
+    /// Whether any sender was denied an LOD, and whether one was denied a rise.
     is_short: bool,
     is_full: bool,
 }
 
 impl Funds {
-    fn raise(&mut self, candidate: &mut Candidate, level: Level) -> ControlFlow<()> {
-        let level = candidate.sufficient(level.max(self.finest));
-        if level >= candidate.level {
+    fn raise(&mut self, candidate: &mut Candidate, lod: Lod) -> ControlFlow<()> {
+        let lod = candidate.sufficient(lod.max(self.finest));
+        if lod >= candidate.lod {
             return ControlFlow::Continue(());
         }
-        let left = self.spare - (candidate.rate(level) - candidate.rate(candidate.level));
-        let is_rise = candidate.current.is_some_and(|current| level < current);
-        if candidate.rate(level) > self.share {
+        let left = self.spare - (candidate.rate(lod) - candidate.rate(candidate.lod));
+        let is_rise = candidate.current.is_some_and(|current| lod < current);
+        if candidate.rate(lod) > self.share {
             self.is_short = true;
         } else if is_rise && (self.is_full || left < self.reserve) {
             // A farther sender that got the rest would lose it again to this one.
@@ -239,7 +239,7 @@ impl Funds {
         } else if left < 0.0 {
             return ControlFlow::Break(());
         } else {
-            (candidate.level, self.spare) = (level, left);
+            (candidate.lod, self.spare) = (lod, left);
         }
         ControlFlow::Continue(())
     }
@@ -266,10 +266,10 @@ fn make_exact(candidates: &mut [Candidate], mut spare: f32) -> bool {
     let mut suffices = true;
     for turn in 0..3 {
         for candidate in candidates.iter_mut().filter(|it| rank(it) == Some(turn)) {
-            let more = candidate.rate(Level::EXACT) - candidate.rate(candidate.level);
+            let more = candidate.rate(Lod::EXACT) - candidate.rate(candidate.lod);
             suffices &= more <= spare;
             if more <= spare {
-                (candidate.level, spare) = (Level::EXACT, spare - more);
+                (candidate.lod, spare) = (Lod::EXACT, spare - more);
             }
         }
     }
@@ -280,11 +280,11 @@ fn make_exact(candidates: &mut [Candidate], mut spare: f32) -> bool {
 mod tests {
     use super::*;
 
-    /// A sender whose updates have `bytes` bytes at every level.
+    /// A sender whose updates have `bytes` bytes at every LOD.
     fn sender(player: u32, distance_m: f32, bytes: f32) -> Candidate {
-        let mut rates = [1e6; Level::COUNT];
-        for level in Level::all().skip(1) {
-            rates[level.index()] = bytes / level.interval().as_secs_f64() as f32;
+        let mut rates = [1e6; Lod::COUNT];
+        for lod in Lod::all().skip(1) {
+            rates[lod.index()] = bytes / lod.interval().as_secs_f64() as f32;
         }
         Candidate {
             player: PlayerId(player),
@@ -295,7 +295,7 @@ mod tests {
             sees_receiver: true,
             rates,
             current: None,
-            level: Level::EXACT,
+            lod: Lod::EXACT,
             weight: 0.0,
             rises_at: 0.0,
         }
@@ -309,12 +309,12 @@ mod tests {
 
     /// Returns the intervals in milliseconds, in the order of the players.
     fn intervals(mut candidates: Vec<Candidate>, budget: f32) -> Vec<u64> {
-        choose(&mut candidates, budget, Level::FINEST_REDUCED);
-        assert!(candidates.iter().map(|it| it.rate(it.level)).sum::<f32>() <= budget + 1.0);
+        choose(&mut candidates, budget, Lod::FINEST_REDUCED);
+        assert!(candidates.iter().map(|it| it.rate(it.lod)).sum::<f32>() <= budget + 1.0);
         candidates.sort_by_key(|it| it.player);
         candidates
             .iter()
-            .map(|it| it.level.interval().0 / 1_000)
+            .map(|it| it.lod.interval().0 / 1_000)
             .collect()
     }
 
@@ -337,11 +337,8 @@ mod tests {
             let mut hall: Vec<_> = (1..100)
                 .map(|number| sender(number, 1.3 * (number as f32).sqrt(), 50.0))
                 .collect();
-            choose(&mut hall, 1_000.0 * budget as f32, Level::HALF_RATE);
-            let intervals: Vec<_> = hall
-                .iter()
-                .map(|sender| sender.level.interval().0)
-                .collect();
+            choose(&mut hall, 1_000.0 * budget as f32, Lod::HALF_RATE);
+            let intervals: Vec<_> = hall.iter().map(|sender| sender.lod.interval().0).collect();
             let crowd = &intervals[NEAR_PLACES + SPARE_PLACES..];
             assert!(
                 crowd.windows(2).all(|pair| pair[1] <= 2 * pair[0]),

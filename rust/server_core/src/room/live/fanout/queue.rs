@@ -4,7 +4,7 @@ use std::{cmp::Reverse, mem, sync::Arc};
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    input::Level,
+    input::Lod,
     limits::MAX_DATAGRAM_BYTES,
     live::{BundleWriter, Group},
     time::{Micros, Now},
@@ -16,7 +16,7 @@ use super::update::Update;
 const HEADER_BYTES: usize = 6;
 /// Few updates are smaller than this.
 const UPDATE_BYTES_MIN: usize = 16;
-/// The finer levels were planned within the budget, so they overtake the coarsest one.
+/// The finer LODs were planned within the budget, so they overtake the coarsest one.
 const PLANNED_WEIGHT: f32 = 64.0;
 /// The number of waiting updates of one sender, whose trackers may differ in each.
 const SENDER_UPDATES_MAX: usize = 128;
@@ -28,7 +28,7 @@ struct QueuedUpdate {
     player: PlayerId,
     /// The local time since which the receiver has lacked news of the sender.
     since: Micros,
-    level: Level,
+    lod: Lod,
     weight: f32,
     size: u32,
     /// The number of records that earlier bundles have taken.
@@ -39,8 +39,8 @@ impl QueuedUpdate {
     /// The visible error grows with the time since the previous update and falls with the
     /// distance. Near senders need not wait at all, and every update eventually comes first.
     fn priority(&self, now: Micros) -> u64 {
-        ((now.since(self.since) + self.level.max(Level::HALF_RATE).interval()).0 as f32
-            * self.weight) as u64
+        ((now.since(self.since) + self.lod.max(Lod::HALF_RATE).interval()).0 as f32 * self.weight)
+            as u64
     }
 
     /// Passes the remaining records to `write` until it refuses one. Returns whether none is left.
@@ -58,7 +58,7 @@ impl QueuedUpdate {
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     updates: Vec<QueuedUpdate>,
-    notices: Vec<(PlayerId, Level)>,
+    notices: Vec<(PlayerId, Lod)>,
     /// The updates that a flush tries to send, and the priorities of all; kept to reuse the
     /// allocations.
     urgent: Vec<QueuedUpdate>,
@@ -71,8 +71,8 @@ impl Queue {
     }
 
     pub(super) fn push(&mut self, update: &Arc<Update>, distance_m: f32) {
-        let Group { player, level, .. } = update.group();
-        let weight = if level < Level::COARSEST {
+        let Group { player, lod, .. } = update.group();
+        let weight = if lod < Lod::COARSEST {
             PLANNED_WEIGHT
         } else {
             1.0
@@ -81,17 +81,17 @@ impl Queue {
             update: update.clone(),
             player,
             since: update.encoded_at(),
-            level,
-            // Beyond the range of the coarsest level, a greater distance would starve a tracker.
+            lod,
+            // Beyond the range of the coarsest LOD, a greater distance would starve a tracker.
             weight: weight / distance_m.clamp(0.5, 64.0),
             size: (update.size() + HEADER_BYTES) as u32,
             written: 0,
         });
     }
 
-    /// Announces a coarser level in the next bundle.
-    pub(super) fn notify(&mut self, player: PlayerId, level: Level) {
-        self.notices.push((player, level));
+    /// Announces a coarser LOD in the next bundle.
+    pub(super) fn notify(&mut self, player: PlayerId, lod: Lod) {
+        self.notices.push((player, lod));
     }
 
     /// Passes bundles of at most `allowance` bytes in total to `send`. The other records wait.
@@ -125,9 +125,9 @@ impl Queue {
             {
                 sent += 1;
             }
-            let notice = |(player, level)| Group {
+            let notice = |(player, lod)| Group {
                 player,
-                level,
+                lod,
                 time: now.session,
             };
             while notices

@@ -6,7 +6,7 @@
 //! wait is short.
 
 use synced_protocol::{
-    input::Level, limits::PACKET_OVERHEAD_BYTES, live::BundleWriter, time::Micros,
+    input::Lod, limits::PACKET_OVERHEAD_BYTES, live::BundleWriter, time::Micros,
 };
 
 use crate::{config::PACKET_INTERVAL_PER_PLAYER, gateway::Gateway};
@@ -23,7 +23,7 @@ const HEADER_SHARE: f32 = 0.125;
 pub(super) fn bundle_gap(rate: f32, gateway: &Gateway<'_>) -> Micros {
     let for_bytes = (1e6 * HEADER_BYTES / (rate * HEADER_SHARE)) as u64;
     let gap = Micros(for_bytes.max(GAP_PER_RECEIVER.0 * gateway.player_count() as u64));
-    gap.clamp(GAP_MIN, Level::HALF_RATE.interval())
+    gap.clamp(GAP_MIN, Lod::HALF_RATE.interval())
         .max(gateway.packet_interval())
 }
 
@@ -32,11 +32,11 @@ pub(super) fn header_rate(gap: Micros) -> f32 {
     HEADER_BYTES / gap.as_secs_f64() as f32
 }
 
-/// Returns the finest level whose updates are at least `interval` apart.
-pub(super) fn finest_level(interval: Micros) -> Level {
-    Level::all()
+/// Returns the finest LOD whose updates are at least `interval` apart.
+pub(super) fn finest_lod(interval: Micros) -> Lod {
+    Lod::all()
         .find(|it| it.interval() >= interval)
-        .unwrap_or(Level::COARSEST)
+        .unwrap_or(Lod::COARSEST)
 }
 
 #[derive(Debug, Default)]
@@ -51,15 +51,15 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    /// Adapts to the levels of the senders that are streaming.
-    pub(super) fn plan(&mut self, levels: impl Iterator<Item = Level>, gap: Micros) {
-        (self.interval, self.awaited) = (finest_level(gap).max(Level::HALF_RATE).interval(), 0);
+    /// Adapts to the LODs of the senders that are streaming.
+    pub(super) fn plan(&mut self, lods: impl Iterator<Item = Lod>, gap: Micros) {
+        (self.interval, self.awaited) = (finest_lod(gap).max(Lod::HALF_RATE).interval(), 0);
         let (mut used, mut has_exact) = (0.0, false);
-        for level in levels {
-            let interval = level.interval();
-            has_exact |= level == Level::EXACT;
+        for lod in lods {
+            let interval = lod.interval();
+            has_exact |= lod == Lod::EXACT;
             used += gap.0 as f32 / interval.max(GAP_MIN).0 as f32;
-            if level != Level::EXACT && interval < self.interval {
+            if lod != Lod::EXACT && interval < self.interval {
                 (self.interval, self.awaited) = (interval, 0);
             }
             self.awaited += usize::from(interval == self.interval);
@@ -79,8 +79,8 @@ impl Schedule {
     }
 
     /// Schedules a sender's update.
-    pub(super) fn on_update(&mut self, now: Micros, level: Level) {
-        if self.wait_max > Micros::ZERO && level.interval() > self.interval {
+    pub(super) fn on_update(&mut self, now: Micros, lod: Lod) {
+        if self.wait_max > Micros::ZERO && lod.interval() > self.interval {
             return self.defer(now);
         }
         self.arrived += 1;

@@ -1,10 +1,10 @@
-//! One player's trackers, encoded once for each level that a receiver uses.
+//! One player's trackers, encoded once for each LOD that a receiver uses.
 
 use std::sync::Arc;
 
 use synced_protocol::{
     id::{NodeId, PlayerId, mix},
-    input::{InputFrame, Level},
+    input::{InputFrame, Lod},
     limits::PACKET_OVERHEAD_BYTES,
     live::{BlockKind, DEMAND_LIFETIME, Group, NodeRef},
     time::Micros,
@@ -22,7 +22,7 @@ const RECORD_BYTES: f32 = 18.0;
 const GROUP_BYTES: f32 = 4.5;
 /// The weight of a new measurement in a moving average.
 const SMOOTHING: f32 = 0.2;
-/// A datagram that is at most this early still ends a level's interval.
+/// A datagram that is at most this early still ends an LOD's interval.
 const EARLY_MAX: Micros = Micros::from_millis(5);
 /// The shortest mean interval at the full rate. It passes each frame of a game at 120 fps.
 const FULL_RATE_SPACING: Micros = Micros::from_millis(8);
@@ -35,24 +35,24 @@ pub(super) struct Sender {
     tracks: Vec<Track>,
     /// One link for each receiver, in the order of the receivers.
     links: Vec<Link>,
-    levels: [LevelState; Level::COUNT],
+    lods: [LodState; Lod::COUNT],
     /// The local time of the last datagram, and the latest send time.
     heard_at: Micros,
     sent_at: Micros,
     /// The bytes of the datagrams since a local time.
     meter: (Micros, usize),
-    /// The rate of the exact level, in bytes per second.
+    /// The rate of the exact LOD, in bytes per second.
     exact_rate: f32,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct LevelState {
-    /// The time until which the level is encoded.
+struct LodState {
+    /// The time until which the LOD is encoded.
     used_until: Micros,
-    /// The times until which this server, and any server, asks the sender for the level.
+    /// The times until which this server, and any server, asks the sender for the LOD.
     asked_until: Micros,
     needed_until: Micros,
-    /// The send time from which the next records are due. `None` while the level is unused.
+    /// The send time from which the next records are due. `None` while the LOD is unused.
     due_at: Option<Micros>,
     /// The send time of the last records.
     encoded_at: Micros,
@@ -75,16 +75,16 @@ impl Sender {
             player,
             tracks: Vec::new(),
             links,
-            levels: Default::default(),
+            lods: Default::default(),
             heard_at: now,
             sent_at: Micros::ZERO,
             meter: (now, 0),
             exact_rate: 0.0,
         };
-        sender.need(now, Level::EXACT);
-        // An unseen receiver would otherwise start these levels with its next plan, whose time
+        sender.need(now, Lod::EXACT);
+        // An unseen receiver would otherwise start these LODs with its next plan, whose time
         // depends on what has entered its view.
-        sender.use_fine_levels(now, Level::FINEST_REDUCED);
+        sender.use_fine_lods(now, Lod::FINEST_REDUCED);
         sender
     }
 
@@ -141,7 +141,7 @@ impl Sender {
         let elapsed = now.since(self.meter.0);
         if elapsed >= DETAIL_PLAN_INTERVAL {
             // The rate of a sender that was asked for less does not show what it would send.
-            let kept = if self.demand(now) == Level::EXACT {
+            let kept = if self.demand(now) == Lod::EXACT {
                 1.0 - SMOOTHING
             } else {
                 1.0
@@ -152,29 +152,29 @@ impl Sender {
         }
     }
 
-    /// Encodes the levels that are due. Following the sender's datagrams instead of a timer adds
+    /// Encodes the LODs that are due. Following the sender's datagrams instead of a timer adds
     /// no delay, and spreads the senders over time.
     pub(super) fn encode(
         &mut self,
         now: Micros,
         encoder: &mut Encoder,
-    ) -> [Option<Arc<Update>>; Level::COUNT] {
-        let mut updates = [const { None }; Level::COUNT];
+    ) -> [Option<Arc<Update>>; Lod::COUNT] {
+        let mut updates = [const { None }; Lod::COUNT];
         let sent_at = self.sent_at + now.since(self.heard_at);
         let time = self
             .tracks
             .iter()
             .map(Track::time)
             .fold(whole_millisecond(self.sent_at), Micros::max);
-        let is_used = |level: &Level| self.levels[level.index()].used_until > now;
-        let (reference, mut trend) = (Level::all().skip(1).find(is_used), 1.0);
-        for (level, state) in Level::all().zip(&mut self.levels).skip(1) {
+        let is_used = |lod: &Lod| self.lods[lod.index()].used_until > now;
+        let (reference, mut trend) = (Lod::all().skip(1).find(is_used), 1.0);
+        for (lod, state) in Lod::all().zip(&mut self.lods).skip(1) {
             if state.used_until <= now {
                 state.due_at = None;
                 continue;
             }
-            let interval = level.interval();
-            let spacing = if level < Level::HALF_RATE {
+            let interval = lod.interval();
+            let spacing = if lod < Lod::HALF_RATE {
                 FULL_RATE_SPACING
             } else {
                 interval
@@ -185,10 +185,10 @@ impl Sender {
                     due_at.max(sent_at - EARLY_MAX) + spacing,
                     sent_at.since(state.encoded_at).max(spacing),
                 ),
-                // A new receiver starts the levels of all senders at once. Steps of a whole
-                // interval between datagrams keep each level in phase with them.
+                // A new receiver starts the LODs of all senders at once. Steps of a whole
+                // interval between datagrams keep each LOD in phase with them.
                 None => {
-                    let step = Level::HALF_RATE.interval().min(spacing).0;
+                    let step = Lod::HALF_RATE.interval().min(spacing).0;
                     let steps = 1 + mix(self.player.0.into()) % (spacing.0 / step);
                     (sent_at + Micros(steps * step), interval)
                 }
@@ -196,7 +196,7 @@ impl Sender {
             (state.due_at, state.encoded_at) = (Some(next), sent_at);
             let group = Group {
                 player: self.player,
-                level,
+                lod,
                 time,
             };
             let update = encoder.pool.create(now, group, |update| {
@@ -207,27 +207,23 @@ impl Sender {
                 }
             });
             let size = GROUP_BYTES + update.size() as f32;
-            updates[level.index()] = Some(update).filter(|it| it.size() > 0);
-            // A sender that was asked for a lower rate does not show what this level costs.
+            updates[lod.index()] = Some(update).filter(|it| it.size() > 0);
+            // A sender that was asked for a lower rate does not show what this LOD costs.
             let size = size * (interval.0 as f32 / span.0 as f32).max(1.0);
             let average = state.bytes.get_or_insert(size);
             let before = *average;
             *average += (size - before) * SMOOTHING;
-            if Some(level) == reference {
+            if Some(lod) == reference {
                 trend = *average / before;
             }
         }
-        // The cost of unused levels follows the motion too. A level that was once too expensive
+        // The cost of unused LODs follows the motion too. An LOD that was once too expensive
         // would otherwise never be chosen again.
-        for state in self
-            .levels
-            .iter_mut()
-            .filter(|state| state.used_until <= now)
-        {
+        for state in self.lods.iter_mut().filter(|state| state.used_until <= now) {
             state.bytes = state.bytes.map(|bytes| bytes * trend);
         }
         for track in &mut self.tracks {
-            track.trim(|level| self.levels[level.index()].used_until > now);
+            track.trim(|lod| self.lods[lod.index()].used_until > now);
         }
         updates
     }
@@ -245,7 +241,7 @@ impl Sender {
             .find(|track| track.node() == node && now.since(track.heard_at()) >= PAUSE)?;
         let group = Group {
             player: self.player,
-            level: Level::EXACT,
+            lod: Lod::EXACT,
             time: track.time(),
         };
         let record = track.encode_whole(group, &mut encoder.reducer)?;
@@ -256,13 +252,13 @@ impl Sender {
         )
     }
 
-    /// Returns the bytes per second of each level.
-    pub(super) fn rates(&self) -> [f32; Level::COUNT] {
-        let mut rates = [self.exact_rate; Level::COUNT];
+    /// Returns the bytes per second of each LOD.
+    pub(super) fn rates(&self) -> [f32; Lod::COUNT] {
+        let mut rates = [self.exact_rate; Lod::COUNT];
         let assumed = GROUP_BYTES + RECORD_BYTES * self.tracks.len() as f32;
-        for (level, state) in Level::all().zip(&self.levels).skip(1) {
-            let per_second = 1e6 / level.interval().0 as f32;
-            rates[level.index()] = state
+        for (lod, state) in Lod::all().zip(&self.lods).skip(1) {
+            let per_second = 1e6 / lod.interval().0 as f32;
+            rates[lod.index()] = state
                 .bytes
                 .map_or((assumed * per_second).min(self.exact_rate), |bytes| {
                     bytes * per_second
@@ -271,47 +267,47 @@ impl Sender {
         rates
     }
 
-    /// Records that a receiver of this server uses a level.
-    pub(super) fn use_level(&mut self, now: Micros, level: Level) {
-        self.levels[level.index()].used_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
+    /// Records that a receiver of this server uses an LOD.
+    pub(super) fn use_lod(&mut self, now: Micros, lod: Lod) {
+        self.lods[lod.index()].used_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
     }
 
-    /// Asks the sender for a level, on behalf of a receiver of this server.
-    pub(super) fn ask(&mut self, now: Micros, level: Level) {
-        self.levels[level.index()].asked_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
-        self.need(now, level);
+    /// Asks the sender for an LOD, on behalf of a receiver of this server.
+    pub(super) fn ask(&mut self, now: Micros, lod: Lod) {
+        self.lods[lod.index()].asked_until = now + Micros(2 * DETAIL_PLAN_INTERVAL.0);
+        self.need(now, lod);
     }
 
     /// Provides for a receiver whose position the sender must not learn, wherever that receiver is.
-    /// `finest` is the finest level that the room's size and the server's load allow.
-    pub(super) fn serve_unseen(&mut self, now: Micros, finest: Level) {
-        self.ask(now, finest.max(Level::DISTANT));
-        // An accomplice could tell from its first records whether a level was already in use.
-        self.use_fine_levels(now, finest);
+    /// `finest` is the finest LOD that the room's size and the server's load allow.
+    pub(super) fn serve_unseen(&mut self, now: Micros, finest: Lod) {
+        self.ask(now, finest.max(Lod::DISTANT));
+        // An accomplice could tell from its first records whether an LOD was already in use.
+        self.use_fine_lods(now, finest);
     }
 
-    fn use_fine_levels(&mut self, now: Micros, finest: Level) {
-        let levels = finest..=finest.max(Level::DISTANT);
-        for level in Level::all().filter(|level| levels.contains(level)) {
-            self.use_level(now, level);
+    fn use_fine_lods(&mut self, now: Micros, finest: Lod) {
+        let lods = finest..=finest.max(Lod::DISTANT);
+        for lod in Lod::all().filter(|lod| lods.contains(lod)) {
+            self.use_lod(now, lod);
         }
     }
 
-    /// Records that a receiver of any server needs a level.
-    pub(super) fn need(&mut self, now: Micros, level: Level) {
-        self.levels[level.index()].needed_until = now + DEMAND_LIFETIME;
+    /// Records that a receiver of any server needs an LOD.
+    pub(super) fn need(&mut self, now: Micros, lod: Lod) {
+        self.lods[lod.index()].needed_until = now + DEMAND_LIFETIME;
     }
 
-    /// Returns the finest level that this server asks for.
-    pub(super) fn local_demand(&self, now: Micros) -> Option<Level> {
-        Level::all().find(|level| self.levels[level.index()].asked_until > now)
+    /// Returns the finest LOD that this server asks for.
+    pub(super) fn local_demand(&self, now: Micros) -> Option<Lod> {
+        Lod::all().find(|lod| self.lods[lod.index()].asked_until > now)
     }
 
-    /// Returns the finest level that any receiver needs. Without receivers, it is one whose
+    /// Returns the finest LOD that any receiver needs. Without receivers, it is one whose
     /// datagrams are frequent enough for the first that arrives.
-    pub(super) fn demand(&self, now: Micros) -> Level {
-        Level::all()
-            .find(|level| self.levels[level.index()].needed_until > now)
-            .unwrap_or(Level::FINEST_REDUCED)
+    pub(super) fn demand(&self, now: Micros) -> Lod {
+        Lod::all()
+            .find(|lod| self.lods[lod.index()].needed_until > now)
+            .unwrap_or(Lod::FINEST_REDUCED)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use synced_protocol::{id::NodeId, input::Level};
+use synced_protocol::{id::NodeId, input::Lod};
 
 use super::{super::positions::NodePositions, sender::Sender};
 
@@ -11,7 +11,7 @@ pub(super) type PlacedTracker = (NodeId, Option<[f32; 3]>);
 
 #[derive(Debug, Default)]
 pub(super) struct Survey {
-    senders: Vec<([f32; Level::COUNT], Range<usize>)>,
+    senders: Vec<([f32; Lod::COUNT], Range<usize>)>,
     trackers: Vec<PlacedTracker>,
 }
 
@@ -33,7 +33,7 @@ impl Survey {
     }
 
     /// Iterates over each sender's [rates](Sender::rates) and trackers.
-    pub(super) fn senders(&self) -> impl Iterator<Item = (&[f32; Level::COUNT], &[PlacedTracker])> {
+    pub(super) fn senders(&self) -> impl Iterator<Item = (&[f32; Lod::COUNT], &[PlacedTracker])> {
         self.senders
             .iter()
             .map(|(rates, range)| (rates, &self.trackers[range.clone()]))

@@ -6,7 +6,7 @@ use glam::{Quat, Vec4};
 use synced_protocol::{
     curve::Curve,
     id::NodeId,
-    input::{DetailKind, InputFrame, Level, MAX_DETAIL_BYTES, Pose, ReducedCodec},
+    input::{DetailKind, InputFrame, Lod, MAX_DETAIL_BYTES, Pose, ReducedCodec},
     limits::MAX_DATAGRAM_BYTES,
     live::{BlockKind, Group, MAX_RECORD_FRAMES, MAX_VALUE_AGE, NodeRef, Record},
     time::Micros,
@@ -25,10 +25,10 @@ const REPEATS: u8 = 2;
 const EVENT_INTERVAL_MIN: Micros = Micros::from_millis(40);
 /// A jump is repeated for at least this long. A receiver that misses it shows the hand in flight.
 const JUMP_REPEAT_TIME: Micros = Micros::from_millis(500);
-/// A curve may err by this many meters per second of its level's delay. The delay itself puts a
+/// A curve may err by this many meters per second of its LOD's delay. The delay itself puts a
 /// lively hand twice as far from where it is, so bytes are better spent on a higher rate.
 const ERROR_M_PER_S: f32 = 0.35;
-/// The share of a level's error that the server may use. The rest is left to the sender.
+/// The share of an LOD's error that the server may use. The rest is left to the sender.
 const ERROR_SHARE: f32 = 0.7;
 /// The number of samples against which a curve is checked. Hands are too slow to need more.
 const CHECKS_MAX: usize = 24;
@@ -42,7 +42,7 @@ pub(super) struct Track {
     node: NodeId,
     name: NodeRef,
     heard_at: Micros,
-    /// The newest sample, and earlier ones that a level still needs, at whole milliseconds.
+    /// The newest sample, and earlier ones that an LOD still needs, at whole milliseconds.
     frames: Vec<InputFrame>,
     /// The time of the newest sample before rounding.
     newest: Micros,
@@ -51,10 +51,10 @@ pub(super) struct Track {
     aim: Option<(Micros, Pose)>,
     /// The newest detail of each kind, and its time.
     details: [(Micros, Vec<u8>); DetailKind::COUNT],
-    cursors: [Cursor; Level::COUNT],
+    cursors: [Cursor; Lod::COUNT],
 }
 
-/// What the receivers of one level have been sent.
+/// What the receivers of one LOD have been sent.
 #[derive(Debug, Clone, Copy, Default)]
 struct Cursor {
     /// The last sample, as they have decoded it.
@@ -157,11 +157,11 @@ impl Track {
         }
     }
 
-    /// Drops the samples that no level in use needs, and resets the other levels.
-    pub(super) fn trim(&mut self, is_used: impl Fn(Level) -> bool) {
+    /// Drops the samples that no LOD in use needs, and resets the other LODs.
+    pub(super) fn trim(&mut self, is_used: impl Fn(Lod) -> bool) {
         let mut needed = self.frames.len().saturating_sub(1);
-        for (level, cursor) in Level::all().zip(&mut self.cursors).skip(1) {
-            if is_used(level) {
+        for (lod, cursor) in Lod::all().zip(&mut self.cursors).skip(1) {
+            if is_used(lod) {
                 let sent_until = cursor
                     .anchor
                     .map_or(Micros::ZERO, |anchor| anchor.sampled_at);
@@ -176,15 +176,15 @@ impl Track {
         self.frames.drain(..needed);
     }
 
-    /// Encodes what has changed since the last record of the group's level, if anything. Also
+    /// Encodes what has changed since the last record of the group's LOD, if anything. Also
     /// returns whether the record has a new button change or jump.
     pub(super) fn encode<'a>(
         &mut self,
         group: Group,
         reducer: &'a mut Reducer,
     ) -> Option<(&'a [u8], bool)> {
-        let (level, newest) = (group.level, self.frames.last()?.sampled_at);
-        let (cursor, interval) = (&mut self.cursors[level.index()], level.interval());
+        let (lod, newest) = (group.lod, self.frames.last()?.sampled_at);
+        let (cursor, interval) = (&mut self.cursors[lod.index()], lod.interval());
         let sent_until = cursor
             .anchor
             .map_or(newest - interval, |anchor| anchor.sampled_at);
@@ -193,7 +193,7 @@ impl Track {
             .partition_point(|frame| frame.sampled_at <= sent_until)..];
 
         // Details matter less than poses, and are much larger.
-        let slow_interval = Micros(interval.0 * (level.index() as u64).saturating_sub(3).max(1));
+        let slow_interval = Micros(interval.0 * (lod.index() as u64).saturating_sub(3).max(1));
         let aim = self.aim.map(|(_, aim)| aim).filter(|aim| {
             let wait = if cursor.aim == Some(*aim) {
                 Micros(interval.0 * AIM_REFRESH_INTERVALS)
@@ -239,7 +239,7 @@ impl Track {
         reducer
             .frames
             .extend(self.events.iter().filter(is_repeated));
-        reducer.select(level, cursor.anchor, new);
+        reducer.select(lod, cursor.anchor, new);
         cursor.anchor = reducer
             .kept
             .last()
@@ -278,8 +278,8 @@ impl Track {
 impl Reducer {
     /// Appends those of the `new` samples from which receivers can interpolate the others: the
     /// last one, the events, and then the worst one of each curve until all curves are good enough.
-    fn select(&mut self, level: Level, anchor: Option<InputFrame>, new: &[InputFrame]) {
-        let codec = ReducedCodec::of(level);
+    fn select(&mut self, lod: Lod, anchor: Option<InputFrame>, new: &[InputFrame]) {
+        let codec = ReducedCodec::of(lod);
         let is_essential = |index: &usize| {
             let before = index
                 .checked_sub(1)
@@ -303,7 +303,7 @@ impl Reducer {
         while let Some(&(end, to)) = self.kept.get(next)
             && self.kept.len() < NEW_FRAMES_MAX
         {
-            match from.and_then(|from| worst(level, &from, &to, &new[start..end])) {
+            match from.and_then(|from| worst(lod, &from, &to, &new[start..end])) {
                 Some(offset) => self
                     .kept
                     .insert(next, (start + offset, codec.round(&new[start + offset]))),
@@ -336,15 +336,10 @@ impl Reducer {
     }
 }
 
-/// Returns the index of the sample that is furthest from a curve, if any is too far for the level.
-fn worst(
-    level: Level,
-    from: &InputFrame,
-    to: &InputFrame,
-    between: &[InputFrame],
-) -> Option<usize> {
+/// Returns the index of the sample that is furthest from a curve, if any is too far for the LOD.
+fn worst(lod: Lod, from: &InputFrame, to: &InputFrame, between: &[InputFrame]) -> Option<usize> {
     let curve = (!between.is_empty()).then(|| Curve::between(from, to))?;
-    let lever = level.position_error_m() / level.orientation_error_rad();
+    let lever = lod.position_error_m() / lod.orientation_error_rad();
     let axes = |frame: &InputFrame| {
         let controls = frame.controls;
         Vec4::new(
@@ -355,7 +350,7 @@ fn worst(
         )
     };
     let error_max =
-        level.position_error_m() * ERROR_SHARE + level.delay().as_secs_f64() as f32 * ERROR_M_PER_S;
+        lod.position_error_m() * ERROR_SHARE + lod.delay().as_secs_f64() as f32 * ERROR_M_PER_S;
     let mut worst = (None, error_max);
     for (index, frame) in between
         .iter()
@@ -380,7 +375,7 @@ fn worst(
     worst.0
 }
 
-/// Rounds up, so that a button never changes earlier than at the exact level.
+/// Rounds up, so that a button never changes earlier than at the exact LOD.
 pub(super) const fn whole_millisecond(time: Micros) -> Micros {
     Micros(time.0.div_ceil(1_000).saturating_mul(1_000))
 }
@@ -411,7 +406,7 @@ mod tests {
         }
         let group = Group {
             player: PlayerId(u32::MAX),
-            level: Level::FINEST_REDUCED,
+            lod: Lod::FINEST_REDUCED,
             time: Micros::from_secs(1_000_000),
         };
         let detail = Some((Micros::ZERO, &[0; MAX_DETAIL_BYTES][..]));

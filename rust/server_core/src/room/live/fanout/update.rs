@@ -1,4 +1,4 @@
-//! The records of one sender at one level and time, which the queues of all receivers share.
+//! The records of one sender at one LOD and time, which the queues of all receivers share.
 
 use std::{collections::VecDeque, sync::Arc};
 

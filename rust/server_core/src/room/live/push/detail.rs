@@ -2,8 +2,8 @@
 
 use synced_protocol::{push::Detail, time::Micros};
 
-/// The distance in meters from which each level of precision errs by less than 0.7 mm per meter.
-const LEVEL_DISTANCES: [f32; 3] = [4.0, 8.0, 32.0];
+/// The distance in meters from which each LOD errs by less than 0.7 mm per meter.
+const LOD_DISTANCES: [f32; 3] = [4.0, 8.0, 32.0];
 /// The longest interval. Receivers interpolate over at most 100 ms, and a frame may be added.
 pub(super) const INTERVAL_MAX: Micros = Micros::from_millis(60);
 /// The distance in meters from which each interval is used under pressure. Without pressure, no
@@ -58,7 +58,7 @@ impl Pressure {
             .into_iter()
             .find(|(from, _)| self.steps > 0 && distance >= *from);
         Detail {
-            level: LEVEL_DISTANCES.partition_point(|from| distance >= *from) as u8,
+            lod: LOD_DISTANCES.partition_point(|from| distance >= *from) as u8,
             interval: interval.map_or(Micros::ZERO, |(_, interval)| interval),
         }
     }

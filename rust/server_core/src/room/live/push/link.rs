@@ -167,7 +167,7 @@ impl Link {
         audience: &mut Audience,
     ) {
         let (name, aliases) = (arrival.name, self.sender.names().len());
-        let is_news = arrival.is_new || self.sender.is_missing(name, arrival.stamp, detail.level);
+        let is_news = arrival.is_new || self.sender.is_missing(name, arrival.stamp, detail.lod);
         if is_news
             && memory.admits(aliases, ValueSender::ALIAS_BYTES, || {
                 self.sender.has_alias(name)
@@ -258,9 +258,9 @@ impl Link {
         while self.has_due_values(now) {
             let allowance = io.gateway.live_allowance(now, id, class);
             let recipient = recipients.recipient(id, io.gateway);
-            let newest = |name, level| {
+            let newest = |name, lod| {
                 sources
-                    .get(name, level, recipients.world)
+                    .get(name, lod, recipients.world)
                     .filter(|_| recipient.gets(name))
             };
             let datagram = self.sender.write(times, allowance, writer, newest);

@@ -9,7 +9,7 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::MAX_LIVE_VALUE_BYTES,
     live::MAX_VALUE_AGE,
-    push::{LEVEL_MAX, Packed, ValueName, ValueUpdate},
+    push::{LOD_MAX, Packed, ValueName, ValueUpdate},
     time::{Micros, Now},
 };
 use synced_world::World;
@@ -33,8 +33,8 @@ struct Source {
     stamp: Micros,
     is_thinned: bool,
     packed: Packed,
-    /// The value at each reduced level, computed when the first receiver needs it.
-    coarser: [OnceCell<Option<Packed>>; LEVEL_MAX as usize],
+    /// The value at each reduced LOD, computed when the first receiver needs it.
+    coarser: [OnceCell<Option<Packed>>; LOD_MAX as usize],
     /// The last log index at which the player was known to have the authority.
     checked_at: Cell<Option<LogIndex>>,
     /// The last local time at which the value was known to be current.
@@ -128,8 +128,8 @@ impl Sources {
         source.is_some_and(|source| source.renew(now, name.player, stamp, origin))
     }
 
-    /// Returns a value at a level of precision, if its sender still has the authority.
-    pub(super) fn get(&self, name: ValueName, level: u8, world: &World) -> Option<ValueUpdate<'_>> {
+    /// Returns a value at an LOD, if its sender still has the authority.
+    pub(super) fn get(&self, name: ValueName, lod: u8, world: &World) -> Option<ValueUpdate<'_>> {
         let source = self.0.get(&(name.node, name.property))?;
         if source.player != name.player {
             return None;
@@ -140,11 +140,11 @@ impl Sources {
                 .filter(|node| world.may_stream_value(name.player, node, name.property))?;
             source.checked_at.set(Some(world.log_index()));
         }
-        let cell = level
+        let cell = lod
             .checked_sub(1)
             .and_then(|index| source.coarser.get(usize::from(index)));
         let coarser =
-            cell.and_then(|cell| cell.get_or_init(|| source.packed.coarser(level)).as_ref());
+            cell.and_then(|cell| cell.get_or_init(|| source.packed.coarser(lod)).as_ref());
         Some(ValueUpdate {
             name,
             stamp: source.renewed_stamp,
