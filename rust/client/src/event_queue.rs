@@ -120,14 +120,16 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
         }
         SessionEvent::WhereaboutsChanged(..) => Whereabouts::BYTES_MAX,
         SessionEvent::Servers(servers) => {
-            let each = servers.iter().map(|it| PROPERTY_BYTES + it.address.len());
+            let each = servers
+                .iter()
+                .map(|server| PROPERTY_BYTES + server.address.len());
             each.sum()
         }
         SessionEvent::Room(room) => {
             let each = room
                 .properties
                 .iter()
-                .map(|it| size_of_val(it) + it.bytes());
+                .map(|property| size_of_val(property) + property.bytes());
             size_of_val(&**room) + room.name.len() + room.region.len() + each.sum::<usize>()
         }
         SessionEvent::Detail { detail, .. } => size_of_val(&**detail),

@@ -59,23 +59,27 @@ impl PlayerReports {
 
     /// Handles a new connection of the same player, whose server may not know the reports.
     pub(crate) fn resumed(&mut self) {
-        self.pending.iter_mut().for_each(|it| it.is_sent = false);
+        self.pending
+            .iter_mut()
+            .for_each(|pending| pending.is_sent = false);
     }
 
     pub(crate) fn poll_frame(&mut self) -> Option<Bytes> {
-        let pending = self.pending.iter_mut().find(|it| !it.is_sent)?;
+        let pending = self.pending.iter_mut().find(|pending| !pending.is_sent)?;
         pending.is_sent = true;
         encode(&ClientMessage::Report(Box::new(pending.report.clone()))).ok()
     }
 
     pub(crate) fn on_outcome(&mut self, number: u32, outcome: ReportOutcome) {
-        self.answer(outcome, |it| it.report.number == number);
+        self.answer(outcome, |pending| pending.report.number == number);
     }
 
     /// Needs no deadline, because a session wakes every second for its statistics.
     pub(crate) fn expire(&mut self, now: Micros) {
         if !self.pending.is_empty() {
-            self.answer(ReportOutcome::Unavailable, |it| it.expires_at <= now);
+            self.answer(ReportOutcome::Unavailable, |pending| {
+                pending.expires_at <= now
+            });
         }
     }
 

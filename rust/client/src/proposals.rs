@@ -146,7 +146,7 @@ impl Proposals {
         let writes_player_data = transaction
             .steps
             .iter()
-            .any(|it| it.written_mirror().is_some());
+            .any(|step| step.written_mirror().is_some());
         let is_declaration = matches!(
             transaction.steps.first(),
             Some(Mutation::Spawn(spawn)) if spawn.origin == Origin::Authored
@@ -192,7 +192,11 @@ impl Proposals {
     /// Returns whether a leaving player must wait for its writes of players' data. They are sent
     /// one at a time, and in a hosted game the device's file needs their results.
     pub(crate) fn linger(&mut self, now: Micros) -> bool {
-        let writes = self.queue.iter().filter(|it| it.writes_player_data).count();
+        let writes = self
+            .queue
+            .iter()
+            .filter(|proposal| proposal.writes_player_data)
+            .count();
         let (before, until) = self.linger.unwrap_or((usize::MAX, now));
         let until = if writes < before {
             now + PLAYER_DATA_LINGER_MAX

@@ -306,7 +306,7 @@ mod tests {
             .into_iter()
             .filter_map(|event| match event {
                 SessionEvent::Despawned { node } => Some(("despawned", node)),
-                SessionEvent::Spawned(it) => Some(("spawned", it.spawn.node)),
+                SessionEvent::Spawned(entry) => Some(("spawned", entry.spawn.node)),
                 _ => None,
             });
         let expected = [("despawned", cup), ("spawned", cup), ("spawned", lid)];

@@ -159,7 +159,10 @@ impl VoiceLane {
     /// because each one's loss includes its own uplink.
     pub(crate) fn loss(&mut self, now: Micros) -> Option<Loss> {
         self.losses.retain(|(_, meter)| !meter.is_outdated(now));
-        self.losses.iter().filter_map(|(_, it)| it.loss(now)).min()
+        self.losses
+            .iter()
+            .filter_map(|(_, meter)| meter.loss(now))
+            .min()
     }
 
     /// Tells the audio thread the loss on both legs of its frames' path.
@@ -180,7 +183,7 @@ impl VoiceLane {
     pub(crate) fn poll_datagram(&mut self, now: Micros, clock: &ClockSync) -> Option<Bytes> {
         let feed = self.feed.as_mut()?;
         let mut spoken = std::iter::from_fn(|| feed.spoken.pop().ok());
-        let spoken = spoken.find(|it| now.since(it.frame.time) <= FRAME_AGE_MAX)?;
+        let spoken = spoken.find(|spoken| now.since(spoken.frame.time) <= FRAME_AGE_MAX)?;
         let speech = Speech {
             scope: spoken.scope,
             source: self.source_to_send(&spoken),

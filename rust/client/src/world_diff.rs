@@ -122,9 +122,9 @@ fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
         let is_authored = old
             .node(node)
             .is_some_and(|node| node.origin() == Origin::Authored);
-        let can_leave = old
-            .lineage(node)
-            .any(|it| !it.visibility().is_public || it.visibility().radius().is_some());
+        let can_leave = old.lineage(node).any(|ancestor| {
+            !ancestor.visibility().is_public || ancestor.visibility().radius().is_some()
+        });
         emit(match (new.is_despawned(node), can_leave, is_authored) {
             (false, true, _) => SessionEvent::Left { node },
             (false, false, true) => SessionEvent::SceneEnded { nodes: vec![node] },

@@ -78,7 +78,7 @@ impl WorldTransfer {
         let patch = self.patch.get_or_insert_with(|| PatchReader::new(base));
         corrections
             .into_iter()
-            .try_for_each(|it| patch.add(it))
+            .try_for_each(|correction| patch.add(correction))
             .map_err(|_| InvalidTransfer)
     }
 
@@ -91,8 +91,11 @@ impl WorldTransfer {
         let values = part
             .live
             .iter()
-            .map(|it| size_of::<LiveEntry>() + it.value.memory_bytes());
-        let poses = part.poses.iter().map(|it| PROPERTY_BYTES + it.batch.len());
+            .map(|entry| size_of::<LiveEntry>() + entry.value.memory_bytes());
+        let poses = part
+            .poses
+            .iter()
+            .map(|pose| PROPERTY_BYTES + pose.batch.len());
         self.live_memory_bytes += values.chain(poses).sum::<usize>();
         if self.live_memory_bytes > SNAPSHOT_LIVE_MEMORY_MAX {
             return Err(InvalidTransfer);

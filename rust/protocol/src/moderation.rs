@@ -99,7 +99,7 @@ impl RoomBan {
     /// Whether an [`Unban`](crate::mutation::Mutation::Unban) by a player of `rank` ends this ban.
     #[must_use]
     pub fn is_lifted_by(&self, rank: Rank, player: Option<PlayerId>) -> bool {
-        self.by.is_some_and(|by| by <= rank) && player.is_none_or(|it| it == self.player)
+        self.by.is_some_and(|by| by <= rank) && player.is_none_or(|player| player == self.player)
     }
 
     /// Returns the answer of `room` to the client, at the session time `now`.

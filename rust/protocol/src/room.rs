@@ -40,7 +40,10 @@ impl RoomCode {
         loop {
             let code = Self((mix(seed) % u64::from(Self::COUNT)) as u32);
             let text = code.to_string();
-            if !OFFENSIVE_GROUPS.split(' ').any(|it| text.contains(it)) {
+            if !OFFENSIVE_GROUPS
+                .split(' ')
+                .any(|group| text.contains(group))
+            {
                 return code;
             }
             seed = seed.wrapping_add(1);
@@ -208,8 +211,7 @@ fn check_description(
     properties: &[RoomProperty],
 ) -> Result<(), InvalidOption> {
     let bytes: usize = properties.iter().map(RoomProperty::bytes).sum();
-    let is_not_finite =
-        |it: &RoomProperty| matches!(it.value, RoomValue::Float(number) if !number.is_finite());
+    let is_not_finite = |property: &RoomProperty| matches!(property.value, RoomValue::Float(number) if !number.is_finite());
     if name.len() > MAX_ROOM_NAME_BYTES {
         Err(InvalidOption::Name)
     } else if region.len() > MAX_REGION_BYTES {

@@ -165,8 +165,9 @@ impl Members {
     /// Whether the replicas that count are most of the voters, and during a change also most of the
     /// old ones. A replica that knows of no voters has no majority.
     pub fn has_majority(&self, counts: impl Fn(ReplicaId) -> bool) -> bool {
-        let is_most =
-            |all: &[ReplicaId]| 2 * all.iter().filter(|it| counts(**it)).count() > all.len();
+        let is_most = |all: &[ReplicaId]| {
+            2 * all.iter().filter(|replica| counts(**replica)).count() > all.len()
+        };
         is_most(&self.voters) && (self.outgoing.is_empty() || is_most(&self.outgoing))
     }
 

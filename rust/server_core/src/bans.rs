@@ -24,7 +24,7 @@ pub(crate) enum BanTarget {
 impl BanTarget {
     /// Returns the player's account or, without one, the player's network.
     pub(crate) fn of(player: &Player) -> Self {
-        let account = player.admission().map(|it| it.account);
+        let account = player.admission().map(|admission| admission.account);
         account.map_or(Self::Network(player.network()), Self::Account)
     }
 
@@ -40,8 +40,11 @@ impl BanTarget {
 
     /// Returns what a player can be banned by, the account first.
     pub(crate) fn all_of(player: &Player) -> impl Iterator<Item = Self> + use<> {
-        Self::all(player.admission().map(|it| it.account), player.network())
-            .chain(player.identity().map(Self::Device))
+        Self::all(
+            player.admission().map(|admission| admission.account),
+            player.network(),
+        )
+        .chain(player.identity().map(Self::Device))
     }
 
     pub(crate) fn all(
@@ -127,7 +130,7 @@ impl BanList {
     pub(crate) fn covers(&self, ban: &Ban) -> bool {
         self.0
             .get(&ban.target)
-            .is_some_and(|it| it.until >= ban.until)
+            .is_some_and(|existing| existing.until >= ban.until)
     }
 
     /// A ban never shortens another one, which must be lifted first.

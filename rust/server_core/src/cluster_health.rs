@@ -60,7 +60,7 @@ pub fn can_stop<'a>(
     let (key, views) = (server.0.to_string(), cluster.views.iter());
     let needed = views.filter_map(|view| view.survey.needed.get(&key));
     match (
-        needed.max_by_key(|it| it.count),
+        needed.max_by_key(|rooms| rooms.count),
         cluster.unconfirmed.first(),
     ) {
         (Some(rooms), _) => Err(StopRefusal::Needed(rooms.clone())),
@@ -84,7 +84,13 @@ impl<'a> ClusterHealth<'a> {
     pub fn new(answers: impl IntoIterator<Item = &'a ServerStatus>) -> Self {
         let mut views: Vec<_> = answers.into_iter().collect();
         let surveys = views.iter().copied().map(|view| &view.survey);
-        let best = surveys.max_by_key(|it| (it.leads_directory, it.directory_index, it.live.len()));
+        let best = surveys.max_by_key(|survey| {
+            (
+                survey.leads_directory,
+                survey.directory_index,
+                survey.live.len(),
+            )
+        });
         let Some(best) = best else {
             return Self::default();
         };
@@ -93,9 +99,9 @@ impl<'a> ClusterHealth<'a> {
         });
         let is_confirmed = |replica: ReplicaId| {
             let mut surveys = views.iter().map(|view| &view.survey);
-            surveys.any(|it| it.replica == replica && it.unreported == 0)
+            surveys.any(|survey| survey.replica == replica && survey.unreported == 0)
         };
-        let unconfirmed = best.live.iter().filter(|it| !is_confirmed(**it));
+        let unconfirmed = best.live.iter().filter(|replica| !is_confirmed(**replica));
         Self {
             has_leader: best.leads_directory,
             unconfirmed: unconfirmed.map(|replica| replica.server()).collect(),
@@ -107,7 +113,8 @@ impl<'a> ClusterHealth<'a> {
     #[must_use]
     pub fn rooms(&self) -> HealthSummary {
         let summaries = self.views.iter().map(|view| &view.server.health);
-        let worst = summaries.max_by_key(|it| (it.unavailable.count, it.degraded.count));
+        let worst =
+            summaries.max_by_key(|health| (health.unavailable.count, health.degraded.count));
         worst.cloned().unwrap_or_default()
     }
 

@@ -69,7 +69,9 @@ pub(crate) fn hash_header<'a>(
             .for_each(|player| hasher.number(player.0.into()));
     }
     match header.location {
-        Some(Location::At(position)) => hasher.numbers(position.map(|it| it.to_bits().into())),
+        Some(Location::At(position)) => {
+            hasher.numbers(position.map(|coordinate| coordinate.to_bits().into()))
+        }
         Some(Location::Left(position, rotation)) => {
             hasher.numbers(position.map(|axis| axis.to_bits().into()));
             hasher.numbers(rotation.map(|axis| axis.cast_unsigned().into()));
@@ -113,15 +115,23 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         entry.is_muted.into(),
     ]);
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
-    if let Some(it) = &entry.whereabouts {
-        hasher.numbers([it.level.0, it.scope_file.0, it.destination.number.into()]);
-        hasher.round(it.destination.ends);
-        hasher.number(it.keeps_levels.into());
-        for scene in &it.scenes {
+    if let Some(whereabouts) = &entry.whereabouts {
+        hasher.numbers([
+            whereabouts.level.0,
+            whereabouts.scope_file.0,
+            whereabouts.destination.number.into(),
+        ]);
+        hasher.round(whereabouts.destination.ends);
+        hasher.number(whereabouts.keeps_levels.into());
+        for scene in &whereabouts.scenes {
             hasher.round(scene.round);
             hasher.numbers([scene.is_level.into(), scene.visit.into()]);
         }
-        for text in [&it.level_file, &it.scope, &it.destination.file] {
+        for text in [
+            &whereabouts.level_file,
+            &whereabouts.scope,
+            &whereabouts.destination.file,
+        ] {
             hasher.bytes(text.as_str().as_bytes());
         }
     }
@@ -200,8 +210,8 @@ pub(crate) fn hash_bans(bans: &[RoomBan]) -> u64 {
         let (mut hasher, target) = (Hasher::new(Domain::Bans), &ban.target);
         let rank = ban.by.map_or(0, |rank| rank as u64 + 1);
         hasher.numbers([earlier, rank, ban.until.0, target.network.0]);
-        hasher.bytes(target.key_hash.as_ref().map_or(&[], |it| &it.0));
-        hasher.bytes(target.identity.as_ref().map_or(&[], |it| &it.0));
+        hasher.bytes(target.key_hash.as_ref().map_or(&[], |hash| &hash.0));
+        hasher.bytes(target.identity.as_ref().map_or(&[], |identity| &identity.0));
         hasher.bytes(ban.reason.as_str().as_bytes());
         hasher.numbers([u64::from(ban.player.0)]);
         hasher.bytes(ban.name.as_str().as_bytes());

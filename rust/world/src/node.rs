@@ -195,7 +195,7 @@ impl Node {
             && self
                 .properties()
                 .last()
-                .is_some_and(|it| *it.value() != Value::Nil)
+                .is_some_and(|property| *property.value() != Value::Nil)
     }
 
     /// Whether the node is a physics body, which players simulate while it is unowned.
@@ -550,10 +550,10 @@ impl Node {
 
     /// The items of a sketch, each with its version and the hash of its content.
     pub(crate) fn items(&self) -> impl Iterator<Item = (Item, [u64; 2])> {
-        let values = (0..).zip(&self.properties).map(|(index, it)| {
+        let values = (0..).zip(&self.properties).map(|(index, property)| {
             (
                 Slot::of(PropertyId(index)),
-                [it.version().0, it.versioned.hash],
+                [property.version().0, property.versioned.hash],
             )
         });
         [(Slot::HEADER, [0, self.header_hash])]
@@ -594,13 +594,13 @@ impl Node {
     ) -> Result<(), Rejection> {
         if audience
             .as_ref()
-            .is_some_and(|it| it.players.len() > MAX_LISTED_PLAYERS)
+            .is_some_and(|audience| audience.players.len() > MAX_LISTED_PLAYERS)
         {
             return Err(Rejection::TooLarge(Limit::ListedPlayers));
         }
         let size = |audience: &Option<Box<Audience>>| {
-            audience.as_ref().map_or(0, |it| {
-                VISIBILITY_BYTES + LISTED_PLAYER_BYTES * it.players.len()
+            audience.as_ref().map_or(0, |audience| {
+                VISIBILITY_BYTES + LISTED_PLAYER_BYTES * audience.players.len()
             })
         };
         self.bytes = self.bytes - size(&self.audience) + size(&audience);

@@ -129,7 +129,7 @@ impl<'a> Proposer<'a> {
             || rules.role.is_some_and(|role| self.has_role(role))
             || node
                 .audience()
-                .is_some_and(|it| it.players.contains(&self.player));
+                .is_some_and(|audience| audience.players.contains(&self.player));
         match (is_visible, rules.owner_only) {
             (false, _) => Sight::Hidden,
             (true, 0) => Sight::Full,

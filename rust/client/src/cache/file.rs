@@ -184,7 +184,7 @@ impl<W: FnMut(&[u8])> FileWriter<W> {
 
     /// Returns `None`, and appends nothing, if the bytes do not fit.
     fn append(&mut self, bytes: &[u8]) -> Option<()> {
-        self.bytes = Some(self.bytes + bytes.len()).filter(|it| *it <= self.bytes_max)?;
+        self.bytes = Some(self.bytes + bytes.len()).filter(|total| *total <= self.bytes_max)?;
         self.unwritten.extend_from_slice(bytes);
         let whole = self.unwritten.len() / BLOCK_BYTES * BLOCK_BYTES;
         if whole > 0 {

@@ -504,8 +504,8 @@ impl Downstream {
     fn sender_changed(&mut self, node: NodeId, at: Micros, world: &World) {
         self.trackers.forget(node);
         for ((_, property), stamp) in self.values.range_mut(keys_of(node)) {
-            let property = world.node(node).and_then(|it| it.property(*property));
-            *stamp = if property.is_some_and(|it| it.lane() == Lane::Body) {
+            let property = world.node(node).and_then(|node| node.property(*property));
+            *stamp = if property.is_some_and(|property| property.lane() == Lane::Body) {
                 at - TOUCH_LEAD_MAX
             } else {
                 at

@@ -188,8 +188,11 @@ impl Inspector {
         bytes: &[u8],
     ) {
         let call = (channel.service == Service::Call).then(|| decode::<UnreliableCall>(bytes).ok());
-        let call = call.flatten().filter(|it| world.node(it.node).is_some());
-        self.traffic.add_part(call.as_ref().map(|it| it.node), 0);
+        let call = call
+            .flatten()
+            .filter(|call| world.node(call.node).is_some());
+        self.traffic
+            .add_part(call.as_ref().map(|call| call.node), 0);
         self.traffic.share(flow, bytes.len());
         if let Some(call) = call {
             self.timeline.add_unreliable(now, sender, &call, world);

@@ -62,7 +62,7 @@ impl Traffic {
             .map(|(node, bytes)| NodeTraffic { node, bytes })
             .collect();
         let count = nodes.len();
-        nodes.sort_by_cached_key(|it| Reverse(it.bytes.iter().sum::<usize>()));
+        nodes.sort_by_cached_key(|traffic| Reverse(traffic.bytes.iter().sum::<usize>()));
         nodes.truncate(REPORTED_NODES_MAX);
         nodes.shrink_to_fit();
         (nodes, count)
@@ -81,7 +81,7 @@ mod tests {
         traffic.share(Flow::LiveSent, bytes);
         let (nodes, count) = traffic.take_busiest();
         assert_eq!(count, known.len());
-        nodes.iter().map(|it| it.bytes[0]).collect()
+        nodes.iter().map(|traffic| traffic.bytes[0]).collect()
     }
 
     #[test]

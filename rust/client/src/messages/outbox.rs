@@ -168,8 +168,9 @@ impl Outbox {
 
     /// Writes the next chunk of an unreliable message if the limits allow it. Returns its address.
     pub(super) fn write_unreliable(&mut self, now: Micros, roster: Roster<'_>) -> Option<Address> {
-        let is_stale =
-            |it: &Unsent| it.fragment.index == 0 && now.since(it.queued_at) > UNRELIABLE_WAIT_MAX;
+        let is_stale = |unsent: &Unsent| {
+            unsent.fragment.index == 0 && now.since(unsent.queued_at) > UNRELIABLE_WAIT_MAX
+        };
         while self.unreliable.front().is_some_and(is_stale) {
             self.pop_unreliable();
         }

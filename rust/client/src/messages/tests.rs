@@ -107,7 +107,10 @@ fn an_oversized_message_is_dropped_and_the_next_one_arrives() {
     ] {
         (1..=chunks).for_each(|index| flood.send(0, index < chunks));
         assert_eq!(
-            flood.messenger.pop_received().map(|it| it.bytes.len()),
+            flood
+                .messenger
+                .pop_received()
+                .map(|message| message.bytes.len()),
             expected
         );
         assert_eq!(

@@ -34,7 +34,10 @@ struct Incomplete {
 
 impl UnreliableReceiver {
     pub(super) fn memory_bytes(&self) -> usize {
-        self.incomplete.iter().map(|it| it.memory_bytes).sum()
+        self.incomplete
+            .iter()
+            .map(|partial| partial.memory_bytes)
+            .sum()
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
@@ -43,7 +46,7 @@ impl UnreliableReceiver {
 
     pub(super) fn expire(&mut self, now: Micros) {
         self.incomplete
-            .retain(|it| now.since(it.begun_at) < INCOMPLETE_TIME);
+            .retain(|partial| now.since(partial.begun_at) < INCOMPLETE_TIME);
     }
 
     /// Takes a chunk, and returns the message that it completes.
@@ -80,7 +83,7 @@ impl UnreliableReceiver {
         let found = self
             .incomplete
             .iter()
-            .position(|it| (it.message, it.last) == (message, last));
+            .position(|partial| (partial.message, partial.last) == (message, last));
         let position = found.unwrap_or_else(|| {
             if self.incomplete.len() == INCOMPLETE_MAX {
                 self.incomplete.pop_front();

@@ -29,7 +29,7 @@ impl Mirror {
         self.0
             .properties
             .last()
-            .is_some_and(|it| it.value != Value::Nil)
+            .is_some_and(|property| property.value != Value::Nil)
     }
 
     /// Returns the id and the value of the property at a path.
@@ -37,7 +37,7 @@ impl Mirror {
     pub fn property(&self, path: &str) -> Option<(PropertyId, &Value)> {
         let (id, property) = (0..)
             .zip(self.properties())
-            .find(|(_, it)| it.path == path)?;
+            .find(|(_, property)| property.path == path)?;
         Some((PropertyId(id), &property.value))
     }
 
@@ -45,7 +45,7 @@ impl Mirror {
         self.0
             .properties
             .iter()
-            .take_while(|it| it.lane != Lane::Spawn)
+            .take_while(|property| property.lane != Lane::Spawn)
     }
 }
 
@@ -55,7 +55,7 @@ impl Mirrors {
     pub fn get(&self, player: PlayerId, section: &str) -> Option<&Mirror> {
         self.nodes
             .get(&mirror_id(player, section))
-            .filter(|it| it.0.name == section)
+            .filter(|mirror| mirror.0.name == section)
     }
 
     /// Applies an event that concerns only a mirror, and returns any other.

@@ -165,7 +165,7 @@ impl Section {
     pub fn take_unsaved(&mut self) -> Option<impl Iterator<Item = (&str, &Value)>> {
         let paths = self.spec.properties.iter().map(|(path, _)| path.as_str());
         std::mem::take(&mut self.is_unsaved)
-            .then(|| paths.zip(self.slots.iter().map(|it| &it.on_device)))
+            .then(|| paths.zip(self.slots.iter().map(|slot| &slot.on_device)))
     }
 
     /// Records that a script has assigned a value.
@@ -216,7 +216,7 @@ impl Section {
         match mirrors.get(player, &self.spec.name) {
             // The world was reset.
             None if self.stage == Stage::Open => self.stage = Stage::Closed,
-            Some(mirror) if !mirror.properties().map(|it| &it.path).eq(paths) => {
+            Some(mirror) if !mirror.properties().map(|property| &property.path).eq(paths) => {
                 self.refuse(Rejection::against_rules(
                     "the room has this section with other properties",
                 ));
@@ -229,7 +229,11 @@ impl Section {
     fn follow_mirror(&mut self, mirror: &Mirror) {
         let is_first = matches!(self.link, Link::Service(_)) && !self.is_of_service;
         self.is_of_service |= is_first;
-        for (index, confirmed) in mirror.properties().map(|it| &it.value).enumerate() {
+        for (index, confirmed) in mirror
+            .properties()
+            .map(|property| &property.value)
+            .enumerate()
+        {
             let Slot { value, base, .. } = &self.slots[index];
             let mut sent = self.in_flight.iter().flat_map(|(_, written)| written);
             if is_first || confirmed != base && !sent.any(|(written, _)| *written == index) {
@@ -296,7 +300,7 @@ impl Section {
         let changed = (0..)
             .map(PropertyId)
             .zip(&self.slots)
-            .filter(|(_, it)| it.value != it.base);
+            .filter(|(_, slot)| slot.value != slot.base);
         let (guards, properties): (Vec<_>, Vec<_>) = changed
             .map(|(property, slot)| {
                 let hash = value_hash(&slot.base);
@@ -320,9 +324,10 @@ impl Section {
                 .slots
                 .iter_mut()
                 .enumerate()
-                .filter(|(_, it)| it.value != it.base);
-            let former = changed
-                .map(|(index, it)| (index, std::mem::replace(&mut it.base, it.value.clone())));
+                .filter(|(_, slot)| slot.value != slot.base);
+            let former = changed.map(|(index, slot)| {
+                (index, std::mem::replace(&mut slot.base, slot.value.clone()))
+            });
             self.in_flight.push_back((seq, former.collect()));
             self.send_at = now + WRITE_INTERVAL;
         }

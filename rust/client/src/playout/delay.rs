@@ -108,13 +108,13 @@ impl PlayoutDelay {
 
     fn recommend(&mut self) {
         let stalls = self.count.div_ceil(STALL_ONE_IN);
-        let jitter = self.greatest(PERIODS, stalls, |it| it.most - it.least);
-        let path = self.greatest(3, 1, |it| it.least);
-        let recent = self.greatest(RECENT_PERIODS, 0, |it| it.most);
+        let jitter = self.greatest(PERIODS, stalls, |period| period.most - period.least);
+        let path = self.greatest(3, 1, |period| period.least);
+        let recent = self.greatest(RECENT_PERIODS, 0, |period| period.most);
         self.jitter = jitter.min(recent - path);
         // The more the lateness varies, the less certain its estimate is. Lost packets cause
         // peaks of one height, which need no reserve.
-        let peak = |ignored| self.greatest(PERIODS, ignored, |it| it.most - it.least);
+        let peak = |ignored| self.greatest(PERIODS, ignored, |period| period.most - period.least);
         let reserve = Micros(self.jitter.0 / 8).min(peak(1) - peak(stalls + 1));
         let needed = (path + self.jitter + reserve + MARGIN - self.bridged()).min(self.max);
         let is_kept = |delay: &Micros| {

@@ -61,7 +61,9 @@ mod tests {
                 budget.charge(&value, streams, |stream| stream);
                 streams[index].push(stamp, value);
             }
-            let surplus = streams.iter_mut().map(|it| it.buffer_mut().surplus_bytes());
+            let surplus = streams
+                .iter_mut()
+                .map(|stream| stream.buffer_mut().surplus_bytes());
             most = most.max(surplus.sum());
         }
         most

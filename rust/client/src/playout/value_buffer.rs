@@ -106,7 +106,7 @@ impl ValueBuffer {
     /// The memory that [`Self::keep_newest`] frees, in bytes.
     pub(super) fn surplus_bytes(&self) -> usize {
         let slots = usize::from(self.values.spilled()) * self.values.capacity();
-        let older = self.values.iter().rev().skip(1).map(|it| &it.value);
+        let older = self.values.iter().rev().skip(1).map(|sample| &sample.value);
         let older = older.filter(|value| value.has_variable_size());
         slots * size_of::<TimedValue>() + older.map(Value::memory_bytes).sum::<usize>()
     }

@@ -47,8 +47,9 @@ impl VelocityEstimator {
     /// Returns the next sample with its velocities. They are zero at a jump, at rest, and for the
     /// first step after a rest, which may be the only one.
     pub fn complete(&mut self, frame: InputFrame) -> InputFrame {
-        let pose = |it: &InputFrame| (it.position, it.orientation);
-        self.arrival.take_if(|it| pose(it) != pose(&frame));
+        let pose = |frame: &InputFrame| (frame.position, frame.orientation);
+        self.arrival
+            .take_if(|arrival| pose(arrival) != pose(&frame));
         let arrived_at = self.arrival.get_or_insert(frame).sampled_at;
         let is_at_rest = frame.sampled_at.since(arrived_at) >= REST_MIN;
         let last = self.recent.back();

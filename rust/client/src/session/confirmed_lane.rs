@@ -19,7 +19,11 @@ use crate::{
 impl Session {
     pub(super) fn send_proposals(&mut self, connection: ConnectionId) {
         while let Some(frame) = self.proposals.poll_frame(self.now) {
-            let inspected = self.meter.inspector.as_mut().map(|it| (it, frame.clone()));
+            let inspected = self
+                .meter
+                .inspector
+                .as_mut()
+                .map(|inspector| (inspector, frame.clone()));
             let frame = self.connections.shorten(connection, frame);
             if let Some((inspector, whole)) = inspected {
                 inspector.proposal(&whole, frame.len());

@@ -267,8 +267,8 @@ impl Session {
             .filter(|leader| !is_serving(*leader))
             .and_then(|leader| self.route_to(leader));
         let others = others.iter().filter(|(_, entry)| entry.server != leader);
-        let (others, outsiders): (Vec<_>, Vec<_>) =
-            others.partition(|(_, entry)| entry.server.is_some_and(|it| self.cluster.has(it)));
+        let (others, outsiders): (Vec<_>, Vec<_>) = others
+            .partition(|(_, entry)| entry.server.is_some_and(|server| self.cluster.has(server)));
         let existing = |(id, _): &(ConnectionId, _)| Route::Existing(*id);
         let mut routes: Vec<_> = serving.iter().map(existing).collect();
         routes.extend(to_leader);

@@ -28,7 +28,7 @@ impl DetailQueue {
             match self
                 .waiting
                 .iter_mut()
-                .find(|(_, it)| it.kind() == detail.kind())
+                .find(|(_, waiting)| waiting.kind() == detail.kind())
             {
                 Some((_, older)) => *older = detail,
                 None => self.waiting.push((since, detail)),

@@ -39,7 +39,8 @@ impl LastJump {
     /// Adds the jump to a batch that has later samples, but not the jump itself.
     pub(super) fn add_to(&self, batch: &mut Vec<InputFrame>) {
         if let Some(jump) = self.jump
-            && let Err(index) = batch.binary_search_by_key(&jump.sampled_at, |it| it.sampled_at)
+            && let Err(index) =
+                batch.binary_search_by_key(&jump.sampled_at, |frame| frame.sampled_at)
             && index < batch.len()
         {
             batch.insert(index, jump);

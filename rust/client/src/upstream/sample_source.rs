@@ -100,7 +100,7 @@ impl SampleSource {
         while self
             .source
             .peek()
-            .is_ok_and(|it| !later.contains(&it.sampled_at.since(now)))
+            .is_ok_and(|frame| !later.contains(&frame.sampled_at.since(now)))
             && let Ok(frame) = self.source.pop()
         {
             if frame.sampled_at >= now {

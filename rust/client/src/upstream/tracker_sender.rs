@@ -186,7 +186,10 @@ impl TrackerSender {
                 written(fit, || self.aim.sent(context.now))
             }
             TrackerStream::Details => {
-                let fit = self.details.first().map(|it| writer.detail(self.node, it));
+                let fit = self
+                    .details
+                    .first()
+                    .map(|detail| writer.detail(self.node, detail));
                 self.is_in_datagram |= fit == Some(Fit::Written);
                 written(fit, || self.details.sent())
             }

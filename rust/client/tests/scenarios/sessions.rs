@@ -180,7 +180,10 @@ fn assert_rate_limited_proposals_never_apply(seed: u64, config: ServerConfig) ->
         }
     }
     let too_many = Decision::Rejected(Rejection::TooMany);
-    decisions.values().filter(|it| **it == too_many).count()
+    decisions
+        .values()
+        .filter(|decision| **decision == too_many)
+        .count()
 }
 
 #[test]
@@ -228,7 +231,9 @@ fn delayed_bursts_of_a_client_stay_within_the_servers_limits() {
         }
         net.run_for(Micros::from_secs(10));
         let decisions = &net.client(0).game.decisions;
-        let confirmed = decisions.values().filter(|it| **it == Decision::Confirmed);
+        let confirmed = decisions
+            .values()
+            .filter(|decision| **decision == Decision::Confirmed);
         assert_eq!(
             confirmed.count(),
             proposed as usize,

@@ -60,7 +60,7 @@ impl ScriptedCluster {
     fn up_with(config: SessionConfig) -> Self {
         let room = (config.room == by_code()).then(info);
         let status = |from| Leader {
-            room: room.as_ref().map(|it| it.code),
+            room: room.as_ref().map(|room| room.code),
             ..leader_message(from, 3, Some(1))
         };
         let mut script = ScriptedServer::new(config);

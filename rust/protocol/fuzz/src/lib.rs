@@ -112,7 +112,9 @@ pub fn datagram(bytes: &[u8]) {
             walk(&live);
             relay(bytes, &live);
         }
-        Ok(Datagram::Messages(packets)) => packets.iter().for_each(|it| walk_chunks(it.chunks)),
+        Ok(Datagram::Messages(packets)) => {
+            packets.iter().for_each(|packet| walk_chunks(packet.chunks))
+        }
         Ok(Datagram::Forwarded { chunks, .. }) => walk_chunks(chunks),
         Ok(Datagram::Speech(speech)) => relay_speech(&speech),
         Ok(Datagram::RelayedSpeech(relayed)) => relayed.speech().iter().for_each(relay_speech),

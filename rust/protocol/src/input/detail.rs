@@ -129,7 +129,7 @@ impl Detail {
 fn width(group: &[i16]) -> u32 {
     group
         .iter()
-        .map(|it| signed_width((*it).into()))
+        .map(|number| signed_width((*number).into()))
         .fold(0, u32::max)
 }
 

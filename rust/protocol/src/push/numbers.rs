@@ -273,14 +273,15 @@ impl Numbers {
     fn on_grid(value: &Value, grid: u8) -> Option<Self> {
         let (per_metre, steps) = GRIDS[usize::from(grid)];
         let unit = |parts| {
-            Some(Quat::from_array(parts)).filter(|it| (it.length() - 1.0).abs() <= UNIT_ERROR_MAX)
+            Some(Quat::from_array(parts))
+                .filter(|rotation| (rotation.length() - 1.0).abs() <= UNIT_ERROR_MAX)
         };
         let split = |basis| {
             let ScaledRotation { rotation, scale } =
                 ScaledRotation::of(&Mat3::from_cols_array(basis))?;
             Some((
                 Some(rotation),
-                scale.map(|it| it.to_bits().cast_signed().wrapping_sub(ONE)),
+                scale.map(|factor| factor.to_bits().cast_signed().wrapping_sub(ONE)),
             ))
         };
         let mut groups = [[0; 3]; 4];
@@ -316,7 +317,8 @@ impl Numbers {
             }
             _ => return None,
         };
-        let point = rotation.map(|it| QuaternionGrid { steps }.quantize(it.as_dquat().to_array()));
+        let point = rotation
+            .map(|rotation| QuaternionGrid { steps }.quantize(rotation.as_dquat().to_array()));
         let QuantizedQuaternion { largest, ratios } = point.unwrap_or_default();
         groups[1] = ratios;
         let largest = largest as u8;

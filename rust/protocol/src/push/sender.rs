@@ -247,7 +247,10 @@ impl ValueSender {
                 return;
             };
             slot.is_lost = false;
-            if let Some(candidate) = slot.candidate.take_if(|it| it.sequence == sequence) {
+            if let Some(candidate) = slot
+                .candidate
+                .take_if(|candidate| candidate.sequence == sequence)
+            {
                 (slot.baseline, slot.bank) = (Some(candidate), !slot.bank);
             }
         });
@@ -268,7 +271,9 @@ impl ValueSender {
                 return;
             };
             slot.is_lost = true;
-            let lost = slot.candidate.take_if(|it| it.sequence == sequence);
+            let lost = slot
+                .candidate
+                .take_if(|candidate| candidate.sequence == sequence);
             if lost.is_some_and(|lost| lost.is_refresh) {
                 // The receiver may be unable to read other entries, so start over.
                 slot.baseline = None;

@@ -27,7 +27,7 @@ impl Epsilon {
     #[must_use]
     pub fn new(probability: f64) -> Option<Self> {
         let mut all = (1..=64).map(|bits| Self { bits });
-        all.find(|it| it.probability() <= probability)
+        all.find(|epsilon| epsilon.probability() <= probability)
             .filter(|_| probability <= 0.5)
     }
 

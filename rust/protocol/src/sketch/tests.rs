@@ -95,7 +95,8 @@ fn differences_are_missed_at_the_rate_of_epsilon() {
 
 #[test]
 fn epsilon_determines_the_width_and_the_rounds() {
-    let derived = |probability| Epsilon::new(probability).map(|it| (it.bits(), it.rounds()));
+    let derived =
+        |probability| Epsilon::new(probability).map(|epsilon| (epsilon.bits(), epsilon.rounds()));
     assert_eq!(Epsilon::new(1e-9), Some(Epsilon::DEFAULT));
     assert_eq!(
         [0.5, 0.01, 1e-19].map(derived),
@@ -115,7 +116,10 @@ fn forged_cells_end_the_round() {
     assert_eq!(decoder.add(&message), Ok(Progress::TooLarge));
 
     // Random cells with honest counts are asked for until the limit, and never beyond it.
-    let (mut decoder, mut random) = (Decoder::new(&empty, 4_000), (0..).map(|it| mix(it) as u8));
+    let (mut decoder, mut random) = (
+        Decoder::new(&empty, 4_000),
+        (0..).map(|seed| mix(seed) as u8),
+    );
     loop {
         let mut message = empty.answer(decoder.request()).next().unwrap();
         message.cells.fill_with(|| random.next().unwrap());

@@ -192,7 +192,10 @@ fn take_frame(reader: &mut Reader<'_>, loudness: u8) -> Result<(Scope, Frame), D
 fn take_source(reader: &mut Reader<'_>) -> Result<Source, DecodeError> {
     let node = Some(NodeId(reader.u64()?)).filter(|node| *node != NodeId::ROOT);
     let position = [reader.array()?, reader.array()?, reader.array()?].map(f32::from_le_bytes);
-    if !position.iter().all(|it| it.abs() <= MAX_COORDINATE_M) {
+    if !position
+        .iter()
+        .all(|coordinate| coordinate.abs() <= MAX_COORDINATE_M)
+    {
         return Err(DecodeError::OutOfRange {
             what: "position of a voice",
         });

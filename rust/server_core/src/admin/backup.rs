@@ -180,8 +180,8 @@ pub fn room_backup(
     game: &str,
     code: Option<RoomCode>,
 ) -> Option<requests::Backup> {
-    let mut saved = service.rooms().iter().filter(|it| it.source.is_some());
-    let id = saved.find(|it| it.name.0 == code)?.group;
+    let mut saved = service.rooms().iter().filter(|room| room.source.is_some());
+    let id = saved.find(|room| room.name.0 == code)?.group;
     let (snapshot, room) = (
         service.snapshot(id)?,
         describe(service.directory().room(id)?),
@@ -202,10 +202,10 @@ pub fn room_backup(
 #[must_use]
 pub fn game_versions(service: &Recovery) -> Vec<(String, String)> {
     let rooms = service.rooms().iter();
-    let rooms = rooms.filter_map(|it| describe(service.directory().room(it.group)?));
+    let rooms = rooms.filter_map(|room| describe(service.directory().room(room.group)?));
     let mut versions: Vec<_> = rooms
-        .filter(|it| it.data_room.is_none())
-        .map(|it| (it.game, it.game_version))
+        .filter(|room| room.data_room.is_none())
+        .map(|room| (room.game, room.game_version))
         .collect();
     versions.sort_unstable();
     versions.dedup();

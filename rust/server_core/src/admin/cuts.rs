@@ -217,7 +217,7 @@ impl Cuts {
         let download = cut
             .download
             .as_mut()
-            .filter(|it| (it.group, it.sent) == (group, request.from));
+            .filter(|download| (download.group, download.sent) == (group, request.from));
         let download = download.ok_or("the copy has changed since it was described")?;
         let parts = download.parts.by_ref().take(PARTS_PER_RESPONSE);
         let parts: Result<Vec<_>, _> = parts

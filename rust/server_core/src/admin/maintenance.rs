@@ -18,11 +18,13 @@ pub(super) fn status(io: &ServerIo<'_>) -> MaintenanceStatus {
         io.directory.state().maintenance(),
         io.cluster.session_time(io.now),
     );
-    let announcement = latest.filter(|it| !it.is_over(now)).map(|it| Announcement {
-        starts_at_s: seconds(io.cluster.date_of(it.starts_at)),
-        duration_s: seconds(it.ends_at.since(it.starts_at)),
-        message: it.message.to_string(),
-    });
+    let announcement = latest
+        .filter(|maintenance| !maintenance.is_over(now))
+        .map(|maintenance| Announcement {
+            starts_at_s: seconds(io.cluster.date_of(maintenance.starts_at)),
+            duration_s: seconds(maintenance.ends_at.since(maintenance.starts_at)),
+            message: maintenance.message.to_string(),
+        });
     MaintenanceStatus { announcement }
 }
 

@@ -102,95 +102,129 @@ impl Admin {
         io: &mut ServerIo<'_>,
     ) -> Result<Bytes, RequestError> {
         match request {
-            Request::Status(it) => answer(it, |_| Ok(self.status(held, lobby, io))),
-            Request::Members(it) => answer(it, |_| Ok(servers::list(io))),
-            Request::Add(it) => answer(it, |it| servers::add(it.0.servers, io)),
-            Request::Remove(it) => answer(it, |it| servers::remove(&it.0.servers, io)),
-            Request::Maintenance(it) => {
-                answer(it, |_| lead_directory(io).map(|()| maintenance::status(io)))
+            Request::Status(request) => answer(request, |_| Ok(self.status(held, lobby, io))),
+            Request::Members(request) => answer(request, |_| Ok(servers::list(io))),
+            Request::Add(request) => answer(request, |request| servers::add(request.0.servers, io)),
+            Request::Remove(request) => {
+                answer(request, |request| servers::remove(&request.0.servers, io))
             }
-            Request::Announce(it) => answer(it, |it| {
-                lead_directory(io).and_then(|()| maintenance::announce(&it, io))
+            Request::Maintenance(request) => answer(request, |_| {
+                lead_directory(io).map(|()| maintenance::status(io))
             }),
-            Request::CancelMaintenance(it) => answer(it, |_| {
+            Request::Announce(request) => answer(request, |request| {
+                lead_directory(io).and_then(|()| maintenance::announce(&request, io))
+            }),
+            Request::CancelMaintenance(request) => answer(request, |_| {
                 lead_directory(io).and_then(|()| maintenance::cancel(io))
             }),
-            Request::Finalize(it) => answer(it, |_| {
+            Request::Finalize(request) => answer(request, |_| {
                 lead_directory(io).and_then(|()| upgrade::finalize(io))
             }),
-            Request::Drain(it) => answer(it, |_| drain(held, io)),
-            Request::Players(it) => answer(it, |it| list_players(it.room, held, io)),
-            Request::Kick(it) => answer(it, |it| {
-                players::kick(&it, &kicked_from(&it, held, io)?, held, io)
+            Request::Drain(request) => answer(request, |_| drain(held, io)),
+            Request::Players(request) => {
+                answer(request, |request| list_players(request.room, held, io))
+            }
+            Request::Kick(request) => answer(request, |request| {
+                players::kick(&request, &kicked_from(&request, held, io)?, held, io)
             }),
-            Request::Bans(it) => answer(it, |it| players::find_bans(&it.who, io)),
-            Request::Ban(it) => answer(it, |it| players::add_ban(it.ban, io)),
-            Request::Unban(it) => answer(it, |it| players::lift_ban(it.ban, io)),
-            Request::UnbanInRoom(it) => answer(it, |it| {
-                as_leader(&it.room, Lease::Required, held, io, |room, io| {
-                    players::lift_room_ban(&it, room, io)
+            Request::Bans(request) => {
+                answer(request, |request| players::find_bans(&request.who, io))
+            }
+            Request::Ban(request) => answer(request, |request| players::add_ban(request.ban, io)),
+            Request::Unban(request) => {
+                answer(request, |request| players::lift_ban(request.ban, io))
+            }
+            Request::UnbanInRoom(request) => answer(request, |request| {
+                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                    players::lift_room_ban(&request, room, io)
                 })
             }),
-            Request::Reports(it) => answer(it, |_| Ok(reports::list(io))),
-            Request::Report(it) => answer(it, |it| reports::details(&it.report, io)),
-            Request::ReportVoice(it) => answer(it, |it| reports::voice(&it.report, io)),
-            Request::BanReported(it) => answer(it, |it| reports::ban(&it, io)),
-            Request::DismissReport(it) => answer(it, |it| reports::dismiss(it.report, io)),
-            Request::ForgetReporter(it) => {
-                answer(it, |it| reports::forget_reporter(&it.identity, io))
+            Request::Reports(request) => answer(request, |_| Ok(reports::list(io))),
+            Request::Report(request) => {
+                answer(request, |request| reports::details(&request.report, io))
             }
-            Request::Rooms(it) => answer(it, |it| Ok(rooms::list(it.from, io))),
-            Request::Room(it) => answer(it, |it| Ok(rooms::entry(rooms::find(&it.room, io)?, io))),
-            Request::Led(it) => answer(it, |it| Ok(rooms::led(it.rooms, held, io))),
-            Request::Ticket(it) => answer(it, |it| rooms::ticket(&it.room, io)),
-            Request::CreateRoom(it) => answer(it, |it| rooms::create(it, self.refused, io)),
-            Request::CloseRoom(it) => answer(it, |it| close_room(&it, held, io)),
-            Request::MoveRoom(it) => answer(it, |it| rooms::move_to(&it.room, &it.body.to, io)),
-            Request::Transfer(it) => answer(it, |InRoom { room, body }| {
+            Request::ReportVoice(request) => {
+                answer(request, |request| reports::voice(&request.report, io))
+            }
+            Request::BanReported(request) => answer(request, |request| reports::ban(&request, io)),
+            Request::DismissReport(request) => {
+                answer(request, |request| reports::dismiss(request.report, io))
+            }
+            Request::ForgetReporter(request) => answer(request, |request| {
+                reports::forget_reporter(&request.identity, io)
+            }),
+            Request::Rooms(request) => answer(request, |request| Ok(rooms::list(request.from, io))),
+            Request::Room(request) => answer(request, |request| {
+                Ok(rooms::entry(rooms::find(&request.room, io)?, io))
+            }),
+            Request::Led(request) => {
+                answer(request, |request| Ok(rooms::led(request.rooms, held, io)))
+            }
+            Request::Ticket(request) => answer(request, |request| rooms::ticket(&request.room, io)),
+            Request::CreateRoom(request) => {
+                answer(request, |request| rooms::create(request, self.refused, io))
+            }
+            Request::CloseRoom(request) => {
+                answer(request, |request| close_room(&request, held, io))
+            }
+            Request::MoveRoom(request) => answer(request, |request| {
+                rooms::move_to(&request.room, &request.body.to, io)
+            }),
+            Request::Transfer(request) => answer(request, |InRoom { room, body }| {
                 as_leader(&room, Lease::Optional, held, io, |_, io| {
                     transfer(body.to.map(ServerId), io)
                 })
             }),
-            Request::Set(it) => answer(it, |it| {
-                as_leader(&it.room, Lease::Required, held, io, |room, io| {
-                    stored_data::set(&it, room, io)
+            Request::Set(request) => answer(request, |request| {
+                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                    stored_data::set(&request, room, io)
                 })
             }),
-            Request::CurrentRooms(it) => answer(it, |it| {
-                rooms::require_current(io).map(|()| rooms::list(it.0.from, io))
+            Request::CurrentRooms(request) => answer(request, |request| {
+                rooms::require_current(io).map(|()| rooms::list(request.0.from, io))
             }),
-            Request::FindIdentity(it) => answer(it, |it| {
-                stored_data::admit_load(&it.room, io)?;
-                as_leader(&it.room, Lease::Required, held, io, |room, io| {
-                    Ok(stored_data::find(&it, room, io))
+            Request::FindIdentity(request) => answer(request, |request| {
+                stored_data::admit_load(&request.room, io)?;
+                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                    Ok(stored_data::find(&request, room, io))
                 })
             }),
-            Request::EraseIdentity(it) => answer(it, |it| {
-                as_leader(&it.room, Lease::Required, held, io, |room, io| {
-                    stored_data::erase(&it, room, io)
+            Request::EraseIdentity(request) => answer(request, |request| {
+                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                    stored_data::erase(&request, room, io)
                 })
             }),
-            Request::Respawn(it) => answer(it, |InRoom { room, body }| {
+            Request::Respawn(request) => answer(request, |InRoom { room, body }| {
                 as_leader(&room, Lease::Required, held, io, |room, io| {
                     Ok(repair::respawn(body.below.as_deref(), room, io)?)
                 })
             }),
-            Request::Despawn(it) => answer(it, |InRoom { room, body }| {
+            Request::Despawn(request) => answer(request, |InRoom { room, body }| {
                 as_leader(&room, Lease::Required, held, io, |room, io| {
                     Ok(repair::despawn(&body.who, room, io)?)
                 })
             }),
-            Request::Service(it) => answer(it, |_| backup::describe_service(io)),
-            Request::Secret(it) => answer(it, |_| Ok(io.secret.reveal())),
-            Request::HoldCut(it) => answer(it, |it| Ok(self.cuts.hold(it.cut, io.now))),
-            Request::Copies(it) => answer(it, |it| Ok(self.cuts.copies(&it, held, io))),
-            Request::CopyParts(it) => answer(it, |it| self.cuts.parts(&it, held, io)),
-            Request::ReleaseCut(it) => answer(it, |it| Ok(self.cuts.release(it.cut))),
-            Request::RecoverRoom(it) => answer(it, |it| recovery::recover(&it, held, io)),
-            Request::Backup(it) => answer(it, |it| self.back_up(&it, held, io)),
-            Request::Restore(it) => answer(it, |it| {
-                as_leader(&it.room, Lease::Optional, held, io, |room, io| {
-                    backup::restore(&it, room, io)
+            Request::Service(request) => answer(request, |_| backup::describe_service(io)),
+            Request::Secret(request) => answer(request, |_| Ok(io.secret.reveal())),
+            Request::HoldCut(request) => {
+                answer(request, |request| Ok(self.cuts.hold(request.cut, io.now)))
+            }
+            Request::Copies(request) => {
+                answer(request, |request| Ok(self.cuts.copies(&request, held, io)))
+            }
+            Request::CopyParts(request) => {
+                answer(request, |request| self.cuts.parts(&request, held, io))
+            }
+            Request::ReleaseCut(request) => {
+                answer(request, |request| Ok(self.cuts.release(request.cut)))
+            }
+            Request::RecoverRoom(request) => {
+                answer(request, |request| recovery::recover(&request, held, io))
+            }
+            Request::Backup(request) => answer(request, |request| self.back_up(&request, held, io)),
+            Request::Restore(request) => answer(request, |request| {
+                as_leader(&request.room, Lease::Optional, held, io, |room, io| {
+                    backup::restore(&request, room, io)
                 })
             }),
         }

@@ -194,19 +194,23 @@ fn find_banned(who: &str, now: Micros, world: &World) -> Result<PlayerId, Reques
         world
             .bans()
             .iter()
-            .filter(|it| it.by.is_some() && it.until > now)
+            .filter(|ban| ban.by.is_some() && ban.until > now)
     };
-    let is_identified = |it: &&RoomBan| {
-        who.parse() == Ok(it.player.0) || it.target.identity.is_some_and(|it| it.to_string() == who)
+    let is_identified = |ban: &&RoomBan| {
+        who.parse() == Ok(ban.player.0)
+            || ban
+                .target
+                .identity
+                .is_some_and(|identity| identity.to_string() == who)
     };
-    let mut named = active().filter(|it| it.name == ShortText::new(who));
+    let mut named = active().filter(|ban| ban.name == ShortText::new(who));
     let only_named = named
         .next()
-        .filter(|first| named.all(|it| it.player == first.player));
+        .filter(|first| named.all(|ban| ban.player == first.player));
     if let Some(ban) = active().find(is_identified).or(only_named) {
         return Ok(ban.player);
     }
-    let listed = Vec::from_iter(active().map(|it| format!("{} ({:?})", it.player.0, it.name)));
+    let listed = Vec::from_iter(active().map(|ban| format!("{} ({:?})", ban.player.0, ban.name)));
     Err(not_found(match listed.join(", ").as_str() {
         "" => "the room has no bans".to_owned(),
         ids => format!("{who:?} does not name one banned player: use one of the ids {ids}"),

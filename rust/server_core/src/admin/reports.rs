@@ -20,7 +20,7 @@ use crate::{
 pub(super) fn list(io: &ServerIo<'_>) -> Reports {
     let reports = io.directory.state().reports().newest_first();
     Reports {
-        reports: reports.map(|it| describe(it, io)).collect(),
+        reports: reports.map(|report| describe(report, io)).collect(),
     }
 }
 
@@ -84,14 +84,18 @@ pub(super) fn forget_reporter(
 ) -> Result<Vec<String>, RequestError> {
     require_current(io)?;
     let reports = io.directory.state().reports();
-    let heads = || reports.newest_first().map(|it| &it.head);
-    let matching = |party: &Party| party.identity.filter(|it| wanted.is_in(&it.to_string()));
-    if let Some(identity) = heads().find_map(|it| matching(it.reporter.as_ref()?)) {
+    let heads = || reports.newest_first().map(|report| &report.head);
+    let matching = |party: &Party| {
+        party
+            .identity
+            .filter(|identity| wanted.is_in(&identity.to_string()))
+    };
+    if let Some(identity) = heads().find_map(|head| matching(head.reporter.as_ref()?)) {
         let change = ReportChange::ForgetReporter(identity);
         return Err(submit(DirectoryChange::PlayerReports(change), io));
     }
-    let about = heads().filter(|it| matching(&it.reported).is_some());
-    Ok(about.map(|it| it.id.clone()).collect())
+    let about = heads().filter(|head| matching(&head.reported).is_some());
+    Ok(about.map(|head| head.id.clone()).collect())
 }
 
 fn find<'a>(id: &str, io: &ServerIo<'a>) -> Result<&'a StoredReport, RequestError> {
@@ -119,9 +123,9 @@ fn speech(report: &StoredReport) -> impl Iterator<Item = &[u8]> {
 
 fn describe(report: &StoredReport, io: &ServerIo<'_>) -> Report {
     let (head, now) = (&report.head, io.cluster.session_time(io.now));
-    let party = |it: &Party| ReportParty {
-        name: it.name.clone(),
-        identity: it.identity.map(|identity| identity.to_string()),
+    let party = |party: &Party| ReportParty {
+        name: party.name.clone(),
+        identity: party.identity.map(|identity| identity.to_string()),
     };
     let bans = io.directory.state().bans();
     Report {
@@ -139,10 +143,10 @@ fn describe(report: &StoredReport, io: &ServerIo<'_>) -> Report {
 }
 
 fn describe_track(track: &Track) -> ReportTrack {
-    let samples = track.samples.iter().map(|it| ReportSample {
-        time_ms: it.time_ms,
-        position: it.pose.position,
-        rotation: Vec4::from(it.pose.rotation.map(f32::from))
+    let samples = track.samples.iter().map(|sample| ReportSample {
+        time_ms: sample.time_ms,
+        position: sample.pose.position,
+        rotation: Vec4::from(sample.pose.rotation.map(f32::from))
             .normalize_or(Vec4::W)
             .into(),
     });

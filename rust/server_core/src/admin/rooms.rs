@@ -114,7 +114,11 @@ pub(super) fn entry(room: &RoomRecord, io: &ServerIo<'_>) -> Room {
     let lacks = |server: &ServerId| copies.current().all(|other| other != *server);
     Room {
         health: Some(copies.health(wanted)),
-        lacking: room.servers().filter(lacks).map(|it| it.0).collect(),
+        lacking: room
+            .servers()
+            .filter(lacks)
+            .map(|server| server.0)
+            .collect(),
         ..without_health(room, io)
     }
 }

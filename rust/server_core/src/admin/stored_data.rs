@@ -80,9 +80,9 @@ pub(super) fn find(request: &FindIdentity, room: &Room, io: &RoomIo<'_>) -> Iden
     let wanted = &request.identity;
     let is_in_settings = |info: &RoomInfo| {
         wanted.is_in(&info.name)
-            || info.properties.iter().any(|it| {
-                wanted.is_in(&it.key)
-                    || matches!(&it.value, RoomValue::Text(text) if wanted.is_in(text))
+            || info.properties.iter().any(|property| {
+                wanted.is_in(&property.key)
+                    || matches!(&property.value, RoomValue::Text(text) if wanted.is_in(text))
             })
     };
     IdentityData {

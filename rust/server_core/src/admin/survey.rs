@@ -24,7 +24,10 @@ pub(super) fn survey(io: &ServerIo<'_>) -> (HealthSummary, CopySurvey) {
         let rooms = needed.entry(server).or_default();
         *rooms = mem::take(rooms).with(name);
     };
-    for &server in servers.iter().filter(|it| directory_needs(**it, cluster)) {
+    for &server in servers
+        .iter()
+        .filter(|server| directory_needs(**server, cluster))
+    {
         add(server, &|| DIRECTORY_NAME.to_owned());
     }
     let (mut health, mut unreported) = (directory_health(cluster), 0);
@@ -45,7 +48,9 @@ pub(super) fn survey(io: &ServerIo<'_>) -> (HealthSummary, CopySurvey) {
         }
     }
     let position = cluster.consensus().position(GroupId::DIRECTORY);
-    let live = servers.iter().filter_map(|it| cluster.live_replica(*it));
+    let live = servers
+        .iter()
+        .filter_map(|server| cluster.live_replica(*server));
     let needed = needed.into_iter();
     let survey = CopySurvey {
         replica: cluster.replica(),

@@ -131,7 +131,7 @@ impl Collector {
             .into_iter()
             .filter_map(|server| servers.ask(server, GetService {}).ok());
         let mut service = answers
-            .max_by_key(|it| it.time)
+            .max_by_key(|service| service.time)
             .ok_or(CollectError::NoDirectory)?;
         if let Some(probed_at) = self.probed_at.replace(now) {
             service.time = service.time + LEAD + now.since(probed_at);
@@ -169,7 +169,7 @@ impl Collector {
             .collect();
         let request = GetCopies {
             cut,
-            groups: batch.iter().map(|it| it.room.group).collect(),
+            groups: batch.iter().map(|wanted| wanted.room.group).collect(),
         };
         let (mut answers, mut silent) = (Vec::new(), Vec::new());
         for server in servers.ids() {
@@ -286,7 +286,7 @@ fn judge<'a>(copies: &[&'a CopyReport]) -> Verdict<'a> {
 fn declare_dead(room: DeadRoom, best: Option<&CopyHead>, silent: &[ServerId]) -> DeadRoom {
     let voters = best
         .into_iter()
-        .flat_map(|it| it.members.voters.iter().chain(&it.members.outgoing));
+        .flat_map(|copy| copy.members.voters.iter().chain(&copy.members.outgoing));
     let own: Vec<_> = voters
         .map(|voter| voter.server())
         .chain(room.silent)

@@ -207,17 +207,17 @@ impl Placement {
         }
         let region = settings.map_or("", |settings| &settings.info.region);
         let neighbors = LazyCell::new(|| {
-            let local = self.servers.keys().filter(|it| is_fit(it));
-            let local = local.filter(|it| state.is_in_region(**it, region));
+            let local = self.servers.keys().filter(|server| is_fit(server));
+            let local = local.filter(|server| state.is_in_region(**server, region));
             let ring = state.ring(local.copied());
-            let leader = room.target.iter().find(|it| is_fit(it));
+            let leader = room.target.iter().find(|server| is_fit(server));
             leader.map_or_else(Vec::new, |leader| ring.team(*leader).collect())
         });
         let cost = |server, chosen: &[ServerId]| {
             (
                 !state.is_in_region(server, region),
                 state.count_beside(server, chosen),
-                neighbors.iter().position(|it| *it == server),
+                neighbors.iter().position(|neighbor| *neighbor == server),
                 state.load(server).replicas,
             )
         };
@@ -235,7 +235,7 @@ impl Placement {
         cost: impl Fn(ServerId, &[ServerId]) -> C,
     ) -> Vec<ServerId> {
         let rank = |server: ServerId, fitness, chosen: &[ServerId]| match (
-            current.iter().position(|it| *it == server),
+            current.iter().position(|holder| *holder == server),
             fitness,
         ) {
             (Some(position), Fitness::Unwanted) => Some((2, position, None)),
@@ -282,9 +282,10 @@ impl Placement {
             let replicas = Imbalance::of(servers, |server| state.load(server).replicas);
             let leaders = Imbalance::of(servers, |server| state.load(server).leaders);
             replicas
-                .and_then(|it| {
-                    it.move_room(state, servers)
-                        .or_else(|| it.move_replica(state))
+                .and_then(|imbalance| {
+                    imbalance
+                        .move_room(state, servers)
+                        .or_else(|| imbalance.move_replica(state))
                 })
                 .or_else(|| leaders?.move_leader(state, servers))
         })
@@ -321,16 +322,19 @@ impl Imbalance {
     ) -> Option<(GroupId, Vec<ServerId>)> {
         let team: Vec<_> = state.ring(region.iter().copied()).team(self.to).collect();
         let load = |servers: &[ServerId]| -> u64 {
-            let loads = servers.iter().map(|it| state.load(*it).replicas);
+            let loads = servers.iter().map(|server| state.load(*server).replicas);
             loads.map(u64::from).sum()
         };
         self.find_move(state, |room| {
             let target = team.get(..room.target.len())?;
-            let added = target.iter().filter(|it| !room.target.contains(it)).count();
+            let added = target
+                .iter()
+                .filter(|server| !room.target.contains(server))
+                .count();
             let margin = 2 * u64::from(room.weight()) * added as u64;
             let is_better = room.target.contains(&self.from)
                 && !target.contains(&self.from)
-                && room.target.iter().all(|it| region.contains(it))
+                && room.target.iter().all(|server| region.contains(server))
                 && load(target) + margin < load(&room.target);
             is_better.then(|| target.to_vec())
         })
@@ -359,11 +363,14 @@ impl Imbalance {
     ) -> Option<(GroupId, Vec<ServerId>)> {
         let leaders = |server| state.load(server).leaders;
         self.find_move(state, |room| {
-            let followers = (1..room.target.len())
-                .filter(|it| room.target[0] == self.from && region.contains(&room.target[*it]));
+            let followers = (1..room.target.len()).filter(|index| {
+                room.target[0] == self.from && region.contains(&room.target[*index])
+            });
             let position = followers
-                .min_by_key(|it| leaders(room.target[*it]))
-                .filter(|it| leaders(room.target[*it]) + 2 * room.weight() < leaders(self.from))?;
+                .min_by_key(|index| leaders(room.target[*index]))
+                .filter(|index| {
+                    leaders(room.target[*index]) + 2 * room.weight() < leaders(self.from)
+                })?;
             let mut target = room.target.clone();
             target.swap(0, position);
             Some(target)

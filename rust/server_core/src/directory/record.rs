@@ -163,7 +163,7 @@ impl RoomRecord {
     pub(crate) fn holds_player_data(&self) -> bool {
         self.settings
             .as_ref()
-            .is_some_and(|it| it.data_room.is_some())
+            .is_some_and(|settings| settings.data_room.is_some())
     }
 
     pub(crate) fn is_persistent(&self) -> bool {
@@ -188,7 +188,9 @@ impl RoomRecord {
 
     /// Returns the members, and the servers to which the room is moving.
     pub(crate) fn servers(&self) -> impl Iterator<Item = ServerId> {
-        let leaving = self.members().filter(|it| !self.target.contains(it));
+        let leaving = self
+            .members()
+            .filter(|server| !self.target.contains(server));
         self.target.iter().copied().chain(leaving)
     }
 

@@ -32,7 +32,9 @@ impl<'a> Ring<'a> {
     /// No machine gets a further replica while another has fewer.
     pub(super) fn team(&self, leader: ServerId) -> impl Iterator<Item = ServerId> {
         let center = self.servers().position(|server| server == leader);
-        let nearest = center.into_iter().flat_map(|it| neighborhood(&self.0, it));
+        let nearest = center
+            .into_iter()
+            .flat_map(|center| neighborhood(&self.0, center));
         let mut left: Vec<_> = nearest.map(|seat| (seat, 0)).collect();
         iter::from_fn(move || {
             let next = (0..left.len()).min_by_key(|index| left[*index].1)?;
@@ -67,7 +69,7 @@ mod tests {
     fn team(machines: &str, leader: u16) -> Vec<u16> {
         let seat = |index: usize| (ServerId(index as u16 + 1), &machines[index..=index]);
         let ring = Ring::new((0..machines.len()).map(seat));
-        ring.team(ServerId(leader)).map(|it| it.0).collect()
+        ring.team(ServerId(leader)).map(|server| server.0).collect()
     }
 
     #[test]

@@ -132,19 +132,27 @@ impl DirectoryState {
 
     /// Returns the host of a server's peer address. Servers with the same host fail together.
     fn machine(&self, id: ServerId) -> &str {
-        let address = self.server(id).map_or("", |it| &it.address.peer.address);
+        let address = self
+            .server(id)
+            .map_or("", |server| &server.address.peer.address);
         address.rsplit_once(':').map_or(address, |(host, _)| host)
     }
 
     /// Returns how many of `others` run on the machine of `server`.
     pub(super) fn count_beside(&self, server: ServerId, others: &[ServerId]) -> usize {
         let machine = self.machine(server);
-        let beside = others.iter().filter(|it| self.machine(**it) == machine);
+        let beside = others
+            .iter()
+            .filter(|other| self.machine(**other) == machine);
         beside.count()
     }
 
     pub(super) fn ring(&self, servers: impl IntoIterator<Item = ServerId>) -> Ring<'_> {
-        Ring::new(servers.into_iter().map(|it| (it, self.machine(it))))
+        Ring::new(
+            servers
+                .into_iter()
+                .map(|server| (server, self.machine(server))),
+        )
     }
 
     pub(crate) const fn bans(&self) -> &BanList {
@@ -338,7 +346,10 @@ impl DirectoryState {
                 room.damaged.extend(is_damaged.then_some(server));
             }),
             DirectoryChange::SetVersion { room, from, to } => self.update(room, |room| {
-                if let Some(settings) = room.settings.as_mut().filter(|it| it.game.version == from)
+                if let Some(settings) = room
+                    .settings
+                    .as_mut()
+                    .filter(|settings| settings.game.version == from)
                 {
                     Arc::make_mut(settings).game.version = to;
                 }
@@ -465,24 +476,24 @@ impl DirectoryState {
         mut available: Vec<ReplicaId>,
     ) -> Vec<ReplicaId> {
         let count = usize::from(settings.replicas.max(1));
-        let all = || available.iter().map(|it| it.server());
-        let is_local = |it: &ServerId| self.is_in_region(*it, &settings.info.region);
-        let has_local = all().any(|it| is_local(&it));
-        let ring = self.ring(all().filter(|it| !has_local || is_local(it)));
+        let all = || available.iter().map(|replica| replica.server());
+        let is_local = |server: &ServerId| self.is_in_region(*server, &settings.info.region);
+        let has_local = all().any(|server| is_local(&server));
+        let ring = self.ring(all().filter(|server| !has_local || is_local(server)));
         // Ties are broken differently for each room.
         let shuffled = |ServerId(server)| mix(u64::from(room.0) << 16 | u64::from(server));
-        let fewest = ring.servers().map(|it| self.load(it).leaders).min();
+        let fewest = ring.servers().map(|server| self.load(server).leaders).min();
         let team_of = |leader| ring.team(leader).take(count);
         let leader = (ring.servers())
-            .filter(|it| Some(self.load(*it).leaders) == fewest)
+            .filter(|server| Some(self.load(*server).leaders) == fewest)
             .min_by_key(|&leader| {
-                let replicas = team_of(leader).map(|it| u64::from(self.load(it).replicas));
+                let replicas = team_of(leader).map(|server| u64::from(self.load(server).replicas));
                 (replicas.sum::<u64>(), shuffled(leader))
             });
         let team: Vec<_> = leader.into_iter().flat_map(team_of).collect();
         available.sort_by_cached_key(|replica| {
             let server = replica.server();
-            let position = team.iter().position(|it| *it == server);
+            let position = team.iter().position(|member| *member == server);
             let load = self.load(server).replicas;
             (position.unwrap_or(count), load, shuffled(server))
         });
@@ -619,7 +630,9 @@ impl DirectoryState {
                 self.set_servers(servers);
             }
             DirectoryPart::Rooms(rooms) => rooms.into_iter().for_each(|room| self.insert(room)),
-            DirectoryPart::Reports(parts) => parts.into_iter().for_each(|it| self.reports.add(it)),
+            DirectoryPart::Reports(parts) => {
+                parts.into_iter().for_each(|part| self.reports.add(part))
+            }
             DirectoryPart::Bans(bans) => bans.into_iter().for_each(|ban| self.bans.insert(ban)),
         }
     }

@@ -32,7 +32,9 @@ pub fn find_stored_room(
     groups: &[StoredGroup],
     code: RoomCode,
 ) -> Result<Option<GroupId>, ReplicaError> {
-    let directory = groups.iter().find(|it| it.group == GroupId::DIRECTORY);
+    let directory = groups
+        .iter()
+        .find(|stored| stored.group == GroupId::DIRECTORY);
     let state = directory.map(read_directory).transpose()?;
     Ok(state.and_then(|state| Some(state.by_code(code)?.id)))
 }

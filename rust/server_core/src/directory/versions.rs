@@ -45,7 +45,10 @@ pub(crate) fn check_carried(game: &Game, config: &ServerConfig) -> Result<(), Re
     if config.carries(game) {
         return Ok(());
     }
-    let nearest = config.games().filter(|it| it.name == game.name).last();
+    let nearest = config
+        .games()
+        .filter(|carried| carried.name == game.name)
+        .last();
     Err(Refusal::Game {
         server: nearest.unwrap_or(&config.game).clone(),
         client: game.clone(),

@@ -105,7 +105,9 @@ impl ProposalPacer {
         let Some(queue) = self.queues.get_mut(&site) else {
             return;
         };
-        queue.proposals.retain(|it| it.connection != connection);
+        queue
+            .proposals
+            .retain(|proposal| proposal.connection != connection);
         let bytes = queue.proposals.iter().map(WaitingProposal::bytes).sum();
         self.bytes -= queue.bytes - bytes;
         queue.bytes = bytes;

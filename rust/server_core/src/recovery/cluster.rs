@@ -78,11 +78,11 @@ impl NewReplicas {
                 learners: Vec::new(),
                 ..self.members.clone()
             };
-            members.addresses.retain(|it| {
+            members.addresses.retain(|address| {
                 members
                     .voters
                     .iter()
-                    .any(|voter| voter.server() == it.peer.server)
+                    .any(|voter| voter.server() == address.peer.server)
             });
             return members;
         };
@@ -98,7 +98,7 @@ impl NewReplicas {
             voters.sort_by_key(|voter| {
                 room.target
                     .iter()
-                    .position(|it| *it == voter.server())
+                    .position(|server| *server == voter.server())
                     .unwrap_or(usize::MAX)
             });
         }
@@ -180,7 +180,7 @@ impl Recovery {
         }
         let stamp = sources
             .values()
-            .map(|it| it.stamp)
+            .map(|source| source.stamp)
             .max()
             .unwrap_or_default();
         let partial = settlement.partial(&directory).into_iter();
@@ -208,7 +208,7 @@ impl Recovery {
                 new.members_of(room),
             );
             let (group, mut report) = recover_room(room, source, &settlement, log, stamp, format)?;
-            report.is_complete = source.is_some_and(|it| it.is_complete(room, copies));
+            report.is_complete = source.is_some_and(|source| source.is_complete(room, copies));
             recovery.directory.recreate_room(room.id, &group.snapshot);
             recovery.groups.insert(room.id, group);
             recovery.rooms.push(report);
@@ -241,7 +241,12 @@ impl Recovery {
         };
         let recovery = Self::of(&[remains], new)?;
         let mut empty = recovery.rooms.iter().filter(|room| room.source.is_none());
-        match empty.find(|room| backup.groups.iter().any(|it| it.group == room.group)) {
+        match empty.find(|room| {
+            backup
+                .groups
+                .iter()
+                .any(|stored| stored.group == room.group)
+        }) {
             Some(room) => Err(RecoveryError::Damaged(room.name)),
             None => Ok(recovery),
         }
@@ -331,7 +336,7 @@ impl Recovery {
             voters
                 .iter()
                 .chain(learners)
-                .any(|it| it.server() == server)
+                .any(|replica| replica.server() == server)
         };
         self.groups.values().filter(is_member).cloned().collect()
     }
@@ -365,7 +370,7 @@ impl<'a> Source<'a> {
             .log
             .entries
             .iter()
-            .rfind(|it| it.kind == EntryKind::Membership);
+            .rfind(|entry| entry.kind == EntryKind::Membership);
         let reported = Members {
             voters: room.status.members.clone(),
             ..Members::default()
@@ -378,8 +383,8 @@ impl<'a> Source<'a> {
             Some(_) => return false,
         };
         let vouches = |voter| {
-            copies.iter().any(|(it, log)| {
-                it.replica == voter && it.is_intact && log.last() <= self.log.last()
+            copies.iter().any(|(copy, log)| {
+                copy.replica == voter && copy.is_intact && log.last() <= self.log.last()
             })
         };
         self.end == END && self.log.last().1 >= room.status.index && members.has_majority(vouches)
@@ -456,13 +461,13 @@ fn recover_room(
     format: Format,
 ) -> Result<(StoredGroup, RoomReport), RecoveryError> {
     let empty = StoredGroup::new(room.id, Members::default());
-    let (old, end) = source.map_or((&empty, END), |it| (it.log, it.end));
+    let (old, end) = source.map_or((&empty, END), |source| (source.log, source.end));
     let replayed = Replayed::of(old, end)?;
-    let mut report = replayed.report(old, room.name(), source.map(|it| it.server));
+    let mut report = replayed.report(old, room.name(), source.map(|source| source.server));
     let mut world = replayed.world;
     let open = world.intents().open();
     let outcomes: Vec<_> = open
-        .map(|it| (it.id, settlement.outcome(room.id, it)))
+        .map(|intent| (intent.id, settlement.outcome(room.id, intent)))
         .collect();
     for (id, outcome) in &outcomes {
         match outcome {
@@ -485,7 +490,7 @@ fn recover_room(
     if report.completed.is_empty() && recovered.digest() != report.digest {
         return Err(RecoveryError::Damaged(report.name));
     }
-    report.digest_before = source.map_or(report.digest, |it| it.digest);
+    report.digest_before = source.map_or(report.digest, |source| source.digest);
     (report.digest, report.nodes) = (recovered.digest(), recovered.nodes().len());
     Ok((
         StoredGroup {

@@ -70,13 +70,13 @@ impl RoomRecovery {
             let committed = world
                 .intents()
                 .open()
-                .filter(|it| settlement.has_run(group, it));
+                .filter(|intent| settlement.has_run(group, intent));
             let lost = partial
                 .iter()
                 .filter(|(id, split)| id.home == group && split.lost_in.contains(&group));
             let reported = directory
                 .room(group)
-                .map(|it| (it.status.term, it.status.index));
+                .map(|record| (record.status.term, record.status.index));
             let mut request = RecoverRoom {
                 group,
                 last: log.last(),

@@ -58,7 +58,7 @@ impl Settlement {
             for (partner, id) in intents.shared_commits() {
                 let lacks = self.0.get(&partner).map_or_else(
                     || is_unlisted(partner, directory),
-                    |it| it.lacks(partner, room, id),
+                    |history| history.lacks(partner, room, id),
                 );
                 if lacks && !directory.was_removed(id.home) {
                     let split = partial.entry(id).or_default();

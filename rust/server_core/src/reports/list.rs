@@ -37,19 +37,21 @@ impl ReportList {
     }
 
     pub(crate) fn get(&self, id: &str) -> Option<&StoredReport> {
-        self.newest_first().find(|it| it.head.id == id)
+        self.newest_first().find(|report| report.head.id == id)
     }
 
     /// Returns the index of the part that a report needs next, or `None` if it is complete.
     pub(crate) fn next_part(&self, head: &ReportHead) -> Option<usize> {
-        let received = self.draft(head).map(|it| self.drafts[it].evidence.len());
+        let received = self
+            .draft(head)
+            .map(|index| self.drafts[index].evidence.len());
         self.get(&head.id).is_none().then(|| received.unwrap_or(0))
     }
 
     pub(crate) fn apply(&mut self, change: ReportChange) {
         match change {
             ReportChange::Add(part) => self.add(part),
-            ReportChange::Dismiss(id) => self.complete.retain(|it| it.head.id != id),
+            ReportChange::Dismiss(id) => self.complete.retain(|report| report.head.id != id),
             ReportChange::ForgetReporter(identity) => self.forget_reporter(identity),
         }
     }
@@ -67,7 +69,7 @@ impl ReportList {
     /// Drops the incomplete reports whose server has given up or failed.
     pub(crate) fn drop_abandoned(&mut self, now: Micros) {
         self.drafts
-            .retain(|it| now.since(it.head.at) <= REPORT_TIMEOUT);
+            .retain(|draft| now.since(draft.head.at) <= REPORT_TIMEOUT);
     }
 
     /// Ignores a part that is repeated or out of order, and a new report while too many are
@@ -89,7 +91,7 @@ impl ReportList {
         report.bytes += part.evidence.as_deref().map_or(0, Evidence::bytes);
         report.evidence.extend(part.evidence);
         if part.is_last {
-            self.drafts.retain(|it| it.head.id != report.head.id);
+            self.drafts.retain(|draft| draft.head.id != report.head.id);
             self.complete.push(report);
             self.fit();
         } else {
@@ -118,13 +120,19 @@ impl ReportList {
     }
 
     fn draft(&self, head: &ReportHead) -> Option<usize> {
-        let is_same = |it: &StoredReport| it.head.at == head.at && it.head.id == head.id;
+        let is_same = |draft: &StoredReport| draft.head.at == head.at && draft.head.id == head.id;
         self.drafts.iter().position(is_same)
     }
 
     fn forget_reporter(&mut self, identity: PlayerIdentity) {
         for report in self.complete.iter_mut().chain(&mut self.drafts) {
-            if report.head.reporter.as_ref().and_then(|it| it.identity) == Some(identity) {
+            if report
+                .head
+                .reporter
+                .as_ref()
+                .and_then(|reporter| reporter.identity)
+                == Some(identity)
+            {
                 Arc::make_mut(&mut report.head).reporter = None;
             }
         }
@@ -136,8 +144,13 @@ impl ReportList {
         {
             self.complete.remove(index);
         }
-        while self.complete.iter().map(|it| it.bytes).sum::<usize>() > EVIDENCE_BYTES_MAX
-            && let Some(index) = self.most_expendable(|it| it.bytes > 0)
+        while self
+            .complete
+            .iter()
+            .map(|report| report.bytes)
+            .sum::<usize>()
+            > EVIDENCE_BYTES_MAX
+            && let Some(index) = self.most_expendable(|report| report.bytes > 0)
         {
             let report = &mut self.complete[index];
             (report.evidence, report.bytes) = (Vec::new(), 0);
@@ -147,7 +160,12 @@ impl ReportList {
     /// Finds the oldest report of the site that has the most, so that a flood displaces itself.
     fn most_expendable(&self, counts: impl Fn(&StoredReport) -> bool) -> Option<usize> {
         let mut sites = BTreeMap::new();
-        for (index, report) in self.complete.iter().enumerate().filter(|it| counts(it.1)) {
+        for (index, report) in self
+            .complete
+            .iter()
+            .enumerate()
+            .filter(|numbered| counts(numbered.1))
+        {
             sites
                 .entry(report.head.site)
                 .or_insert((0, Reverse(index)))
@@ -200,14 +218,19 @@ mod tests {
         let mut list = ReportList::default();
         for id in 0..REPORTS_MAX + 50 {
             let site = if id < 3 { 1 } else { 2 };
-            parts(id, site, 0).into_iter().for_each(|it| list.add(it));
+            parts(id, site, 0)
+                .into_iter()
+                .for_each(|part| list.add(part));
         }
         (5_000..5_100).for_each(|id| list.add(parts(id, 2, 0)[0].clone()));
         assert_eq!(
             (list.complete.len(), list.drafts.len()),
             (REPORTS_MAX, DRAFTS_MAX)
         );
-        let with_evidence = list.complete.iter().filter(|it| !it.evidence.is_empty());
+        let with_evidence = list
+            .complete
+            .iter()
+            .filter(|report| !report.evidence.is_empty());
         assert_eq!(with_evidence.count(), EVIDENCE_BYTES_MAX / 40_000);
         let pieces = |id| Some(list.get(&format!("{id:012}"))?.evidence.len());
         assert_eq!([0, 3, 60].map(pieces), [Some(2), None, Some(0)]);
@@ -215,7 +238,7 @@ mod tests {
         let mut restored = ReportList::default();
         for group in list.snapshot() {
             replica::encode(Format::NEWEST, &DirectoryPart::Reports(group.clone())).unwrap();
-            group.into_iter().for_each(|it| restored.add(it));
+            group.into_iter().for_each(|part| restored.add(part));
         }
         assert!(restored == list);
         list.drop_abandoned(REPORT_TIMEOUT + Micros(1));
@@ -229,6 +252,6 @@ mod tests {
             list.add(part.clone());
         }
         assert_eq!((list.complete.len(), list.drafts.len()), (1, 0));
-        assert!(list.complete[0].evidence == other.map(|it| it.evidence.unwrap()));
+        assert!(list.complete[0].evidence == other.map(|part| part.evidence.unwrap()));
     }
 }

@@ -67,7 +67,8 @@ pub(crate) enum Evidence {
 impl Evidence {
     /// An upper bound of the size in memory and in the log, in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        let of_track = |it: &Track| size_of::<Track>() + it.name.len() + size_of_val(&*it.samples);
+        let of_track =
+            |track: &Track| size_of::<Track>() + track.name.len() + size_of_val(&*track.samples);
         match self {
             Self::Movement(tracks) => tracks.iter().map(of_track).sum(),
             Self::Speech(packets) => packets.len(),

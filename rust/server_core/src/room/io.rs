@@ -69,7 +69,8 @@ impl<'a> RoomIo<'a> {
     }
 
     pub(crate) fn holds_player_data(&self) -> bool {
-        self.settings.is_some_and(|it| it.data_room.is_some())
+        self.settings
+            .is_some_and(|settings| settings.data_room.is_some())
     }
 
     /// Whether someone records this room's live data here.

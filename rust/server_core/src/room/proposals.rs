@@ -318,7 +318,7 @@ mod tests {
         assert_eq!((undecided.queue.len(), undecided.bytes), (4, 2));
         let rejected = [undecided.pop_rejected(), undecided.pop_rejected()];
         assert_eq!(
-            rejected.map(|it| it.map(|(seq, _)| seq.0)),
+            rejected.map(|rejection| rejection.map(|(seq, _)| seq.0)),
             [Some(2), Some(3)]
         );
     }

@@ -112,7 +112,7 @@ impl ReportDesk {
             self.filings.retain_mut(|filing| {
                 let outcome = filing.advance(io);
                 outcome
-                    .inspect(|it| answer(filing.connection, filing.number, *it, io))
+                    .inspect(|outcome| answer(filing.connection, filing.number, *outcome, io))
                     .is_none()
             });
         }
@@ -140,7 +140,7 @@ impl ReportDesk {
         };
         let request = [&reporter.key_hash.0[..], &report.number.to_le_bytes()].concat();
         let id = hexadecimal::encode(&self.secret.hash("report", &request)[..ID_BYTES]);
-        if let Some(filing) = self.filings.iter_mut().find(|it| it.head.id == id) {
+        if let Some(filing) = self.filings.iter_mut().find(|filing| filing.head.id == id) {
             filing.connection = connection;
             return None;
         }

@@ -214,9 +214,9 @@ fn growth(step: &Mutation, player: PlayerId, world: &World) -> (Option<NetworkHa
                         || !node.visibility().is_owner_only(*id)
                 };
                 let before = node.filter(is_shown).and_then(|node| node.property(*id));
-                value
-                    .memory_bytes()
-                    .saturating_sub(before.map_or(VALUE_BYTES, |it| it.value().memory_bytes()))
+                value.memory_bytes().saturating_sub(
+                    before.map_or(VALUE_BYTES, |property| property.value().memory_bytes()),
+                )
             });
             (node, growths.sum())
         }

@@ -115,7 +115,9 @@ fn is_out_of_reach(body: NodeId, at: Micros, owned: &[Vec3], live: &LiveLane) ->
         (None, Some(position)) => (position, 0.0),
         (None, None) => return false,
     };
-    let distances = owned.iter().map(|it| it.distance(center.into()));
+    let distances = owned
+        .iter()
+        .map(|position| position.distance(center.into()));
     let nearest = distances.reduce(f32::min);
     nearest.is_some_and(|distance| distance > REACH_M + flight)
 }

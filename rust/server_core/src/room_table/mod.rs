@@ -439,7 +439,7 @@ impl Rooms {
         let state = io.directory.state();
         let records = self.loaded.keys().filter_map(|id| state.room(*id));
         let copies = records.map(|record| Copies::of(record, io.cluster));
-        let repairs = copies.filter(|it| it.needs_repair() && it.has_majority());
+        let repairs = copies.filter(|copies| copies.needs_repair() && copies.has_majority());
         repairs.take(REPAIRS_MAX).count() == REPAIRS_MAX
     }
 

@@ -157,10 +157,10 @@ impl Router {
 
     fn next_report(&mut self, io: &ServerIo<'_>) -> Option<OutgoingMessage> {
         self.awaited.retain(|awaited| io.now < awaited.until);
-        let is_stored = |it: &AwaitedIntent| {
+        let is_stored = |awaited: &AwaitedIntent| {
             io.cluster
                 .consensus()
-                .has_stored(it.room, it.copy.term, it.copy.index)
+                .has_stored(awaited.room, awaited.copy.term, awaited.copy.index)
         };
         let AwaitedIntent {
             room,
@@ -191,7 +191,7 @@ fn hasten_election(room: GroupId, io: &mut ServerIo<'_>) {
         .directory
         .state()
         .room(room)
-        .map_or(&[][..], |it| &it.target);
+        .map_or(&[][..], |record| &record.target);
     let preferred = target.iter().find(|server| io.cluster.is_up(**server));
     if preferred == Some(&io.cluster.replica().server()) {
         io.cluster.consensus_mut().campaign(room, io.now);

@@ -55,7 +55,7 @@ fn find(assignment: &Assignment, world: &World) -> Result<(NodeId, PropertyId, V
         .filter_map(|node| {
             let (index, property) = (0..)
                 .zip(node.properties())
-                .find(|(_, it)| json::property_name(it) == name)?;
+                .find(|(_, property)| json::property_name(property) == name)?;
             Some((node.id(), PropertyId(index), property.value().clone()))
         });
     match (found.next(), found.next()) {

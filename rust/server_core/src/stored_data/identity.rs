@@ -118,7 +118,7 @@ impl Search<'_> {
         let found = FoundValue {
             node: json::Hex(node.id().0).to_string(),
             path: json::path(self.world, node.id()),
-            property: property.map(|it| json::property_name(it).to_owned()),
+            property: property.map(|property| json::property_name(property).to_owned()),
             keys: self.keys.clone(),
             value: to_json(value),
         };
@@ -142,7 +142,7 @@ pub(super) fn plan_erasure(identity: &IdentityText, world: &World) -> Vec<Transa
     let properties = stored_nodes(world).flat_map(|node| {
         (0..)
             .zip(node.properties())
-            .map(|(index, it)| (node.id(), PropertyId(index), it.value()))
+            .map(|(index, property)| (node.id(), PropertyId(index), property.value()))
     });
     let transactions = properties
         .filter(|(.., value)| contains(value, identity))

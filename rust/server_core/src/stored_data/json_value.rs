@@ -28,12 +28,12 @@ pub(super) fn parse_like(present: &Value, given: &Json) -> Result<Value, String>
         (Value::Dictionary(known), Json::Object(pairs)) => return dictionary(known, pairs),
         (Value::Nil, Json::Object(pairs)) => return dictionary(&[], pairs),
         (Value::Nil, Json::Null) => Some(Value::Nil),
-        (Value::Nil, Json::Bool(it)) => Some(Value::Bool(*it)),
-        (Value::Nil, Json::String(it)) => Some(Value::String(it.clone())),
-        (Value::Nil, Json::Number(it)) => it
+        (Value::Nil, Json::Bool(flag)) => Some(Value::Bool(*flag)),
+        (Value::Nil, Json::String(text)) => Some(Value::String(text.clone())),
+        (Value::Nil, Json::Number(number)) => number
             .as_i64()
             .map(Value::Int)
-            .or(it.as_f64().map(Value::Float)),
+            .or(number.as_f64().map(Value::Float)),
         _ => plain(present, given),
     };
     parsed.ok_or_else(|| {

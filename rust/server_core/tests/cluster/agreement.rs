@@ -128,7 +128,7 @@ fn tamper(net: &mut Net, id: ServerId, change: impl FnOnce(World) -> World) {
     let mut groups = net.machine_mut(id).disk.open();
     let room = groups
         .iter_mut()
-        .find(|it| it.group == GroupId::DEFAULT_ROOM)
+        .find(|stored| stored.group == GroupId::DEFAULT_ROOM)
         .unwrap();
     let snapshot = Arc::make_mut(&mut room.snapshot);
     snapshot.parts = write_snapshot(change(read_snapshot(&snapshot.parts).unwrap())).unwrap();
@@ -223,7 +223,12 @@ fn a_restarted_follower_behind_the_log_pays_only_for_what_differs() {
     let whole: usize = original.parts.iter().map(Bytes::len).sum();
     println!("{paid} bytes instead of {whole}");
     assert!(paid < 2_500 && paid * 15 < whole, "{paid} of {whole}");
-    let digest = |it: &LogSnapshot| (it.index, read_snapshot(&it.parts).unwrap().replica_digest());
+    let digest = |snapshot: &LogSnapshot| {
+        (
+            snapshot.index,
+            read_snapshot(&snapshot.parts).unwrap().replica_digest(),
+        )
+    };
     assert_eq!(digest(&stored), digest(&original));
 }
 
@@ -432,7 +437,8 @@ fn a_lying_server_stops_nobody_and_its_sketches_cost_bounded_work() {
         }
         assert!(net.core(honest).serves(net.local(honest)));
     }
-    let is_first = |step: &ExchangeStep| matches!(step, ExchangeStep::Request(it) if it.start == 0);
+    let is_first =
+        |step: &ExchangeStep| matches!(step, ExchangeStep::Request(request) if request.start == 0);
     assert_eq!(steps_sent(&net, honest).filter(is_first).count(), 4);
     assert!(!steps_sent(&net, honest).any(|step| matches!(step, ExchangeStep::Fetch(_))));
     assert_eq!(counters(&net, honest).replica_mismatches, 1);

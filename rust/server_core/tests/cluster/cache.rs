@@ -235,7 +235,10 @@ fn a_file_is_written_during_play_has_no_secrets_and_is_checked() {
     }
     net.run(Micros::from_secs(11));
     let mut file = device.0.lock().unwrap()[&None].clone();
-    let contains = |text: &str| file.windows(text.len()).any(|it| it == text.as_bytes());
+    let contains = |text: &str| {
+        file.windows(text.len())
+            .any(|window| window == text.as_bytes())
+    };
     assert!(contains("moderate") && !contains("secret") && !contains("Visitor"));
 
     let fault = |file: &[u8], label| CachedRoom::decode(file, &label).err();

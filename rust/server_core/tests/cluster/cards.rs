@@ -104,7 +104,7 @@ fn deal(net: &mut Net) -> Vec<(NodeId, Vec<i32>)> {
                 net.received(player)
                     .traffic
                     .windows(20)
-                    .any(|it| it == bytes)
+                    .any(|window| window == bytes)
             };
             assert!(has_received(player) && !has_received(other));
             hands.push((hand.id(), cards.to_vec()));

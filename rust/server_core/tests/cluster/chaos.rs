@@ -71,7 +71,7 @@ fn play(seed: u64, is_spread: bool) {
             }
             7..=9 => net.heal(),
             10 => net.disconnect(players[who]),
-            11..=13 => players.iter().for_each(|it| net.reconnect(*it)),
+            11..=13 => players.iter().for_each(|player| net.reconnect(*player)),
             14..=16 if net.clients().len() < PLAYERS_MAX => {
                 let name = format!("Late {}", net.clients().len());
                 net.begin(&name);

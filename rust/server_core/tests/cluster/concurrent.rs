@@ -283,7 +283,10 @@ fn each_addition_counts_once_while_the_leader_fails() {
     };
     for round in 0..50 {
         for player in &players {
-            net.propose(*player, steps([3, -2].map(|it| add(cup, CONFIRMED, it))));
+            net.propose(
+                *player,
+                steps([3, -2].map(|amount| add(cup, CONFIRMED, amount))),
+            );
         }
         net.run(Micros(300));
         if round == 25 {

@@ -23,8 +23,8 @@ fn only_the_host_can_kick_and_the_player_is_told_why() {
     let reason = Reason::new("spam");
     for number in 1..=3 {
         let guest = net.join_at(&format!("guest {number}"), server(number));
-        let [kick_host, kick_guest] = [host, guest].map(|it| Mutation::Kick {
-            player: net.client(it).id(),
+        let [kick_host, kick_guest] = [host, guest].map(|target| Mutation::Kick {
+            player: net.client(target).id(),
             reason,
             ban_s: 0,
         });

@@ -169,8 +169,8 @@ fn values_that_agree_are_sent_once_and_a_server_that_missed_one_catches_up() {
     net.run(Micros::from_secs(1));
     let value = |number| Value::PackedByteArray(vec![number; 400]);
     let hold = |net: &mut Net, number| {
-        net.act_as_client(ann, |it, at| {
-            it.command(
+        net.act_as_client(ann, |client, at| {
+            client.command(
                 at,
                 SessionCommand::SetLive {
                     node: cup,

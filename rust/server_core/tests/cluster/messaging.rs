@@ -69,8 +69,8 @@ fn received(net: &Net, player: usize, number: u8) -> Vec<Bytes> {
         .iter()
         .map(|(_, message)| message);
     messages
-        .filter(|it| it.channel.number == number)
-        .map(|it| it.bytes.clone())
+        .filter(|message| message.channel.number == number)
+        .map(|message| message.bytes.clone())
         .collect()
 }
 
@@ -110,7 +110,14 @@ fn messages_reach_only_their_recipients_in_the_order_sent() {
     for (player, count) in [(ann, 0), (bob, 12), (cy, 4)] {
         let messages = net.received(player).messages.iter();
         let got: Vec<_> = messages
-            .map(|(_, it)| (it.from, it.channel, it.delivery, it.bytes.clone()))
+            .map(|(_, message)| {
+                (
+                    message.from,
+                    message.channel,
+                    message.delivery,
+                    message.bytes.clone(),
+                )
+            })
             .collect();
         assert!(
             got == expected[..count],

@@ -215,8 +215,8 @@ fn sketches_and_digests_cover_exactly_the_view() {
     write(&mut net, builder, [7, 8, 999], "secret");
     write(&mut net, builder, [2, 3], "public");
     reconnect(&mut net, visitor);
-    net.act_as_client(visitor, |it, now| {
-        it.command(
+    net.act_as_client(visitor, |client, now| {
+        client.command(
             now,
             SessionCommand::Observe(Observers::new([[12.0, 0.0, 0.0]])),
         )
@@ -245,7 +245,7 @@ fn sketches_and_digests_cover_exactly_the_view() {
 fn false_claims_earn_only_rate_limited_snapshots() {
     let (mut net, _, visitor) = open_room();
     let inject = |net: &mut Net, message: ClientMessage| {
-        net.act_as_client(visitor, |it, _| it.inject_message(&message))
+        net.act_as_client(visitor, |client, _| client.inject_message(&message))
     };
     let repair = |has_world| ClientMessage::Repair {
         occasion: Occasion::Resume,

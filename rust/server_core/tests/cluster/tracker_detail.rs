@@ -104,8 +104,8 @@ impl Scene {
         let movers = players.into_iter().zip(places).map(|(player, &x)| {
             let (node, (samples, feed)) = (net.spawn(player, 1), RingBuffer::new(64));
             let feed = TrackerFeed::new(feed);
-            net.act_as_client(player, |it, now| {
-                it.command(now, SessionCommand::AttachTracker { node, feed })
+            net.act_as_client(player, |client, now| {
+                client.command(now, SessionCommand::AttachTracker { node, feed })
             });
             Mover {
                 player,
@@ -168,16 +168,16 @@ impl Scene {
                         position: [mover.x, 0.0, 0.0],
                     };
                     self.net
-                        .act_as_client(mover.player, |it, now| it.command(now, command));
+                        .act_as_client(mover.player, |client, now| client.command(now, command));
                 }
             }
             if now.0.is_multiple_of(FRAME.0) {
                 self.show();
             }
         }
-        let seen = self.movers.iter().map(|it| Seen {
-            sent: self.net.client(it.player).live_sent - it.seen.sent,
-            ..it.seen
+        let seen = self.movers.iter().map(|mover| Seen {
+            sent: self.net.client(mover.player).live_sent - mover.seen.sent,
+            ..mover.seen
         });
         (
             seen.collect(),
@@ -193,7 +193,8 @@ impl Scene {
                 match *event {
                     SessionEvent::Input { node, frame } if node == mover.node => {
                         let before = mover.trajectory.sample_at(frame.sampled_at - Micros(1));
-                        let was_released = before.is_some_and(|it| it.controls.buttons == 0);
+                        let was_released =
+                            before.is_some_and(|sample| sample.controls.buttons == 0);
                         mover.seen.presses +=
                             usize::from(was_released && frame.controls.buttons == 1);
                         mover.seen.jumps += usize::from(frame.is_jump);
@@ -216,7 +217,7 @@ impl Scene {
             let error = mover
                 .trajectory
                 .sample_at(now - delay)
-                .map_or(f32::INFINITY, |it| it.position.distance(truth));
+                .map_or(f32::INFINITY, |sample| sample.position.distance(truth));
             mover.seen.delay = mover.seen.delay.max(delay);
             mover.seen.error_m = mover.seen.error_m.max(error);
             mover.seen.pixels = mover.seen.pixels.max(error / (mover.x * PIXEL_ERROR_PER_M));
@@ -230,16 +231,17 @@ fn distance_costs_no_time_and_less_than_a_pixel_and_senders_on_other_servers_sen
     scene.play(4_500, 0.0);
     let (seen, _) = scene.play(2_000, 0.0);
     assert!(
-        seen.iter().all(|it| it.pixels < 1.0 && it.presses == 4),
+        seen.iter()
+            .all(|seen| seen.pixels < 1.0 && seen.presses == 4),
         "{seen:#?}"
     );
     assert!(
-        seen.iter().all(|it| it.delay < Micros::from_millis(20)),
+        seen.iter().all(|seen| seen.delay < Micros::from_millis(20)),
         "{seen:#?}"
     );
     let rates: Vec<_> = seen
         .iter()
-        .map(|it| it.sent.div_ceil(2).next_multiple_of(5))
+        .map(|seen| seen.sent.div_ceil(2).next_multiple_of(5))
         .collect();
     assert_eq!(rates, [250, 100, 100, 100]);
 }
@@ -288,7 +290,7 @@ fn a_short_budget_costs_the_nearest_least_and_starves_nobody() {
     );
     assert!(
         seen.iter()
-            .all(|it| it.error_m < 0.2 && it.presses.abs_diff(4) <= 1),
+            .all(|seen| seen.error_m < 0.2 && seen.presses.abs_diff(4) <= 1),
         "{seen:#?}"
     );
 }
@@ -308,7 +310,7 @@ fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_lod() 
         "{:?}",
         seen[0]
     );
-    assert!(seen.iter().all(|it| it.samples > 0), "{seen:#?}");
+    assert!(seen.iter().all(|seen| seen.samples > 0), "{seen:#?}");
 }
 
 #[test]
@@ -319,7 +321,7 @@ fn seven_senders_share_each_bundle_without_a_wait() {
         let before = scene.net.received(scene.viewer).bundles;
         let (seen, _) = scene.play(1_000, 0.0);
         assert_eq!(scene.net.received(scene.viewer).bundles - before, 100);
-        seen.iter().map(|it| it.delay).max().unwrap()
+        seen.iter().map(|seen| seen.delay).max().unwrap()
     });
     assert!(
         delays[1] <= delays[0] + Micros::from_millis(1),
@@ -402,7 +404,9 @@ fn blocked_trackers_are_sent_by_no_server_and_arrive_when_unblocked_even_if_they
     let block = |scene: &mut Scene, count| {
         let movers = scene.movers.iter().take(count);
         let settings = Box::new(VoiceSettings {
-            blocked: movers.map(|it| scene.net.client(it.player).id()).collect(),
+            blocked: movers
+                .map(|mover| scene.net.client(mover.player).id())
+                .collect(),
             ..VoiceSettings::default()
         });
         crate::views::command(

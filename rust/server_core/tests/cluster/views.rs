@@ -148,7 +148,7 @@ pub fn assert_views(net: &Net) {
         let has_radius = |node| {
             world
                 .lineage(node)
-                .any(|it| it.visibility().radius().is_some())
+                .any(|ancestor| ancestor.visibility().radius().is_some())
         };
         let sight = |node| {
             if has_radius(node) && player.world().node(node).is_none() {
@@ -163,7 +163,7 @@ pub fn assert_views(net: &Net) {
         let differing = has
             .iter()
             .chain(&needs)
-            .filter(|it| !has.contains(it) || !needs.contains(it));
+            .filter(|entry| !has.contains(entry) || !needs.contains(entry));
         assert_eq!(
             own.digest(),
             expected.digest(),

@@ -82,7 +82,7 @@ impl Party {
         let players = 0..self.ports.len();
         players
             .clone()
-            .for_each(|it| self.net.client_mut(it).received.voices.clear());
+            .for_each(|player| self.net.client_mut(player).received.voices.clear());
         for _ in 0..FRAMES {
             self.sequence += self.step;
             for &(player, mut spoken) in speakers {
@@ -98,15 +98,15 @@ impl Party {
         self.net.run(Micros::from_millis(400));
         let count = |listener| {
             let voices = &self.net.received(listener).voices;
-            let from = |it| {
+            let from = |speaker| {
                 voices
                     .iter()
-                    .filter(|voice| voice.speaker == self.net.client(it).id())
+                    .filter(|voice| voice.speaker == self.net.client(speaker).id())
                     .count()
             };
             players
                 .clone()
-                .map(|it| (it, from(it)))
+                .map(|speaker| (speaker, from(speaker)))
                 .filter(|(_, count)| *count > 0)
                 .collect()
         };
@@ -121,11 +121,11 @@ impl Party {
             counts
                 .iter()
                 .flat_map(BTreeMap::values)
-                .all(|it| *it == FRAMES),
+                .all(|count| *count == FRAMES),
             "{counts:?}"
         );
         (0..counts.len())
-            .filter(|it| !counts[*it].is_empty())
+            .filter(|listener| !counts[*listener].is_empty())
             .collect()
     }
 
@@ -171,7 +171,7 @@ fn voice_reaches_those_in_range_in_the_team_on_the_channel_and_in_sight() {
     assert!(
         heard
             .iter()
-            .all(|it| (0..20_000).contains(&it.received_at.since(it.frame.time).0))
+            .all(|voice| (0..20_000).contains(&voice.received_at.since(voice.frame.time).0))
     );
 
     walk(&mut party.net, 2, 11.0);
@@ -270,8 +270,9 @@ fn a_listener_gets_the_loudest_few_at_its_position() {
             (4, 2.0, 105),
             (5, 1.0, 100),
         ];
-        let counts =
-            party.talk(&speakers.map(|(it, x, loudness)| (it, say(Scope::Room, x, 50, loudness))));
+        let counts = party.talk(
+            &speakers.map(|(speaker, x, loudness)| (speaker, say(Scope::Room, x, 50, loudness))),
+        );
         let total: usize = counts[0].values().sum();
         assert!(
             total <= 2 * FRAMES + 2 && counts[0][&4].min(counts[0][&5]) >= FRAMES / 2,
@@ -281,7 +282,7 @@ fn a_listener_gets_the_loudest_few_at_its_position() {
         assert!(
             counts
                 .iter()
-                .all(|it| it.values().sum::<usize>() <= 4 * FRAMES + 2)
+                .all(|heard| heard.values().sum::<usize>() <= 4 * FRAMES + 2)
         );
     }
 }

@@ -303,7 +303,11 @@ fn a_full_append_queue_rejects_proposals_in_order() {
     assert_eq!(session.client(ann).rejected, []);
     session.commit(u64::MAX);
     let client = session.client(ann);
-    let rejected: Vec<_> = client.rejected.iter().map(|it| it.0.0).collect();
+    let rejected: Vec<_> = client
+        .rejected
+        .iter()
+        .map(|rejected| rejected.0.0)
+        .collect();
     let taken = client.commits.len() as u64;
     assert!(taken > APPEND_QUEUE_MAX as u64, "{taken}");
     assert!(rejected.into_iter().eq(taken + 1..=proposed + 1));

@@ -209,7 +209,9 @@ fn dense_timestamps_do_not_multiply_the_slack() {
             test.at(0.09 * f32::from(step))
         });
         let frames: Vec<_> = frames.collect();
-        let relayed = frames.chunks(per_batch).filter(|it| test.send_frames(it));
+        let relayed = frames
+            .chunks(per_batch)
+            .filter(|batch| test.send_frames(batch));
         assert_eq!(relayed.count(), 2 / per_batch);
     }
 }

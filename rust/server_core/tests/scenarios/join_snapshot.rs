@@ -187,7 +187,9 @@ fn live_values_that_do_not_fit_get_parts_of_their_own() {
     let bob = session.join("Bob");
     wait_for_snapshots(&mut session);
     let received = session.client(bob).live.iter();
-    let received: Vec<_> = received.map(|it| (it.node, it.value.clone())).collect();
+    let received: Vec<_> = received
+        .map(|entry| (entry.node, entry.value.clone()))
+        .collect();
     let expected: Vec<_> = cups.into_iter().map(|cup| (cup, value(cup))).collect();
     assert_eq!(received, expected);
     assert!(parts(&session, bob) > 1);

@@ -94,8 +94,8 @@ impl TestSession {
         self.client(id)
             .rejected
             .last()
-            .filter(|it| it.0 == seq)
-            .map(|it| it.2)
+            .filter(|rejected| rejected.0 == seq)
+            .map(|rejected| rejected.2)
     }
 
     fn spawn_value(&mut self, id: ConnectionId, counter: u32, value: Value) -> Option<Rejection> {
@@ -311,7 +311,7 @@ fn the_rooms_of_an_address_share_its_memory_and_the_log_names_it_once() {
     let text = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
     let lines: Vec<_> = text
         .lines()
-        .filter(|it| it.contains("address_memory"))
+        .filter(|line| line.contains("address_memory"))
         .collect();
     assert!(
         lines.len() == 1 && lines[0].contains("192.0.2.1"),

@@ -81,8 +81,15 @@ fn paced_and_throttled_proposals_are_answered_once_and_in_order() {
     }
     session.advance(Micros::from_secs(20));
     let rejected = &session.client(mal).rejected;
-    assert!(rejected.iter().map(|it| it.0).eq((1..=400).map(ClientSeq)));
-    let throttled = rejected.iter().filter(|it| it.2 == Rejection::TooMany);
+    assert!(
+        rejected
+            .iter()
+            .map(|rejected| rejected.0)
+            .eq((1..=400).map(ClientSeq))
+    );
+    let throttled = rejected
+        .iter()
+        .filter(|rejected| rejected.2 == Rejection::TooMany);
     assert!((100..140).contains(&throttled.count()));
 }
 

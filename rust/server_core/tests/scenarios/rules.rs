@@ -192,7 +192,10 @@ fn rules_see_uncommitted_entries() {
     }
     session.commit(10);
     let world = session.world_of(ann);
-    assert_eq!([CONFIRMED, LIVE].map(|it| number(world, cup, it)), [3, 3]);
+    assert_eq!(
+        [CONFIRMED, LIVE].map(|property| number(world, cup, property)),
+        [3, 3]
+    );
     assert_eq!(session.client(ann).rejected.len(), 2);
     session.assert_same_world(&[ann]);
 }

@@ -287,7 +287,15 @@ fn a_spawn_neither_sets_nor_omits_a_node_that_the_player_cannot_write() {
     assert_eq!(session.client(ann).rejected[1].2.code(), "against_rules");
 
     session.propose(ann, steps(spawns.clone().map(Mutation::Spawn)));
-    let [coin, face] = spawns.map(|it| session.server.world().node(it.node).unwrap().entry().spawn);
+    let [coin, face] = spawns.map(|spawn| {
+        session
+            .server
+            .world()
+            .node(spawn.node)
+            .unwrap()
+            .entry()
+            .spawn
+    });
     assert_eq!(coin.properties, [state(true)]);
     assert_eq!(
         (face.policy.write, &face.properties[0].value, face.parent),

@@ -210,7 +210,7 @@ fn a_small_budget_is_kept_and_every_last_value_arrives() {
         .client(bob)
         .datagrams
         .iter()
-        .map(|it| it.len())
+        .map(|datagram| datagram.len())
         .sum();
     let budget = BYTES_PER_SECOND as usize;
     assert!((budget / 3..budget).contains(&bytes), "{bytes}");
@@ -224,7 +224,7 @@ fn a_small_budget_is_kept_and_every_last_value_arrives() {
             during
                 .iter()
                 .chain(&after)
-                .any(|it| *it == (node, Value::Int(100)))
+                .any(|received| *received == (node, Value::Int(100)))
         );
     }
 }
@@ -261,19 +261,20 @@ fn a_value_is_repeated_only_while_it_is_current() {
     };
     assert!(repeats_after(|_| {}));
     let changes: [fn(&mut Scene); 4] = [
-        |it| {
-            _ = it
+        |scene| {
+            _ = scene
                 .session
-                .propose(it.ids[0], set(it.cup, LIVE, Value::Int(2)))
+                .propose(scene.ids[0], set(scene.cup, LIVE, Value::Int(2)))
         },
-        |it| _ = it.session.propose(it.ids[0], despawn(it.cup)),
-        |it| {
-            _ = it
-                .session
-                .propose(it.ids[0], give(it.cup, it.session.player(it.ids[1])))
+        |scene| _ = scene.session.propose(scene.ids[0], despawn(scene.cup)),
+        |scene| {
+            _ = scene.session.propose(
+                scene.ids[0],
+                give(scene.cup, scene.session.player(scene.ids[1])),
+            )
         },
         // The sender has stopped refreshing the value.
-        |it| it.wait(410),
+        |scene| scene.wait(410),
     ];
     assert_eq!(changes.map(repeats_after), [false; 4]);
 }

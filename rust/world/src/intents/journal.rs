@@ -32,7 +32,9 @@ impl Journal {
     }
 
     pub(super) fn contains(&self, partner: GroupId, id: TransactionId) -> bool {
-        self.shared_with(partner).iter().any(|(it, _)| *it == id)
+        self.shared_with(partner)
+            .iter()
+            .any(|(shared, _)| *shared == id)
     }
 
     /// Whether later commits with the same partner may have displaced this one.

@@ -106,7 +106,7 @@ impl<'a, F: Fn(NodeId) -> bool> PathFinder<'a, F> {
     fn is_genuine(&self, node: &Node) -> bool {
         self.world
             .lineage(node.id())
-            .all(|it| (self.is_exported)(it.id()) || has_own_name(it))
+            .all(|ancestor| (self.is_exported)(ancestor.id()) || has_own_name(ancestor))
     }
 
     /// Returns each synced node on a path, with the rest of the path.

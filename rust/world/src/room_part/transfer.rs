@@ -85,9 +85,9 @@ pub fn export_scenes(
         world.try_part(rights, &earlier, usize::MAX, export_all)?;
     let scenes = scenes?;
     // The player could read in another room what this one withholds.
-    let is_withheld = |it: &ExportedNode| {
-        world.node(it.spawn.node).is_some()
-            && world.sight(rights.player, it.spawn.node) != Sight::Full
+    let is_withheld = |exported: &ExportedNode| {
+        world.node(exported.spawn.node).is_some()
+            && world.sight(rights.player, exported.spawn.node) != Sight::Full
     };
     match (0..)
         .zip(&scenes)

@@ -268,7 +268,11 @@ impl<'a> TransactionExecutor<'a> {
     fn reparent(&mut self, node: NodeId, parent: &ParentRef) -> Result<(), Rejection> {
         check_name(&parent.path)?;
         self.tree.check_parent(node, parent.anchor)?;
-        let restricts = |id| self.tree.lineage(id).any(|it| !it.visibility().is_open());
+        let restricts = |id| {
+            self.tree
+                .lineage(id)
+                .any(|ancestor| !ancestor.visibility().is_open())
+        };
         if restricts(self.tree.get(node)?.parent().anchor) || restricts(parent.anchor) {
             self.tree.charge_reveal(node)?;
         }
@@ -308,7 +312,9 @@ impl<'a> TransactionExecutor<'a> {
                     .tree
                     .get(node)?
                     .property(property)
-                    .is_some_and(|it| it.lane() == Lane::Body && !it.accepts(value))
+                    .is_some_and(|property| {
+                        property.lane() == Lane::Body && !property.accepts(value)
+                    })
             {
                 return Err(Rejection::InvalidBodyValue(node));
             }

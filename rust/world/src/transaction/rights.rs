@@ -153,12 +153,18 @@ impl TransactionExecutor<'_> {
             Account::Player(_) => limit,
             // A new player id costs nothing, so the scenes that an address leaves behind count too.
             Account::Site(site) => {
-                let present = self.players.values().filter(|it| it.network.site() == site);
+                let present = self
+                    .players
+                    .values()
+                    .filter(|player| player.network.site() == site);
                 limit.saturating_mul(present.count() + SPAWN_LIMITS_OF_ABSENT_PLAYERS)
             }
         };
         let accounts = Account::both(self.proposer.player, self.proposer.network);
-        if accounts.into_iter().any(|it| count(it) > limit_of(it)) {
+        if accounts
+            .into_iter()
+            .any(|account| count(account) > limit_of(account))
+        {
             return Err(Rejection::TooLarge(Limit::Spawns));
         }
         Ok(())
@@ -229,7 +235,8 @@ impl TransactionExecutor<'_> {
             self.get_current(node.id())?;
         }
         let is_body_value = |(id, _): &(PropertyId, Value)| {
-            node.property(*id).is_some_and(|it| it.lane() == Lane::Body)
+            node.property(*id)
+                .is_some_and(|property| property.lane() == Lane::Body)
         };
         if self.proposer.simulates(node) && values.iter().all(is_body_value) {
             return Ok(());

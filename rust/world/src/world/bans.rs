@@ -51,8 +51,8 @@ impl World {
             other.until > now && !is_same
         });
         if bans.len() >= MAX_ROOM_BANS {
-            let weakest = (0..bans.len()).min_by_key(|it| (bans[*it].by, bans[*it].until));
-            let Some(index) = weakest.filter(|it| bans[*it].by <= ban.by) else {
+            let weakest = (0..bans.len()).min_by_key(|index| (bans[*index].by, bans[*index].until));
+            let Some(index) = weakest.filter(|index| bans[*index].by <= ban.by) else {
                 return;
             };
             bans.remove(index);
@@ -64,7 +64,10 @@ impl World {
     /// Lifts the bans of one player or of all, as far as the rank of `author` allows.
     pub(super) fn lift_bans(&mut self, author: PlayerId, player: Option<PlayerId>) {
         let rank = self.proposer(author).unwrap_or(Proposer::SERVER).rank();
-        let kept = self.bans.iter().filter(|it| !it.is_lifted_by(rank, player));
+        let kept = self
+            .bans
+            .iter()
+            .filter(|ban| !ban.is_lifted_by(rank, player));
         self.bans = kept.copied().collect();
     }
 

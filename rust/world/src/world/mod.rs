@@ -152,8 +152,8 @@ impl World {
     /// into this room. A restored world has such scenes, but not their counter.
     #[must_use]
     pub fn last_shared_counter(&self) -> u32 {
-        let last =
-            [PlayerId::SERVER, PlayerId::VISITOR].map(|it| self.tree.last_node_in(ids_of(it)));
+        let last = [PlayerId::SERVER, PlayerId::VISITOR]
+            .map(|player| self.tree.last_node_in(ids_of(player)));
         let counters = last.into_iter().flatten().map(NodeId::counter);
         counters.fold(self.intents.last_spawn_counter(), u32::max)
     }
@@ -705,7 +705,7 @@ impl World {
             Some((
                 node.id(),
                 node.audience()
-                    .filter(|it| it.players.contains(&player))?
+                    .filter(|audience| audience.players.contains(&player))?
                     .clone(),
             ))
         });

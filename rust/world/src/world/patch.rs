@@ -103,7 +103,7 @@ impl World {
                 Some(theirs) if theirs.hash() == node.hash() => {}
                 Some(theirs) => items.extend(
                     node.items()
-                        .filter(|own| theirs.items().all(|it| it != *own))
+                        .filter(|own| theirs.items().all(|item| item != *own))
                         .map(|(item, _)| item),
                 ),
                 None => items.push(Item {
@@ -127,7 +127,7 @@ impl World {
         let players = self.players().filter(|(id, own)| {
             other
                 .player(*id)
-                .is_none_or(|it| it.hash(*id) != own.hash(*id))
+                .is_none_or(|theirs| theirs.hash(*id) != own.hash(*id))
         });
         items.extend(players.map(|(id, _)| Item {
             id: id.0.into(),
@@ -154,13 +154,13 @@ impl World {
         };
         let mut names: Vec<_> = self
             .lineage(node.id())
-            .flat_map(|it| [it.name(), &it.parent().path])
-            .filter(|it| !it.is_empty())
+            .flat_map(|ancestor| [ancestor.name(), &ancestor.parent().path])
+            .filter(|name| !name.is_empty())
             .collect();
         names.reverse();
         let property = item.slot.property().and_then(|id| node.property(id));
         let suffix = property
-            .map(|it| format!(" ({})", it.path()))
+            .map(|property| format!(" ({})", property.path()))
             .unwrap_or_default();
         // Players choose these names, which must not forge a line of the log.
         format!("/root/{}{suffix}", names.join("/"))
@@ -227,8 +227,8 @@ impl PatchReader {
                 version,
                 value,
             } => {
-                let stored = world.node(node).and_then(|it| it.property(property));
-                let is_invalid = stored.is_some_and(|it| !it.lane().can_hold(&value));
+                let stored = world.node(node).and_then(|node| node.property(property));
+                let is_invalid = stored.is_some_and(|property| !property.lane().can_hold(&value));
                 (
                     node,
                     if is_invalid {

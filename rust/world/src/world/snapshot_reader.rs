@@ -86,7 +86,7 @@ impl SnapshotReader {
     /// # Errors
     /// See [`add`](Self::add).
     pub fn add_sharing(&mut self, part: SnapshotPart, base: &World) -> Result<bool, SnapshotError> {
-        let nodes: Vec<_> = part.nodes.iter().map(|it| it.spawn.node).collect();
+        let nodes: Vec<_> = part.nodes.iter().map(|entry| entry.spawn.node).collect();
         let is_last = self.add(part)?;
         for id in nodes {
             self.world.tree.share_node(id, &base.tree);

@@ -238,7 +238,7 @@ impl World {
             }
             ViewChange::Locate(node, location) => {
                 self.tree
-                    .set_location(node, location.filter(|it| it.is_valid()))?;
+                    .set_location(node, location.filter(|location| location.is_valid()))?;
                 effects.push(Effect::Located { node });
             }
             ViewChange::Player(ref entry) => self.put_player(entry, effects)?,

@@ -143,7 +143,7 @@ fn only_values_that_exceed_a_limit_are_skipped() {
     let deep = (0..=MAX_VALUE_DEPTH).fold(Value::Nil, |inner, _| Value::Array(vec![inner]));
     let large = Value::PackedByteArray(vec![0; MAX_VALUE_BYTES]);
     let (mut session, mine) = with_ball();
-    let values = [deep, large, Value::Int(7)].map(|it| value(&session, mine, LIVE, it));
+    let values = [deep, large, Value::Int(7)].map(|content| value(&session, mine, LIVE, content));
     commit_final_values(&mut session, A, values.to_vec());
     assert_eq!(session.effects, [set_effect(mine)]);
     assert_eq!(session.value(mine, LIVE), &Value::Int(7));

@@ -228,7 +228,7 @@ fn a_host_can_neither_shorten_nor_displace_a_moderators_ban() {
     let shorter = [kept, ban(1, Rank::Moderator, 2), ban(1, Rank::Host, 2)];
     for ban in shorter
         .into_iter()
-        .chain((2..600).map(|it| ban(it, Rank::Host, 9)))
+        .chain((2..600).map(|number| ban(number, Rank::Host, 9)))
     {
         world.add_ban(Micros::ZERO, ban);
     }

@@ -29,7 +29,7 @@ fn plan(
     let stored = node
         .properties()
         .iter()
-        .map(|it| (it.path(), it.lane(), it.value()));
+        .map(|property| (property.path(), property.lane(), property.value()));
     plan_reshape(id, node.policy(), stored, policy, scene.iter().copied())
 }
 
@@ -86,7 +86,7 @@ fn properties_are_matched_by_path() {
     let values: Vec<_> = node
         .properties()
         .iter()
-        .map(|it| (it.path(), it.value()))
+        .map(|property| (property.path(), property.value()))
         .collect();
     assert_eq!(
         values,

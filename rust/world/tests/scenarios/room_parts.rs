@@ -161,7 +161,7 @@ fn a_strangers_node_neither_travels_nor_blocks_however_it_was_attached() {
         let mut session = with_sword();
         route.iter().for_each(|step| session.must(B, step.clone()));
         assert_eq!(transfer_sword(&mut session)[0].nodes.len(), 1, "{route:?}");
-        let left: Vec<_> = session.world.nodes().map(|it| it.name()).collect();
+        let left: Vec<_> = session.world.nodes().map(|node| node.name()).collect();
         assert_eq!(left, ["Stowaway"], "{route:?}");
     }
 }
@@ -197,12 +197,12 @@ fn a_lookup_skips_hidden_nodes_and_follows_each_change() {
             .is_err()
     );
     assert_eq!(
-        ["Main/Seat/Wolf", "Wolf"].map(|it| find(&session, it)),
+        ["Main/Seat/Wolf", "Wolf"].map(|path| find(&session, path)),
         [Some(decoy), None]
     );
     session.must(B, reparent(decoy, NodeId::ROOT));
     assert_eq!(
-        ["Main/Seat/Wolf", "Wolf"].map(|it| find(&session, it)),
+        ["Main/Seat/Wolf", "Wolf"].map(|path| find(&session, path)),
         [None, Some(decoy)]
     );
 }
@@ -227,7 +227,7 @@ fn a_node_that_poses_as_the_parent_receives_no_arrivals() {
     import_scenes(&session.world, &scenes, |_| false, &mut part).unwrap();
     let parent = below(NodeId::ROOT, "Main/Shelf");
     assert!(
-        matches!(&part.steps[..], [Mutation::Spawn(it)] if it.parent == parent),
+        matches!(&part.steps[..], [Mutation::Spawn(spawn)] if spawn.parent == parent),
         "{part:?}"
     );
 }
@@ -261,7 +261,7 @@ fn a_private_node_of_the_scene_is_the_anchor_of_its_arrivals() {
     let mut part = Transaction::default();
     import_scenes(&session.world, &scenes, |_| true, &mut part).unwrap();
     assert!(
-        matches!(&part.steps[..], [Mutation::Spawn(it)] if it.parent == under(shelf)),
+        matches!(&part.steps[..], [Mutation::Spawn(spawn)] if spawn.parent == under(shelf)),
         "{part:?}"
     );
 }

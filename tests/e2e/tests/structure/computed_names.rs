@@ -123,12 +123,12 @@ fn last_word(text: &str) -> (&str, &str) {
 
 /// Whether `code` declares `name` as a dictionary or a callable, whose methods take no names.
 fn is_plain_value(code: &str, name: &str) -> bool {
-    let declared = [": Dictionary", ": Callable", " := {"].map(|it| code.match_indices(it));
+    let declared = [": Dictionary", ": Callable", " := {"].map(|suffix| code.match_indices(suffix));
     let mut names = declared
         .into_iter()
         .flatten()
         .map(|(at, _)| last_word(&code[..at]).1);
-    !name.is_empty() && names.any(|it| it == name)
+    !name.is_empty() && names.any(|declared| declared == name)
 }
 
 /// Returns each call with a computed name, as `receiver.function(argument)`. The argument ends at
@@ -140,7 +140,9 @@ fn computed_calls(source: &str, comment: &str) -> Vec<String> {
         .map(|list| list.split(' ').map(plain).collect::<Vec<_>>());
     let call = |(at, _): (usize, &str)| {
         let (head, arguments) = (code[..at].trim_end(), &code[at + 1..]);
-        let generic = head.strip_suffix('>').and_then(|it| it.rsplit_once('<'));
+        let generic = head
+            .strip_suffix('>')
+            .and_then(|head| head.rsplit_once('<'));
         let (before, function) = last_word(generic.map_or(head, |(head, _)| head));
         let name = (!function.starts_with('_')).then(|| plain(function))?;
         let position = lists.iter().position(|list| list.contains(&name))?;
@@ -148,16 +150,19 @@ fn computed_calls(source: &str, comment: &str) -> Vec<String> {
         // A call among the earlier arguments hides the name, which then counts as computed.
         let nested = listed.contains('(').then_some(listed);
         let argument = listed.split(',').nth(position).or(nested)?.trim();
-        let receiver = before.strip_suffix('.').map(|it| last_word(it).1);
+        let receiver = before.strip_suffix('.').map(|before| last_word(before).1);
         let is_fixed = ["", "\"\"", "&\"\"", "^\"\""].contains(&argument)
             || code.contains(&format!("const {argument} :"));
         let line = before.rsplit('\n').next()?.trim();
         let is_declaration = line.ends_with("func")
             || (line.is_empty() && after.starts_with(':'))
             || after.starts_with(" =>");
-        let is_harmless =
-            is_fixed || is_declaration || receiver.is_some_and(|it| is_plain_value(&code, it));
-        let receiver = receiver.map(|it| format!("{it}.")).unwrap_or_default();
+        let is_harmless = is_fixed
+            || is_declaration
+            || receiver.is_some_and(|receiver| is_plain_value(&code, receiver));
+        let receiver = receiver
+            .map(|receiver| format!("{receiver}."))
+            .unwrap_or_default();
         (!is_harmless).then(|| format!("{receiver}{function}({argument})"))
     };
     code.match_indices('(').filter_map(call).collect()
@@ -175,7 +180,10 @@ fn the_addons_scripts_pass_no_computed_name_to_the_engine() {
                 continue;
             }
             for call in computed_calls(&workspace::read(&path).unwrap(), comment) {
-                match unused.iter().position(|it| *it == (file, &call)) {
+                match unused
+                    .iter()
+                    .position(|reviewed| *reviewed == (file, &call))
+                {
                     Some(index) => _ = unused.remove(index),
                     None => violations.push(format!("{file}: {call}")),
                 }

@@ -17,7 +17,7 @@ type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<String>>>;
 fn dependencies(krate: &Crate) -> Graph<'_> {
     let mut graph = Graph::new();
     for (path, module) in &krate.modules {
-        for (definer, name) in module.used.iter().flat_map(|it| krate.route(path, it)) {
+        for (definer, name) in module.used.iter().flat_map(|used| krate.route(path, used)) {
             let (from, to) = (module.file.as_str(), krate.modules[&definer].file.as_str());
             if from != to {
                 let edges = graph.entry(from).or_default();
@@ -42,10 +42,14 @@ fn cycles(krate: &Crate) -> Vec<String> {
     let graph = dependencies(krate);
     let reach: BTreeMap<_, _> = graph
         .keys()
-        .map(|it| (*it, reachable(&graph, it)))
+        .map(|file| (*file, reachable(&graph, file)))
         .collect();
     let group_of = |file: &str| -> Vec<&str> {
-        let leads_back = |other: &&str| reach.get(other).is_some_and(|it| it.contains(file));
+        let leads_back = |other: &&str| {
+            reach
+                .get(other)
+                .is_some_and(|reached| reached.contains(file))
+        };
         reach[file].iter().copied().filter(leads_back).collect()
     };
     let groups: BTreeSet<_> = graph.keys().map(|file| group_of(file)).collect();

@@ -12,11 +12,14 @@ const LEAVES: [&str; 2] = ["synced-bench", "synced-e2e"];
 fn shipped(packages: &[Package]) -> BTreeSet<&str> {
     let (mut shipped, mut pending) = (BTreeSet::new(), Vec::from(PRODUCTS));
     while let Some(name) = pending.pop() {
-        if let Some(package) = packages.iter().find(|it| it.name == name)
+        if let Some(package) = packages.iter().find(|package| package.name == name)
             && shipped.insert(name)
         {
-            let linked = package.dependencies.iter().filter(|it| !it.dev);
-            pending.extend(linked.map(|it| it.name.as_str()));
+            let linked = package
+                .dependencies
+                .iter()
+                .filter(|dependency| !dependency.dev);
+            pending.extend(linked.map(|dependency| dependency.name.as_str()));
         }
     }
     shipped
@@ -35,7 +38,10 @@ fn misplaced(packages: &[Package]) -> Vec<String> {
 }
 
 fn uses_of_leaves(package: &Package) -> Vec<String> {
-    let names = package.dependencies.iter().map(|it| it.name.as_str());
+    let names = package
+        .dependencies
+        .iter()
+        .map(|dependency| dependency.name.as_str());
     names
         .filter(|name| LEAVES.contains(name))
         .map(|leaf| format!("{} depends on {leaf}", package.name))

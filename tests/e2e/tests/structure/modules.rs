@@ -163,7 +163,7 @@ fn add_module(
             if let Some(file) = &explicit {
                 child_folder = file.parent().unwrap().to_owned();
             }
-            let plain = Some(child_folder.with_extension("rs")).filter(|it| read(it).is_some());
+            let plain = Some(child_folder.with_extension("rs")).filter(|file| read(file).is_some());
             let file = explicit.or(plain).unwrap_or(child_folder.join("mod.rs"));
             let items = parse_file(&file, read);
             (file, items)
@@ -268,7 +268,10 @@ fn leading_path(mut cursor: Cursor<'_>) -> (Segments, Cursor<'_>) {
 }
 
 fn path_attribute(module: &ItemMod) -> Option<String> {
-    let attribute = module.attrs.iter().find(|it| it.path().is_ident("path"))?;
+    let attribute = module
+        .attrs
+        .iter()
+        .find(|attribute| attribute.path().is_ident("path"))?;
     let Expr::Lit(literal) = &attribute.meta.require_name_value().ok()?.value else {
         return None;
     };

@@ -42,7 +42,9 @@ fn mutates(block: &ItemImpl) -> bool {
     block.items.iter().any(|item| match item {
         ImplItem::Fn(method) if !is_test_only(&method.attrs) => {
             let receiver = method.sig.receiver();
-            receiver.is_some_and(|it| it.reference.is_some() && it.mutability.is_some())
+            receiver.is_some_and(|receiver| {
+                receiver.reference.is_some() && receiver.mutability.is_some()
+            })
         }
         _ => false,
     })
@@ -74,8 +76,12 @@ fn is_part(krate: &Crate, module: &[String], field: &Field) -> bool {
 }
 
 fn is_plain_value(item: &ItemStruct) -> bool {
-    let derives = item.attrs.iter().filter(|it| it.path().is_ident("derive"));
-    let mut derives = derives.map(|it| it.meta.require_list().unwrap().tokens.to_string());
+    let derives = item
+        .attrs
+        .iter()
+        .filter(|attribute| attribute.path().is_ident("derive"));
+    let mut derives =
+        derives.map(|attribute| attribute.meta.require_list().unwrap().tokens.to_string());
     open_fields(item).len() == item.fields.len()
         && derives.any(|list| {
             list.split([',', ' '])
@@ -125,7 +131,8 @@ fn scattered_methods(krate: &Crate) -> BTreeSet<String> {
     let stateful = stateful_structs(krate);
     let mut found = BTreeSet::new();
     for (module, definition, block) in impls(krate) {
-        let Some((home, (home_module, name), _)) = stateful.iter().find(|it| it.1 == definition)
+        let Some((home, (home_module, name), _)) =
+            stateful.iter().find(|candidate| candidate.1 == definition)
         else {
             continue;
         };

@@ -29,7 +29,8 @@ fn a_quote_gets_the_median_or_else_the_provisional_value() -> Outcome {
     let figures = QuotedFigures::new(definitions, &samples.concat())?;
     let page = r#"[a](a.md "gap") [7 ms](b/report.md#old "gap"), [?](report.md "new")."#;
     assert_eq!(
-        figures.update(page, |it| (it == "failover").then(|| "kills".to_owned()))?,
+        figures.update(page, |section| (section == "failover")
+            .then(|| "kills".to_owned()))?,
         r#"[a](a.md "gap") [13 ms](b/report.md#kills "gap"), [2.8](report.md "new")."#
     );
     assert!(figures.update(r#"[1](report.md "x")"#, |_| None).is_err());

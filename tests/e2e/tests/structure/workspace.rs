@@ -79,7 +79,7 @@ pub(crate) fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
         let path = folder.join(entry.file_name());
         if entry.file_type().unwrap().is_dir() && !path.ends_with("target") {
             found.extend(files(&path, extension));
-        } else if path.extension().is_some_and(|it| it == extension) {
+        } else if path.extension().is_some_and(|actual| actual == extension) {
             found.push(path);
         }
     }

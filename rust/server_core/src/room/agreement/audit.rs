@@ -47,7 +47,10 @@ impl Digests {
     }
 
     fn at(&self, index: LogIndex) -> Option<u64> {
-        self.0.iter().find(|it| it.0 == index).map(|it| it.1)
+        self.0
+            .iter()
+            .find(|audit| audit.0 == index)
+            .map(|audit| audit.1)
     }
 }
 
@@ -210,7 +213,7 @@ impl ReplicaAudit {
         let holders = |digest| {
             membership
                 .voters()
-                .filter(move |it| digest_of(*it) == Some(digest))
+                .filter(move |voter| digest_of(*voter) == Some(digest))
         };
         // The word of one server is never enough, even if it is the only voter.
         let quorum = (membership.voters().count() / 2 + 1).max(2);

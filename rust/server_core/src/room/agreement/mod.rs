@@ -174,11 +174,9 @@ impl Agreement {
     pub(super) fn on_peer_down(&mut self, server: ServerId, io: &mut RoomIo<'_>) {
         self.audit.on_peer_down(server);
         self.sources.on_peer_down(server);
-        if self
-            .task
-            .as_ref()
-            .is_some_and(|it| it.channel.peer() == server && matches!(it.phase, Phase::Fetching(_)))
-        {
+        if self.task.as_ref().is_some_and(|task| {
+            task.channel.peer() == server && matches!(task.phase, Phase::Fetching(_))
+        }) {
             self.fail(&FetchError::Silent, io);
         }
     }

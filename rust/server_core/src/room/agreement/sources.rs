@@ -34,11 +34,14 @@ impl Sources {
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
-        self.running.values().map(|it| it.0.deadline()).min()
+        self.running
+            .values()
+            .map(|exchange| exchange.0.deadline())
+            .min()
     }
 
     pub(super) fn is_busy(&self) -> bool {
-        self.running.values().any(|it| it.1.is_busy())
+        self.running.values().any(|exchange| exchange.1.is_busy())
     }
 
     pub(super) fn on_peer_down(&mut self, server: ServerId) {
@@ -74,7 +77,7 @@ impl Sources {
         } else if self
             .running
             .get_mut(&from)
-            .is_some_and(|it| it.0.hear(io.now, from, number))
+            .is_some_and(|exchange| exchange.0.hear(io.now, from, number))
             && let Some(running) = self.running.remove(&from)
         {
             let (channel, source) = *running;

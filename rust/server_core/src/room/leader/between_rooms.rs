@@ -222,7 +222,7 @@ impl LeaderState {
             .intents()
             .reservations(context.session_time());
         let players: Vec<_> = reservations
-            .filter_map(|it| self.registry.find_identity(it.identity))
+            .filter_map(|reservation| self.registry.find_identity(reservation.identity))
             .collect();
         for (player, _) in players {
             append_record(Record::Claim(player), context);

@@ -303,7 +303,10 @@ impl LeaderState {
                     };
                     return self.reply(from, full, context.io);
                 }
-                let received = self.sequences.get(&player).map(|it| it.received);
+                let received = self
+                    .sequences
+                    .get(&player)
+                    .map(|sequence| sequence.received);
                 match Numbering::after(
                     self.registry.token_used(player),
                     received.unwrap_or_default(),
@@ -611,8 +614,8 @@ fn expected_networks(
         .intents()
         .expected_players(context.session_time());
     expected
-        .filter(move |it| Some(it.identity) != identity)
-        .map(|it| it.network)
+        .filter(move |reservation| Some(reservation.identity) != identity)
+        .map(|reservation| reservation.network)
 }
 
 /// The leader's progress through the proposals of one player.

@@ -81,11 +81,11 @@ impl PlayerRegistry {
         let players: BTreeMap<_, _> = registered.collect();
         let identities = players
             .iter()
-            .filter_map(|(id, it)| Some((it.client.identity?, *id)));
+            .filter_map(|(id, player)| Some((player.client.identity?, *id)));
         Self {
             by_key: players
                 .iter()
-                .map(|(id, it)| (it.client.key_hash, *id))
+                .map(|(id, player)| (player.client.key_hash, *id))
                 .collect(),
             by_identity: identities.collect(),
             players,
@@ -148,12 +148,15 @@ impl PlayerRegistry {
         let there = self
             .players
             .values()
-            .filter(|it| it.client.network == network);
+            .filter(|player| player.client.network == network);
         there.count()
     }
 
     pub(crate) fn count_in_site(&self, network: NetworkHash) -> usize {
-        let sites = self.players.values().map(|it| it.client.network.site());
+        let sites = self
+            .players
+            .values()
+            .map(|player| player.client.network.site());
         sites.filter(|site| *site == network.site()).count()
     }
 
@@ -209,9 +212,9 @@ impl PlayerRegistry {
     /// server can shorten the period.
     pub(crate) fn detach(&mut self, player: PlayerId, server: ServerId, leaves_at: Micros) -> bool {
         let known = self.players.get_mut(&player);
-        let is_current = |it: &&mut RegisteredPlayer| match it.server {
+        let is_current = |player: &&mut RegisteredPlayer| match player.server {
             Some(connected_to) => connected_to == server,
-            None => it.leaves_at.is_none_or(|known| leaves_at < known),
+            None => player.leaves_at.is_none_or(|known| leaves_at < known),
         };
         let Some(known) = known.filter(is_current) else {
             return false;

@@ -95,7 +95,10 @@ impl RecentTouches {
                 index: context.log.next_index(),
                 appended_at: now,
             };
-            for &node in nodes.iter().filter(|it| world.may_simulate(player, **it)) {
+            for &node in nodes
+                .iter()
+                .filter(|node| world.may_simulate(player, **node))
+            {
                 let touches = self.bodies.entry(node).or_default();
                 let count = touches.len();
                 // The touches that have lost against this one must not decide further conflicts.
@@ -103,7 +106,9 @@ impl RecentTouches {
                 // A claim by the simulator may change nothing, and then no rival would ever see it.
                 let simulator = world.node(node).map(Node::simulator);
                 if touches.len() == count
-                    && simulator.is_some_and(|it| it.player == player && it.since == *since)
+                    && simulator.is_some_and(|simulator| {
+                        simulator.player == player && simulator.since == *since
+                    })
                 {
                     continue;
                 }

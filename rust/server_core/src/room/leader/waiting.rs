@@ -61,7 +61,11 @@ impl Request {
             | Self::Server(transaction)
             | Self::Reaction(_, transaction, _) => transaction.memory_bytes(),
             Self::Vote(VoteRequest { part, .. }) => {
-                let values = part.sections.iter().flat_map(|it| &it.values).flatten();
+                let values = part
+                    .sections
+                    .iter()
+                    .flat_map(|section| &section.values)
+                    .flatten();
                 let nodes = part.scenes.iter().flat_map(|scene| &scene.nodes);
                 nodes
                     .map(|node| node.spawn.memory_bytes())

@@ -79,7 +79,7 @@ impl SamplePoint {
             position: frame.position,
             slack_m: MOVE_SLACK_M,
             jumped_at: jumped_at
-                .or(before.map(|it| it.jumped_at))
+                .or(before.map(|before| before.jumped_at))
                 .unwrap_or_default(),
         }
     }
@@ -178,9 +178,11 @@ fn check_frames(
     if first.sampled_at < oldest {
         return Err(InputViolation::Age);
     }
-    let is_old = |frame: &InputFrame| previous.is_some_and(|it| frame.sampled_at <= it.at);
+    let is_old =
+        |frame: &InputFrame| previous.is_some_and(|previous| frame.sampled_at <= previous.at);
     let (old, new) = frames.split_at(frames.partition_point(is_old));
-    if previous.is_some_and(|it| !old.iter().all(|frame| it.can_follow(frame, limits))) {
+    if previous.is_some_and(|previous| !old.iter().all(|frame| previous.can_follow(frame, limits)))
+    {
         return Err(InputViolation::Speed);
     }
     let step = |before, frame| SamplePoint::checked(before, frame, limits).map(Some);

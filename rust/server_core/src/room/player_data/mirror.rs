@@ -51,7 +51,7 @@ impl<'a> Mirror<'a> {
     pub(super) fn keys(self) -> impl Iterator<Item = String> {
         self.properties
             .iter()
-            .map(move |it| record_key(self.node.name(), it.path()))
+            .map(move |property| record_key(self.node.name(), property.path()))
     }
 
     pub(super) fn values(self) -> impl Iterator<Item = &'a Value> {
@@ -64,7 +64,7 @@ impl<'a> Mirror<'a> {
         let is_written = self
             .properties
             .iter()
-            .any(|it| it.version() > self.loaded.version());
+            .any(|property| property.version() > self.loaded.version());
         let known = match self.loaded.value() {
             _ if is_written => Some(digest_of(self.values().map(Some))),
             Value::PackedByteArray(bytes) => bytes[..].try_into().ok().map(SectionDigest),
@@ -133,7 +133,7 @@ pub(in crate::room) fn open(
     let listed = asked
         .properties
         .iter()
-        .map(|it| (it.path.clone(), it.value.clone()));
+        .map(|property| (property.path.clone(), property.value.clone()));
     let mut spawn = Spawn::mirror(player, &asked.name, asked.policy.write, listed);
     if let Some(scenes) = context.rules.scene_rules() {
         scenes.correct_mirror(&mut spawn, is_on_devices(context.io))?;
@@ -151,7 +151,10 @@ pub(in crate::room) fn open(
         if let Some(room) = data_room::find(identity, context.io) {
             data_room::admit_load(room, known.network(), context.io)?;
         }
-        let defaults = spawn.properties.iter().map(|it| it.value.clone());
+        let defaults = spawn
+            .properties
+            .iter()
+            .map(|property| property.value.clone());
         (Value::Array(defaults.collect()), Value::Nil)
     };
     // The node must have space for the defaults twice, beside the largest record.
@@ -181,14 +184,14 @@ fn check_shape(
     let is_repeated = |index: usize| {
         properties[..index]
             .iter()
-            .any(|it| it.path == properties[index].path)
+            .any(|property| property.path == properties[index].path)
     };
     let is_valid = (1..=MAX_SECTION_PROPERTIES).contains(&properties.len())
         && !(0..properties.len()).any(is_repeated)
         && fits_record(
             properties
                 .iter()
-                .map(|it| (record_key(name, &it.path), &it.value)),
+                .map(|property| (record_key(name, &property.path), &property.value)),
         );
     is_valid.then_some(()).ok_or(TOO_LARGE)
 }

@@ -32,8 +32,11 @@ fn entries(world: &World, identity: PlayerIdentity) -> &[(Value, Value)] {
     // Two identities can share an id, though hardly ever. The second then cannot store anything.
     let record = world
         .node(id_of(identity))
-        .filter(|it| it.name() == identity.to_string());
-    match record.and_then(|it| it.property(DATA)).map(|it| it.value()) {
+        .filter(|node| node.name() == identity.to_string());
+    match record
+        .and_then(|node| node.property(DATA))
+        .map(|property| property.value())
+    {
         Some(Value::Dictionary(entries)) => entries,
         _ => &[],
     }
@@ -105,8 +108,8 @@ pub(in crate::room) fn add_writes(
 fn takes_reserve(world: &World, identity: PlayerIdentity, record: &Value) -> bool {
     let before = world
         .node(id_of(identity))
-        .and_then(|it| it.property(DATA))
-        .map_or(&Value::Nil, |it| it.value());
+        .and_then(|node| node.property(DATA))
+        .map_or(&Value::Nil, |property| property.value());
     record.encoded_len() > before.encoded_len().max(MAX_VALUE_BYTES / 4 * 3)
         || record.memory_bytes() > before.memory_bytes().max(MAX_VALUE_MEMORY_BYTES / 4 * 3)
 }

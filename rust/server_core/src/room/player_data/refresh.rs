@@ -78,7 +78,9 @@ impl MirrorRefresh {
             wake(identity, context.io);
         }
         while let Some(id) = self.timers.pop_due(now) {
-            if let Some(Schedule { since, .. }) = self.watches.get(&id).filter(|it| it.due <= now) {
+            if let Some(Schedule { since, .. }) =
+                self.watches.get(&id).filter(|watch| watch.due <= now)
+            {
                 self.send(id, *since, context);
             }
         }

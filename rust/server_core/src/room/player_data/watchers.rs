@@ -83,7 +83,7 @@ impl Watch {
         // The home runs its part first, so a mirror can be ahead of a locked record.
         if [context.world, context.latest()]
             .iter()
-            .any(|it| it.intents().locks_properties(record))
+            .any(|world| world.intents().locks_properties(record))
         {
             return false;
         }

@@ -52,10 +52,12 @@ pub(in crate::room) fn check_request(
             hash,
         } = *guard
         {
-            let present = mirrors.get(&node).and_then(|it| it.property(property));
+            let present = mirrors
+                .get(&node)
+                .and_then(|mirror| mirror.property(property));
             // Repeated guards would make a small proposal hash a large value many times.
             if !checked.insert((node, property))
-                || present.is_none_or(|it| value_hash(it.value()) != hash)
+                || present.is_none_or(|property| value_hash(property.value()) != hash)
             {
                 return Err(Rejection::Room(RoomFault::Conflict));
             }
@@ -87,7 +89,7 @@ pub(in crate::room) fn parts_for(
             values_after(id, mirror, transaction)?,
             mirror.player().network(),
         );
-        let bytes: usize = values.iter().map(|it| it.memory_bytes()).sum();
+        let bytes: usize = values.iter().map(|value| value.memory_bytes()).sum();
         io.gateway
             .ledger()
             .charge(io.now, network, price::copy(bytes as u64));
@@ -99,7 +101,7 @@ pub(in crate::room) fn parts_for(
         }
         let section = mirror
             .section()
-            .filter(|it| it.known.is_some())
+            .filter(|section| section.known.is_some())
             .ok_or(UNAVAILABLE)?;
         let room = data_room::find(section.identity, io)
             .filter(|room| room.has_quorum(|server| io.cluster.is_up(server)));

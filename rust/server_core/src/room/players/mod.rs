@@ -293,7 +293,7 @@ impl Players {
         };
         let hosts = hello
             .resume
-            .is_some_and(|it| Some(it.token) == io.config.host_token);
+            .is_some_and(|resume| Some(resume.token) == io.config.host_token);
         if known.is_none()
             && !hosts
             && let Some(refusal) = kicks::refusal(&newcomer, world, io)
@@ -306,7 +306,7 @@ impl Players {
                 hello.room.password(),
                 hash_join_key(hello.key),
                 &grant,
-                Requesters::new(grant.admission.map(|it| it.account), network),
+                Requesters::new(grant.admission.map(|admission| admission.account), network),
                 io.settings,
                 io.now,
                 io.gateway.port_mut(),

@@ -97,7 +97,7 @@ impl Sessions {
         departure: Departure,
     ) {
         let request = self.joining.get_mut(&key_hash);
-        if let Some(request) = request.filter(|it| it.connection == Some(connection)) {
+        if let Some(request) = request.filter(|request| request.connection == Some(connection)) {
             request.connection = None;
             request.is_leaving = departure == Departure::Left;
         }
@@ -116,7 +116,7 @@ impl Sessions {
         key_hash: JoinKeyHash,
         token_used: u32,
     ) -> Option<JoinRequest> {
-        let resumes = self.by_player.get(&player).map(|it| it.resumes);
+        let resumes = self.by_player.get(&player).map(|session| session.resumes);
         // A newer token shows that the returning client has already resumed here.
         if self.token_used(player) < token_used {
             self.close(player);
@@ -280,7 +280,7 @@ impl Sessions {
         connection: ConnectionId,
     ) -> bool {
         let session = self.by_player.get_mut(&player);
-        let Some(session) = session.filter(|it| it.connection == Some(connection)) else {
+        let Some(session) = session.filter(|session| session.connection == Some(connection)) else {
             return false;
         };
         session.connection = None;

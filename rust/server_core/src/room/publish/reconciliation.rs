@@ -104,8 +104,8 @@ impl Reconciliations {
         let subjects = self
             .queue
             .iter()
-            .chain(self.exchanges.values().map(|it| &it.subject));
-        subjects.map(|it| (it.connection, view_bytes(&it.view)))
+            .chain(self.exchanges.values().map(|exchange| &exchange.subject));
+        subjects.map(|subject| (subject.connection, view_bytes(&subject.view)))
     }
 
     pub(super) fn add(&mut self, subject: Subject) {
@@ -116,11 +116,15 @@ impl Reconciliations {
         self.exchanges.remove(&id);
         if let Some(shared) = &mut self.sketch {
             shared.users.remove(&id);
-            if self.queue.front().is_some_and(|it| it.connection == id) {
+            if self
+                .queue
+                .front()
+                .is_some_and(|subject| subject.connection == id)
+            {
                 shared.sketch.restart();
             }
         }
-        self.queue.retain(|it| it.connection != id);
+        self.queue.retain(|subject| subject.connection != id);
     }
 
     pub(super) fn release_sketch(&mut self) {
@@ -130,8 +134,11 @@ impl Reconciliations {
     pub(super) fn deadline(&self) -> Option<Micros> {
         earliest([
             (!self.queue.is_empty()).then_some(self.step_at),
-            self.exchanges.values().map(|it| it.deadline).min(),
-            self.sketch.as_ref().map(|it| it.expires_at),
+            self.exchanges
+                .values()
+                .map(|exchange| exchange.deadline)
+                .min(),
+            self.sketch.as_ref().map(|shared| shared.expires_at),
         ])
     }
 
@@ -139,14 +146,14 @@ impl Reconciliations {
     pub(super) fn pop_overdue(&mut self, now: Micros) -> Option<Finished> {
         let (_, exchange) = self
             .exchanges
-            .extract_if(.., |_, it| it.deadline <= now)
+            .extract_if(.., |_, exchange| exchange.deadline <= now)
             .next()?;
         Some(finish(exchange.subject, None))
     }
 
     /// Updates the sketch by one step, and begins the next player's exchange once it is complete.
     pub(super) fn step(&mut self, io: &mut RoomIo<'_>) {
-        self.sketch.take_if(|it| it.expires_at <= io.now);
+        self.sketch.take_if(|shared| shared.expires_at <= io.now);
         let Some(subject) = self.queue.front().filter(|_| self.step_at <= io.now) else {
             return;
         };
@@ -155,7 +162,7 @@ impl Reconciliations {
             cells_max(&subject.view, subject.occasion, io),
         );
         self.sketch
-            .take_if(|it| it.sketch.capacity() < cells_max || it.users.contains(&id));
+            .take_if(|shared| shared.sketch.capacity() < cells_max || shared.users.contains(&id));
         let shared = self.sketch.get_or_insert_with(|| {
             self.keys_made += 1;
             let nonce = [io.cluster.session_time(io.now).0, self.keys_made].map(u64::to_le_bytes);

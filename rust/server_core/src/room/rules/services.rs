@@ -139,7 +139,10 @@ mod tests {
                 Trigger::Tick(Micros(2)),
             ];
             let mut seeds = BTreeSet::new();
-            for (key, trigger) in triggers.into_iter().flat_map(|it| [(1, it), (2, it)]) {
+            for (key, trigger) in triggers
+                .into_iter()
+                .flat_map(|trigger| [(1, trigger), (2, trigger)])
+            {
                 let mut counter = 0;
                 let mut services =
                     LeaderServices::new(Secret::new([key; 32]), trigger, None, &mut counter);

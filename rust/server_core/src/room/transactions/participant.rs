@@ -65,8 +65,12 @@ pub(in crate::room) fn prepare(
     ledger
         .check_work(context.io.now, network)
         .map_err(Rejection::Exhausted)?;
-    let paths = request.part.operations.iter().map(|it| &it.path);
-    let parents = request.part.scenes.iter().map(|it| &it.parent);
+    let paths = request
+        .part
+        .operations
+        .iter()
+        .map(|operation| &operation.path);
+    let parents = request.part.scenes.iter().map(|scene| &scene.parent);
     ledger.charge(
         context.io.now,
         network,

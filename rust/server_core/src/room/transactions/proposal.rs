@@ -60,7 +60,7 @@ pub(in crate::room) fn intent_for(
 
     let (mut addressed, roles) = address(&parts, &known, rights.network, context.io)?;
     let own = addressed
-        .extract_if(.., |it| it.room == context.io.cluster.id())
+        .extract_if(.., |addressed| addressed.room == context.io.cluster.id())
         .next();
     if addressed.len() >= MAX_TRANSACTION_ROOMS {
         return Err(at_home(Rejection::Room(RoomFault::TooManyRooms)).into());
@@ -87,7 +87,9 @@ pub(in crate::room) fn intent_for(
         })
     });
     let steps = transaction.steps.len();
-    let transfers = addressed.iter().flat_map(|it| &it.part.transfers);
+    let transfers = addressed
+        .iter()
+        .flat_map(|addressed| &addressed.part.transfers);
     transaction
         .steps
         .extend(transfers.map(|transfer| Mutation::Despawn {
@@ -163,7 +165,7 @@ fn address<'a>(
         return Ok(Default::default());
     };
     let operations = parts.iter().flat_map(|part| &part.operations);
-    let work = price::room_part(operations.map(|it| &it.path));
+    let work = price::room_part(operations.map(|operation| &operation.path));
     io.gateway.ledger().charge(io.now, network, work);
     let grant =
         access::verify(&first.token, player, io).map_err(|obstacle| in_part(0, obstacle))?;

@@ -326,10 +326,11 @@ impl Views {
         }
         if !stale.is_empty() {
             self.update_exposures(&mut stale, world);
-            if stale
-                .values()
-                .any(|it| it.before.is_some() && it.after.is_some() && it.before != it.after)
-            {
+            if stale.values().any(|subject| {
+                subject.before.is_some()
+                    && subject.after.is_some()
+                    && subject.before != subject.after
+            }) {
                 self.changed_at = world.log_index();
             }
             self.start_units(&stale, update.cause, world, io.gateway);
@@ -351,7 +352,9 @@ impl Views {
                 let current = entry
                     .audience
                     .as_ref()
-                    .map_or(&entry.spawn.policy.visibility, |it| &it.visibility);
+                    .map_or(&entry.spawn.policy.visibility, |audience| {
+                        &audience.visibility
+                    });
                 current.is_open() && is_open(entry.spawn.parent.anchor)
             }
             ViewChange::Reparent { parent, .. } => is_open(parent.anchor),
@@ -378,8 +381,10 @@ impl Views {
             _ => None,
         };
         for (&unit, Transition { before, .. }) in transitions {
-            let is_new =
-                self.units.contains(unit) && before.as_ref().is_none_or(|it| it.unit != Some(unit));
+            let is_new = self.units.contains(unit)
+                && before
+                    .as_ref()
+                    .is_none_or(|exposure| exposure.unit != Some(unit));
             let Some(node) = world.node(unit).filter(|_| is_new) else {
                 continue;
             };

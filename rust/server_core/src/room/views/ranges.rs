@@ -85,7 +85,7 @@ impl Units {
         };
         if let Some(player) = [node.owner(), node.simulator().player]
             .into_iter()
-            .find(|it| *it != PlayerId::SERVER)
+            .find(|player| *player != PlayerId::SERVER)
         {
             self.holders.insert(id, player);
             self.held.insert((player, id));

@@ -144,7 +144,10 @@ impl Selection {
 
     /// Returns the subjects that exist after the commit, parents before children.
     fn top_down(&self, world: &World) -> Vec<NodeId> {
-        let existing = self.subjects.iter().filter(|(_, it)| it.after.is_some());
+        let existing = self
+            .subjects
+            .iter()
+            .filter(|(_, subject)| subject.after.is_some());
         let mut nodes: Vec<_> = existing.map(|(node, _)| *node).collect();
         nodes.sort_by_cached_key(|node| world.lineage(*node).count());
         nodes
@@ -243,8 +246,8 @@ impl Selection {
 
     fn has_changed(&self, node: NodeId) -> bool {
         self.index_of(node).is_some_and(|index| {
-            let (_, it) = &self.subjects[index];
-            it.before != it.after
+            let (_, subject) = &self.subjects[index];
+            subject.before != subject.after
         })
     }
 
@@ -262,10 +265,10 @@ impl Selection {
             .iter()
             .map(move |(node, Transition { before, after })| {
                 let sight = |exposure: &Option<Exposure>| {
-                    exposure.as_ref().map(|it| {
+                    exposure.as_ref().map(|exposure| {
                         range.map_or_else(
-                            || it.sight(player),
-                            |range| it.sight_within(player, range),
+                            || exposure.sight(player),
+                            |range| exposure.sight_within(player, range),
                         )
                     })
                 };
@@ -312,18 +315,22 @@ impl Selection {
     /// Returns the nodes that have ceased to be units.
     pub(super) fn former_units(&self) -> impl Iterator<Item = NodeId> + '_ {
         let is_unit = |node: NodeId, exposure: &Option<Exposure>| {
-            exposure.as_ref().is_some_and(|it| it.unit == Some(node))
+            exposure
+                .as_ref()
+                .is_some_and(|exposure| exposure.unit == Some(node))
         };
         self.subjects
             .iter()
-            .filter(move |(node, it)| is_unit(*node, &it.before) && !is_unit(*node, &it.after))
+            .filter(move |(node, subject)| {
+                is_unit(*node, &subject.before) && !is_unit(*node, &subject.after)
+            })
             .map(|(node, _)| *node)
     }
 
     /// Whether a player with these `sights` gains sight of a node that existed before the commit.
     pub(super) fn reveals(&self, sights: &[(NodeId, SightChange)]) -> bool {
         let mut pairs = self.subjects.iter().zip(sights);
-        pairs.any(|((_, it), (_, (before, after)))| it.before.is_some() && before < after)
+        pairs.any(|((_, subject), (_, (before, after)))| subject.before.is_some() && before < after)
     }
 
     pub(super) fn is_proposal_of(&self, player: PlayerId) -> bool {
@@ -359,7 +366,7 @@ impl Selection {
         let exposures = self
             .subjects
             .iter()
-            .flat_map(|(_, it)| [&it.before, &it.after])
+            .flat_map(|(_, subject)| [&subject.before, &subject.after])
             .flatten();
         size_of::<Self>() + changes.chain(exposures.map(Exposure::bytes)).sum::<usize>()
     }
@@ -388,7 +395,7 @@ impl<'a> Respawned<'a> {
             && self
                 .world
                 .lineage(node)
-                .any(|it| self.roots.contains(&it.id()))
+                .any(|ancestor| self.roots.contains(&ancestor.id()))
     }
 }
 

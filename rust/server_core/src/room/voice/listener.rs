@@ -91,7 +91,7 @@ impl Listener {
             taken_at: now,
             heard_at: now,
         };
-        if let Some(slot) = self.slots.iter_mut().find(|it| it.player == new.player) {
+        if let Some(slot) = self.slots.iter_mut().find(|slot| slot.player == new.player) {
             (slot.level, slot.heard_at) = (new.level, now);
         } else if self.slots.len() < count {
             self.slots.push(new);

@@ -134,7 +134,10 @@ fn a_value_sent_to_a_dead_server_is_resent_after_the_failover() {
     test.elect(server(2));
     test.swing(100);
     let seen = &test.stage.game(BOB).live;
-    assert_eq!(seen.get(&(test.node, LIVE)).map(|it| &it.1), Some(&value));
+    assert_eq!(
+        seen.get(&(test.node, LIVE)).map(|live| &live.1),
+        Some(&value)
+    );
 }
 
 #[test]

@@ -204,7 +204,7 @@ fn play(seed: u64) {
             .received
             .welcomes
             .iter()
-            .map(|it| it.incarnation)
+            .map(|welcome| welcome.incarnation)
             .collect();
         assert_eq!(
             (

@@ -32,7 +32,7 @@ impl Net {
         let alive = self.alive().into_iter();
         let answers = alive.map(|id| self.request(id, r#"{"do":"status"}"#)["ok"].take());
         answers
-            .map(|it| serde_json::from_value(it).unwrap())
+            .map(|answer| serde_json::from_value(answer).unwrap())
             .collect()
     }
 
@@ -46,7 +46,7 @@ impl Net {
             }
             let shown = statuses
                 .iter()
-                .map(|it| (it.server.rooms, &it.server.health, &it.survey));
+                .map(|status| (status.server.rooms, &status.server.health, &status.survey));
             assert!(self.now() < end, "{:?}", Vec::from_iter(shown));
             self.run(POLL_INTERVAL);
         }
@@ -57,7 +57,8 @@ impl Net {
     fn settle_copies(&mut self) {
         self.run(SECOND);
         self.until_statuses(|all| {
-            ClusterHealth::new(all).is_healthy() && all.iter().all(|it| it.server.rooms.loaded == 0)
+            ClusterHealth::new(all).is_healthy()
+                && all.iter().all(|status| status.server.rooms.loaded == 0)
         });
     }
 
@@ -161,7 +162,7 @@ fn a_new_disk_is_noticed_although_the_other_answers_are_older() {
     let mut statuses = net.server_statuses();
     let follower = statuses
         .iter()
-        .position(|it| !it.survey.leads_directory)
+        .position(|status| !status.survey.leads_directory)
         .unwrap();
     let [wiped, next] = [follower, (follower + 1) % 3].map(|index| net.alive()[index]);
     assert_eq!(can_stop(next, &statuses), Ok(()));
@@ -176,7 +177,7 @@ fn a_new_disk_is_noticed_although_the_other_answers_are_older() {
         can_stop(next, &statuses),
         Err(StopRefusal::Unconfirmed(wiped))
     );
-    statuses.retain(|it| !it.survey.leads_directory);
+    statuses.retain(|status| !status.survey.leads_directory);
     assert_eq!(can_stop(next, &statuses), Err(StopRefusal::NoLeader));
 }
 

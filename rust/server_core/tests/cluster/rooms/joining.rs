@@ -28,7 +28,7 @@ fn a_code_leads_to_its_room_from_every_server() {
         assert_eq!(net.color(friend, cup), Value::Int(1));
     }
     net.run(Micros::from_millis(20));
-    let players = [ann, other, default].map(|it| net.client(it).world().players().len());
+    let players = [ann, other, default].map(|player| net.client(player).world().players().len());
     assert_eq!(players, [6, 1, 1]);
     assert!(net.has_copies(ann, 3));
 }
@@ -56,7 +56,9 @@ fn race(net: &mut Net, count: u16, request: &RoomRequest) -> BTreeSet<RoomCode> 
     };
     let players: Vec<_> = (0..count).map(begin).collect();
     net.run_until(SECOND, |net| {
-        players.iter().all(|it| net.client(*it).home().is_some())
+        players
+            .iter()
+            .all(|player| net.client(*player).home().is_some())
     });
     players.iter().map(|player| net.code(*player)).collect()
 }

@@ -38,7 +38,11 @@ fn partners(net: &Net, rooms: &[(usize, NodeId)]) -> BTreeMap<ServerId, BTreeSet
     for (player, _) in rooms {
         let code = net.code(*player);
         let leader = net.room_leader(code).unwrap();
-        for follower in net.holders(code).into_iter().filter(|it| *it != leader) {
+        for follower in net
+            .holders(code)
+            .into_iter()
+            .filter(|holder| *holder != leader)
+        {
             partners.entry(leader).or_default().insert(follower);
             partners.entry(follower).or_default().insert(leader);
         }
@@ -65,7 +69,10 @@ fn a_server_of_a_large_cluster_follows_and_leads_only_its_neighbors() {
     let rooms = open_rooms(&mut net, 27);
     let partners = partners(&net, &rooms);
     assert_eq!(partners.len(), 9);
-    assert!(partners.values().all(|it| it.len() == 2), "{partners:?}");
+    assert!(
+        partners.values().all(|others| others.len() == 2),
+        "{partners:?}"
+    );
 }
 
 #[test]
@@ -76,7 +83,10 @@ fn the_rooms_of_a_dead_server_stay_among_neighbors() {
     assert_healthy(&mut net, &rooms);
     net.run(SETTLED);
     let partners = partners(&net, &rooms);
-    assert!(partners.values().all(|it| it.len() <= 4), "{partners:?}");
+    assert!(
+        partners.values().all(|others| others.len() <= 4),
+        "{partners:?}"
+    );
 }
 
 #[test]

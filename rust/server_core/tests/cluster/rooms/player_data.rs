@@ -117,7 +117,7 @@ impl Net {
             .as_array()
             .unwrap()
             .iter()
-            .find(|it| it.get("data_room").is_some());
+            .find(|room| room.get("data_room").is_some());
         room.unwrap()["code"].as_str().unwrap().parse().unwrap()
     }
 }
@@ -135,12 +135,12 @@ fn two_devices_cannot_spend_the_same_coins_and_see_each_others_changes() {
         )
     });
     assert_ne!(is_committed[0], is_committed[1]);
-    assert_eq!(devices.map(|it| net.wallet(it)), [&Int(3); 2]);
+    assert_eq!(devices.map(|device| net.wallet(device)), [&Int(3); 2]);
     for (player, node) in devices {
         assert_eq!(net.decide(player, add(node, 1)), Ok(()));
         net.run(Micros::from_millis(10));
     }
-    assert_eq!(devices.map(|it| net.wallet(it)), [&Int(5); 2]);
+    assert_eq!(devices.map(|device| net.wallet(device)), [&Int(5); 2]);
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn no_player_reaches_anothers_data_or_moves_its_own() {
         },
     ] {
         assert_eq!(
-            [host, ann].map(|it| net.decide(it, step.clone())),
+            [host, ann].map(|player| net.decide(player, step.clone())),
             [missing; 2]
         );
     }
@@ -232,7 +232,7 @@ fn all_sections_share_one_size_limit() {
     let mut net = cluster(1, |_| ());
     let ann = net.enter_on(1, new_room());
     let sections: Vec<_> = (0..=MAX_SECTIONS)
-        .map(|it| net.open_section(ann, &it.to_string(), Access::Owner))
+        .map(|number| net.open_section(ann, &number.to_string(), Access::Owner))
         .collect();
     assert_eq!(sections[MAX_SECTIONS], Err(TOO_LARGE));
     let fill = |index: usize| {
@@ -243,7 +243,7 @@ fn all_sections_share_one_size_limit() {
         )
     };
     assert_eq!(
-        [0, 1].map(|it| net.decide(ann, fill(it))),
+        [0, 1].map(|index| net.decide(ann, fill(index))),
         [Ok(()), Err(TOO_LARGE)]
     );
     assert_eq!(net.wallet((ann, sections[1].unwrap())), &Int(10));
@@ -380,5 +380,5 @@ fn the_rules_of_three_rooms_sell_one_account_as_much_as_it_can_pay() {
     net.run(SECOND);
     let sold = devices.map(|(player, _)| net.client(player).world().count_spawned_by_server());
     assert_eq!(sold.iter().sum::<usize>(), 2);
-    assert_eq!(devices.map(|it| net.wallet(it)), [&Int(2); 3]);
+    assert_eq!(devices.map(|device| net.wallet(device)), [&Int(2); 3]);
 }

@@ -74,7 +74,7 @@ fn coins<const N: usize>(recovery: &Recovery, banks: [Bank; N]) -> [Value; N] {
         let room = recovery
             .rooms()
             .iter()
-            .find(|it| it.name.0 == Some(bank.code))
+            .find(|room| room.name.0 == Some(bank.code))
             .unwrap();
         let world = read_snapshot(&recovery.snapshot(room.group).unwrap().parts).unwrap();
         world
@@ -201,11 +201,15 @@ fn a_dead_room_continues_from_its_last_copy_and_each_lost_part_is_reported_once(
     let Collected { backup, dead } = net.collect(Collector::default());
     let room = dead
         .iter()
-        .find(|it| it.name.0 == Some(vault.code))
+        .find(|room| room.name.0 == Some(vault.code))
         .unwrap();
     assert_eq!(room.silent, [server(1), server(2)]);
     let plan = RoomRecovery::plan(&backup, &dead).unwrap();
-    let losers: Vec<_> = plan.partial.iter().flat_map(|it| &it.lost_in).collect();
+    let losers: Vec<_> = plan
+        .partial
+        .iter()
+        .flat_map(|partial| &partial.lost_in)
+        .collect();
     assert_eq!(losers, [&room.name; 2]);
 
     net.paint(shop.player, shop.purse, 50);

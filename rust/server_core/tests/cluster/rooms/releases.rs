@@ -168,7 +168,12 @@ fn a_name_leads_to_one_room_through_a_release_and_a_rollback() {
 fn a_leader_without_the_rules_hands_over_instead_of_deciding() {
     for room in [home(), RoomRequest::Default] {
         let (mut net, ann, _) = playing_in(room);
-        let code = net.client(ann).welcome().room.as_ref().map(|it| it.code);
+        let code = net
+            .client(ann)
+            .welcome()
+            .room
+            .as_ref()
+            .map(|room| room.code);
         let leader = |net: &Net| code.map_or(net.leader(), |code| net.room_leader(code));
         let updated = server(net.client(ann).home().unwrap().0 % 3 + 1);
         net.forbid_changes("1.0");

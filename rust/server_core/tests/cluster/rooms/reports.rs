@@ -168,13 +168,16 @@ fn the_evidence_of_a_blocked_player_who_has_left_another_server_outlasts_every_d
     assert_eq!(details["report"]["reported"]["name"], "Mallory");
     let tracks = details["movement"].as_array().unwrap();
     assert_eq!(tracks.len(), 8 + 1);
-    for samples in tracks.iter().map(|it| it["samples"].as_array().unwrap()) {
+    for samples in tracks
+        .iter()
+        .map(|track| track["samples"].as_array().unwrap())
+    {
         assert!(samples.len() >= 250, "{}", samples.len());
-        for it in samples {
-            let expected = 6.0 + it["time_ms"].as_f64().unwrap() / 1e3;
+        for sample in samples {
+            let expected = 6.0 + sample["time_ms"].as_f64().unwrap() / 1e3;
             assert!(
-                (it["position"][0].as_f64().unwrap() - expected).abs() < 0.1,
-                "{it}"
+                (sample["position"][0].as_f64().unwrap() - expected).abs() < 0.1,
+                "{sample}"
             );
         }
     }
@@ -182,7 +185,7 @@ fn the_evidence_of_a_blocked_player_who_has_left_another_server_outlasts_every_d
     let packets = voice.as_array().unwrap().iter().rev().take(1_495);
     let spoken =
         (0..1_495).map(|age| format!("{:02x}", (1_800 - age) as u8).repeat(MAX_FRAME_BYTES));
-    assert!(packets.map(|it| it.as_str().unwrap()).eq(spoken));
+    assert!(packets.map(|packet| packet.as_str().unwrap()).eq(spoken));
 }
 
 #[test]
@@ -220,10 +223,14 @@ fn decoys_keep_no_visible_tracker_out_of_the_evidence_and_do_not_enlarge_it() {
         assert!((17..=19).contains(&count), "{count}");
         track["name"].as_str().unwrap().parse().unwrap()
     });
-    let seen = net.received(ann).streams.iter().filter_map(|it| match it {
-        SessionEvent::Input { node, .. } => Some(node.0),
-        _ => None,
-    });
+    let seen = net
+        .received(ann)
+        .streams
+        .iter()
+        .filter_map(|event| match event {
+            SessionEvent::Input { node, .. } => Some(node.0),
+            _ => None,
+        });
     let seen = BTreeSet::from_iter(seen);
     assert_eq!((seen.len(), seen), (128, recorded.collect()));
 }

@@ -87,7 +87,7 @@ fn a_ban_keeps_a_device_and_its_address_out_of_one_room_even_on_new_disks() {
     net.run(SECOND);
     let (_, outcome) = &net.received(player).outcomes[&seq];
     assert!(
-        matches!(outcome, Outcome::Aborted(it) if it.reason == Rejection::Room(RoomFault::Banned))
+        matches!(outcome, Outcome::Aborted(abort) if abort.reason == Rejection::Room(RoomFault::Banned))
     );
 
     let (room, who) = (bank.code.to_string(), format!("Guest {mallory}"));
@@ -126,7 +126,7 @@ fn a_quick_match_passes_over_a_room_until_its_ban_has_ended() {
         filter: Box::default(),
         options: Box::default(),
     };
-    let [host, mallory] = [1, 2].map(|it| net.knock(it, it, any()));
+    let [host, mallory] = [1, 2].map(|number| net.knock(number, number, any()));
     let code = net.code(host);
     net.kick(host, mallory, 3);
     net.run(SECOND);

@@ -132,7 +132,7 @@ fn the_entries_of_an_identity_are_found_and_erased_in_an_unloaded_room() {
             list.as_array()
                 .unwrap()
                 .iter()
-                .map(|it| json!([it["keys"], it["value"]])),
+                .map(|place| json!([place["keys"], place["value"]])),
         )
     };
     assert_eq!(

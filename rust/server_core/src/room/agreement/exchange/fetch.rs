@@ -110,7 +110,7 @@ impl Fetch {
             (State::Patching(mut patch), ExchangeStep::Corrections(corrections)) => {
                 corrections
                     .into_iter()
-                    .try_for_each(|it| patch.add(it))
+                    .try_for_each(|correction| patch.add(correction))
                     .map_err(RestoreError::from)?;
                 State::Patching(patch)
             }

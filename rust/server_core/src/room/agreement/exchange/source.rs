@@ -62,8 +62,10 @@ impl Source {
                     .cluster
                     .consensus()
                     .offered_snapshot(io.cluster.id(), channel.peer());
-                match offered.filter(|it| it.index == index) {
-                    Some(it) => State::Reading(Arc::clone(it), 0, SnapshotContent::default()),
+                match offered.filter(|snapshot| snapshot.index == index) {
+                    Some(snapshot) => {
+                        State::Reading(Arc::clone(snapshot), 0, SnapshotContent::default())
+                    }
                     None => refuse(channel, io)?,
                 }
             }
@@ -186,8 +188,8 @@ fn patching(world: &World, hlc: HlcTimestamp, items: &[Item]) -> State {
     });
     let creators = creators
         .chunks(CREATORS_PART_NODES)
-        .map(|it| ReplicaPart::Creators {
-            creators: it.to_vec(),
+        .map(|chunk| ReplicaPart::Creators {
+            creators: chunk.to_vec(),
         });
     steps.extend(
         creators

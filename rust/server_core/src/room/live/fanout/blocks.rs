@@ -9,7 +9,9 @@ pub(super) struct Blocks(BTreeMap<ConnectionId, BTreeSet<PlayerId>>);
 
 impl Blocks {
     pub(super) fn contains(&self, receiver: ConnectionId, sender: PlayerId) -> bool {
-        self.0.get(&receiver).is_some_and(|it| it.contains(&sender))
+        self.0
+            .get(&receiver)
+            .is_some_and(|blocked| blocked.contains(&sender))
     }
 
     /// Returns the senders whose block has begun or ended.

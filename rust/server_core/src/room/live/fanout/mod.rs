@@ -240,7 +240,7 @@ impl Fanout {
             && let Some(receiver) = self
                 .receivers
                 .iter_mut()
-                .find(|it| it.connection == connection)
+                .find(|receiver| receiver.connection == connection)
         {
             receiver.entered.insert(node, ENTRY_REPEATS);
             receiver.plan_at = Micros::ZERO;
@@ -261,7 +261,10 @@ impl Fanout {
             if self.blocks.contains(id, player) {
                 sender.links_mut()[index].close();
             } else {
-                let entered = sender.tracks().iter().map(|it| (it.node(), ENTRY_REPEATS));
+                let entered = sender
+                    .tracks()
+                    .iter()
+                    .map(|track| (track.node(), ENTRY_REPEATS));
                 self.receivers[index].entered.extend(entered);
                 self.tick_at.get_or_insert(Micros::ZERO);
             }
@@ -379,7 +382,11 @@ impl Fanout {
             return;
         }
         self.update_receivers(now, surroundings, io.gateway);
-        if self.receivers.iter().any(|it| it.plan_at <= now) {
+        if self
+            .receivers
+            .iter()
+            .any(|receiver| receiver.plan_at <= now)
+        {
             self.survey
                 .renew(self.senders.values(), surroundings.positions);
         }
@@ -404,11 +411,11 @@ impl Fanout {
         let mut is_active = self
             .receivers
             .iter()
-            .any(|it| !it.queue.is_empty() || !it.entered.is_empty());
+            .any(|receiver| !receiver.queue.is_empty() || !receiver.entered.is_empty());
         for sender in self
             .senders
             .values_mut()
-            .filter(|it| now.since(it.heard_at()) < IDLE)
+            .filter(|sender| now.since(sender.heard_at()) < IDLE)
         {
             is_active = true;
             if now.since(sender.heard_at()) >= PAUSE {
@@ -465,7 +472,7 @@ impl Fanout {
                 .filter(|(node, _)| player != receiver.player && view.shows(*node))
             {
                 is_shown = true;
-                if unsubscribed.is_none_or(|it| !it.contains(node)) {
+                if unsubscribed.is_none_or(|nodes| !nodes.contains(node)) {
                     wanted += 1;
                     let distance = position.and_then(|position| observers.distance_to(position));
                     distance_m = distance_m.into_iter().chain(distance).reduce(f32::min);
@@ -480,8 +487,9 @@ impl Fanout {
                 self.candidates.push(Candidate {
                     player,
                     distance_m,
-                    approach_m: distance_m
-                        .map_or(0.0, |it| sender.links_mut()[index].approach_m(it, elapsed)),
+                    approach_m: distance_m.map_or(0.0, |distance| {
+                        sender.links_mut()[index].approach_m(distance, elapsed)
+                    }),
                     is_partner: partners.contains(&Some(player)),
                     is_active,
                     sees_receiver,
@@ -515,7 +523,14 @@ impl Fanout {
         let pending: f32 = self
             .candidates
             .iter()
-            .map(|it| it.rate(it.current.unwrap_or(it.lod).min(it.lod)))
+            .map(|candidate| {
+                candidate.rate(
+                    candidate
+                        .current
+                        .unwrap_or(candidate.lod)
+                        .min(candidate.lod),
+                )
+            })
             .sum();
         let is_urgent = pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE);
         for candidate in &mut self.candidates {
@@ -545,17 +560,21 @@ impl Fanout {
                 .filter(|player| !self.blocks.contains(id, **player))
                 .and_then(|player| self.senders.get(player));
             if let Some(update) =
-                sender.and_then(|it| it.encode_paused(now, *node, &mut self.encoder))
+                sender.and_then(|sender| sender.encode_paused(now, *node, &mut self.encoder))
             {
                 receiver.queue.push(&update, 1.0);
             }
             *repeats -= 1;
             *repeats > 0
         });
-        let active = self.candidates.iter().filter(|it| it.is_active);
-        receiver
-            .schedule
-            .plan(active.filter_map(|it| Some(it.current?.min(it.lod))), gap);
+        let active = self
+            .candidates
+            .iter()
+            .filter(|candidate| candidate.is_active);
+        receiver.schedule.plan(
+            active.filter_map(|candidate| Some(candidate.current?.min(candidate.lod))),
+            gap,
+        );
         if !receiver.queue.is_empty() {
             receiver.schedule.defer(now);
         }
@@ -608,7 +627,7 @@ impl Fanout {
         if allowance >= BUNDLE_BYTES_MIN {
             let (view, unsubscribed) = (views.of(id), gateway.unsubscribed(id));
             let is_shown =
-                |node| view.shows(node) && unsubscribed.is_none_or(|it| !it.contains(node));
+                |node| view.shows(node) && unsubscribed.is_none_or(|nodes| !nodes.contains(node));
             let times = Now {
                 local: now,
                 session: io.cluster.session_time(now),

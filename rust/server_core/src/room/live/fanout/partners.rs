@@ -30,7 +30,7 @@ impl Partners {
         let Some(former) = self
             .handlers
             .insert(node, player)
-            .filter(|it| *it != player)
+            .filter(|former| *former != player)
         else {
             return;
         };

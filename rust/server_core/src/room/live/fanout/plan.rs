@@ -130,14 +130,17 @@ impl Candidate {
 /// Returns the bytes per second to plan with. In a large crowd, the coarsest LOD alone would use
 /// the whole budget. The plan then exceeds it, and the records of distant senders wait instead.
 pub(super) fn with_reserve(candidates: &[Candidate], budget: f32) -> f32 {
-    let least: f32 = candidates.iter().map(|it| it.rate(Lod::COARSEST)).sum();
+    let least: f32 = candidates
+        .iter()
+        .map(|candidate| candidate.rate(Lod::COARSEST))
+        .sum();
     budget.max(least + NEAR_SHARE * budget)
 }
 
 /// Sorts the candidates, and sets their LODs for a budget in bytes per second. No reduced LOD
 /// is finer than `finest`. Returns whether the budget has lowered any LOD.
 pub(super) fn choose(candidates: &mut [Candidate], budget: f32, finest: Lod) -> bool {
-    candidates.sort_unstable_by_key(|it| (it.rank_m().to_bits(), it.player));
+    candidates.sort_unstable_by_key(|candidate| (candidate.rank_m().to_bits(), candidate.player));
     let (mut spare, mut wanted) = (budget, 0.0);
     for candidate in &mut *candidates {
         candidate.lod = Lod::COARSEST;
@@ -185,11 +188,17 @@ fn spend(candidates: &mut [Candidate], funds: &mut Funds) -> ControlFlow<()> {
                 .sqrt();
         candidate.rises_at = candidate.next_scale();
     }
-    let least = candidates.iter().map(|it| it.weight).fold(1.0, f32::min);
+    let least = candidates
+        .iter()
+        .map(|candidate| candidate.weight)
+        .fold(1.0, f32::min);
     let mut scale = Lod::COARSEST.interval().0 as f32 / least;
-    while candidates.iter().any(|it| it.rises_at > 0.0) {
+    while candidates.iter().any(|candidate| candidate.rises_at > 0.0) {
         scale *= STAGE_FACTOR;
-        for candidate in candidates.iter_mut().filter(|it| scale <= it.rises_at) {
+        for candidate in candidates
+            .iter_mut()
+            .filter(|candidate| scale <= candidate.rises_at)
+        {
             let before = candidate.lod;
             funds.raise(candidate, finest_lod(candidate.next_interval()))?;
             // A sender that is denied one LOD would be denied all finer ones too.
@@ -248,24 +257,32 @@ impl Funds {
 /// Spends the spare bytes on the nearest sender, and then on those whose distance is unknown.
 /// Returns whether they sufficed.
 fn make_exact(candidates: &mut [Candidate], mut spare: f32) -> bool {
-    let near = candidates.iter().filter_map(|it| {
-        let distance = it.distance_m? * if it.is_exact() { EXACT_HYSTERESIS } else { 1.0 };
-        (distance <= EXACT_DISTANCE_M).then_some((distance, it))
+    let near = candidates.iter().filter_map(|candidate| {
+        let distance = candidate.distance_m?
+            * if candidate.is_exact() {
+                EXACT_HYSTERESIS
+            } else {
+                1.0
+            };
+        (distance <= EXACT_DISTANCE_M).then_some((distance, candidate))
     });
     let is_taken = candidates
         .iter()
-        .any(|it| it.distance_m.is_some() && it.is_exact());
+        .any(|candidate| candidate.distance_m.is_some() && candidate.is_exact());
     let nearest = near
         .min_by(|a, b| a.0.total_cmp(&b.0))
-        .filter(|(_, it)| it.is_exact() || !is_taken)
-        .map(|(_, it)| it.player);
-    let rank = |it: &Candidate| match it.distance_m {
-        Some(_) => (Some(it.player) == nearest).then_some(0),
-        None => Some(if it.is_exact() { 1 } else { 2 }),
+        .filter(|(_, candidate)| candidate.is_exact() || !is_taken)
+        .map(|(_, candidate)| candidate.player);
+    let rank = |candidate: &Candidate| match candidate.distance_m {
+        Some(_) => (Some(candidate.player) == nearest).then_some(0),
+        None => Some(if candidate.is_exact() { 1 } else { 2 }),
     };
     let mut suffices = true;
     for turn in 0..3 {
-        for candidate in candidates.iter_mut().filter(|it| rank(it) == Some(turn)) {
+        for candidate in candidates
+            .iter_mut()
+            .filter(|candidate| rank(candidate) == Some(turn))
+        {
             let more = candidate.rate(Lod::EXACT) - candidate.rate(candidate.lod);
             suffices &= more <= spare;
             if more <= spare {
@@ -303,18 +320,24 @@ mod tests {
 
     fn row() -> Vec<Candidate> {
         (1..=40)
-            .map(|it| sender(it, 1.0 + it as f32, 50.0))
+            .map(|number| sender(number, 1.0 + number as f32, 50.0))
             .collect()
     }
 
     /// Returns the intervals in milliseconds, in the order of the players.
     fn intervals(mut candidates: Vec<Candidate>, budget: f32) -> Vec<u64> {
         choose(&mut candidates, budget, Lod::FINEST_REDUCED);
-        assert!(candidates.iter().map(|it| it.rate(it.lod)).sum::<f32>() <= budget + 1.0);
-        candidates.sort_by_key(|it| it.player);
+        assert!(
+            candidates
+                .iter()
+                .map(|candidate| candidate.rate(candidate.lod))
+                .sum::<f32>()
+                <= budget + 1.0
+        );
+        candidates.sort_by_key(|candidate| candidate.player);
         candidates
             .iter()
-            .map(|it| it.lod.interval().0 / 1_000)
+            .map(|candidate| candidate.lod.interval().0 / 1_000)
             .collect()
     }
 

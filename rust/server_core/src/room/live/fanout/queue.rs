@@ -104,7 +104,11 @@ impl Queue {
         writer: &mut BundleWriter,
         mut send: impl FnMut(&[u8]),
     ) {
-        let size: usize = self.updates.iter().map(|it| it.size as usize).sum();
+        let size: usize = self
+            .updates
+            .iter()
+            .map(|waiting| waiting.size as usize)
+            .sum();
         if BundleWriter::HEADER_BYTES + size > allowance {
             self.take_urgent(now.local, allowance / UPDATE_BYTES_MIN);
         } else {
@@ -121,7 +125,7 @@ impl Queue {
             while self
                 .urgent
                 .get_mut(sent)
-                .is_some_and(|it| it.write(&mut write))
+                .is_some_and(|waiting| waiting.write(&mut write))
             {
                 sent += 1;
             }
@@ -131,7 +135,7 @@ impl Queue {
                 time: now.session,
             };
             while notices
-                .next_if(|it| writer.add(notice(*it), &[], Micros::ZERO, bytes_max))
+                .next_if(|next| writer.add(notice(*next), &[], Micros::ZERO, bytes_max))
                 .is_some()
             {}
             let Some(bundle) = writer.bytes() else { break };
@@ -146,7 +150,8 @@ impl Queue {
     /// The others stay sorted by sender, so that the next call only merges the new ones. Sorting
     /// them all for each bundle would cost most when the server is overloaded.
     fn take_urgent(&mut self, now: Micros, count: usize) {
-        self.updates.sort_by_key(|it| (it.player, it.since));
+        self.updates
+            .sort_by_key(|waiting| (waiting.player, waiting.since));
         let mut kept = 1;
         self.updates.dedup_by(|newer, older| {
             kept = if newer.player == older.player {
@@ -166,16 +171,26 @@ impl Queue {
             is_replaced
         });
         self.priorities.clear();
-        self.priorities
-            .extend(self.updates.iter().map(|it| Reverse(it.priority(now))));
+        self.priorities.extend(
+            self.updates
+                .iter()
+                .map(|waiting| Reverse(waiting.priority(now))),
+        );
         let Reverse(least) = if count < self.priorities.len() {
             *self.priorities.select_nth_unstable(count).1
         } else {
             Reverse(0)
         };
-        self.urgent
-            .extend(self.updates.extract_if(.., |it| it.priority(now) >= least));
-        self.urgent
-            .sort_unstable_by_key(|it| (Reverse(it.priority(now)), it.player, it.since));
+        self.urgent.extend(
+            self.updates
+                .extract_if(.., |waiting| waiting.priority(now) >= least),
+        );
+        self.urgent.sort_unstable_by_key(|waiting| {
+            (
+                Reverse(waiting.priority(now)),
+                waiting.player,
+                waiting.since,
+            )
+        });
     }
 }

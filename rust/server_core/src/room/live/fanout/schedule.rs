@@ -35,7 +35,7 @@ pub(super) fn header_rate(gap: Micros) -> f32 {
 /// Returns the finest LOD whose updates are at least `interval` apart.
 pub(super) fn finest_lod(interval: Micros) -> Lod {
     Lod::all()
-        .find(|it| it.interval() >= interval)
+        .find(|lod| lod.interval() >= interval)
         .unwrap_or(Lod::COARSEST)
 }
 

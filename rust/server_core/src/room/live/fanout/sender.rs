@@ -207,7 +207,7 @@ impl Sender {
                 }
             });
             let size = GROUP_BYTES + update.size() as f32;
-            updates[lod.index()] = Some(update).filter(|it| it.size() > 0);
+            updates[lod.index()] = Some(update).filter(|update| update.size() > 0);
             // A sender that was asked for a lower rate does not show what this LOD costs.
             let size = size * (interval.0 as f32 / span.0 as f32).max(1.0);
             let average = state.bytes.get_or_insert(size);

@@ -26,7 +26,7 @@ impl Survey {
         for sender in senders {
             let (start, tracks) = (self.trackers.len(), sender.tracks().iter());
             self.trackers
-                .extend(tracks.map(|it| (it.node(), positions.get(it.node()))));
+                .extend(tracks.map(|track| (track.node(), positions.get(track.node()))));
             self.senders
                 .push((sender.rates(), start..self.trackers.len()));
         }

@@ -50,7 +50,7 @@ impl Update {
 
     /// Whether a receiver that is short of bytes needs only the `newer` update.
     pub(super) fn is_replaced_by(&self, newer: &Self, now: Micros) -> bool {
-        let is_covered = |(node, _): &(NodeId, usize)| newer.ends.iter().any(|it| it.0 == *node);
+        let is_covered = |(node, _): &(NodeId, usize)| newer.ends.iter().any(|end| end.0 == *node);
         now.since(self.encoded_at) >= if self.has_event { STALE_EVENT } else { STALE }
             && self.ends.iter().all(is_covered)
     }

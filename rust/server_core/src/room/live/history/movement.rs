@@ -91,7 +91,7 @@ impl Movement {
         poses: Poses<'_>,
     ) -> bool {
         let recorder = &mut self.trackers;
-        let known = recorder.slots.iter().position(|it| it.node == node);
+        let known = recorder.slots.iter().position(|slot| slot.node == node);
         let claim = || recorder.claim(now, node, poses.world.node(node)?.name(), poses);
         let Some(index) = known.or_else(claim) else {
             return false;
@@ -157,7 +157,10 @@ impl Movement {
         let mut pieces = Vec::<Evidence>::new();
         for mut track in self.trackers.tracks(until).chain(self.nodes.tracks(until)) {
             track.samples.shrink_to_fit();
-            match pieces.last_mut().filter(|it| it.bytes() < PIECE_BYTES) {
+            match pieces
+                .last_mut()
+                .filter(|piece| piece.bytes() < PIECE_BYTES)
+            {
                 Some(Evidence::Movement(tracks)) => tracks.push(track),
                 _ => pieces.push(Evidence::Movement(vec![track])),
             }
@@ -222,15 +225,15 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
             active_at: now,
         };
         let (is_full, slots) = (self.slots.len() == MAX, &mut self.slots);
-        let is_predecessor = |it: &Slot<S>| {
-            now.since(it.active_at) > SAMPLE_INTERVAL
-                && it.name == slot.name
-                && poses.world.node(it.node).is_none()
+        let is_predecessor = |other: &Slot<S>| {
+            now.since(other.active_at) > SAMPLE_INTERVAL
+                && other.name == slot.name
+                && poses.world.node(other.node).is_none()
         };
-        let is_idle = |it: &Slot<S>| is_full && now.since(it.active_at) > EVIDENCE_SPAN;
+        let is_idle = |other: &Slot<S>| is_full && now.since(other.active_at) > EVIDENCE_SPAN;
         let predecessor = slots.iter().position(is_predecessor);
         if let Some(index) = predecessor.or_else(|| slots.iter().position(is_idle)) {
-            slot.since = predecessor.map_or(now, |it| slots[it].since);
+            slot.since = predecessor.map_or(now, |index| slots[index].since);
             slots[index] = slot;
             return Some(index);
         }
@@ -270,7 +273,7 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
                 position: position.into(),
                 rotation: rotation
                     .to_array()
-                    .map(|it| (it * f32::from(i8::MAX)).round() as i8),
+                    .map(|part| (part * f32::from(i8::MAX)).round() as i8),
             };
             self.samples.push_back(Sample {
                 at,
@@ -284,8 +287,8 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
     }
 
     fn tracks(&self, until: Micros) -> impl Iterator<Item = Track> {
-        let mut tracks = Vec::from_iter(self.slots.iter().map(|it| Track {
-            name: it.name.to_string(),
+        let mut tracks = Vec::from_iter(self.slots.iter().map(|slot| Track {
+            name: slot.name.to_string(),
             samples: Vec::new(),
         }));
         for &Sample { at, slot, pose } in &self.samples {
@@ -296,7 +299,7 @@ impl<S: Default, const FULL_RATE: usize, const MAX: usize> Recorder<S, FULL_RATE
                 tracks[slot].samples.push(TrackSample { time_ms, pose });
             }
         }
-        tracks.into_iter().filter(|it| !it.samples.is_empty())
+        tracks.into_iter().filter(|track| !track.samples.is_empty())
     }
 
     fn bytes(&self) -> usize {

@@ -31,7 +31,7 @@ impl SpeechHistory {
             || self
                 .0
                 .front()
-                .is_some_and(|it| at.since(it.at) > EVIDENCE_SPAN)
+                .is_some_and(|oldest| at.since(oldest.at) > EVIDENCE_SPAN)
         {
             self.0.pop_front();
         }
@@ -56,7 +56,7 @@ impl SpeechHistory {
             });
             let slot = numbered
                 .filter(|slot| slot.abs_diff(arrived) <= JITTER_FRAMES_MAX)
-                .filter(|slot| slots.get(*slot).is_none_or(|it| it.is_empty()))
+                .filter(|slot| slots.get(*slot).is_none_or(|packet| packet.is_empty()))
                 .unwrap_or(arrived.max(slots.len()));
             slots.resize(slots.len().max(slot + 1), &[]);
             slots[slot] = &frame.payload;

@@ -39,9 +39,9 @@ fn world_with(body: NodeId, trackers: [NodeId; 3]) -> World {
         properties: vec![property("transform", Lane::Live, transform)],
         ..scene_instance(body, PLAYER)
     };
-    let parts = trackers.map(|it| Spawn {
+    let parts = trackers.map(|tracker| Spawn {
         parent: under(body),
-        ..scene_instance(it, PLAYER)
+        ..scene_instance(tracker, PLAYER)
     });
     let spawn = Change::Transaction {
         player: PLAYER,
@@ -67,7 +67,7 @@ fn transform(node: NodeId, pose: Affine3A) -> LiveEntry {
 
 #[test]
 fn recording_does_not_allocate_and_a_collapsed_parent_hides_no_hand() {
-    let [body, trackers @ ..] = [1, 2, 3, 4].map(|it| NodeId::spawned(PLAYER, it));
+    let [body, trackers @ ..] = [1, 2, 3, 4].map(|number| NodeId::spawned(PLAYER, number));
     let (world, values) = (world_with(body, trackers), LiveValues::default());
     let (poses, mut history) = (Poses::new(PLAYER, &world, &values), History::default());
     let input = InputFrame {
@@ -98,7 +98,7 @@ fn recording_does_not_allocate_and_a_collapsed_parent_hides_no_hand() {
     let Evidence::Movement(tracks) = &*evidence[0] else {
         panic!("no movement")
     };
-    let positions = tracks[2].samples.iter().map(|it| it.pose.position);
+    let positions = tracks[2].samples.iter().map(|sample| sample.pose.position);
     assert!(positions.eq([[1.0; 3]; 300]));
 }
 

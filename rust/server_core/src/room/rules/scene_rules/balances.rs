@@ -47,7 +47,8 @@ impl Balances {
     ) -> Result<(), Rejection> {
         for (node, id, _) in writes(request) {
             // An earlier step could reveal a hidden balance, and another answer would betray one.
-            let is_new = |step: &Mutation| matches!(step, Mutation::Spawn(it) if it.node == node);
+            let is_new =
+                |step: &Mutation| matches!(step, Mutation::Spawn(spawn) if spawn.node == node);
             if world.sight(player, node) == Sight::Hidden && !request.steps.iter().any(is_new) {
                 return Err(Rejection::NodeMissing(node));
             }
@@ -108,7 +109,7 @@ impl Balances {
                 Mutation::Spawn(spawn) if spawn.node == node => spawn
                     .properties
                     .get(usize::from(id.0))
-                    .is_some_and(|it| self.contains(&it.path)),
+                    .is_some_and(|property| self.contains(&property.path)),
                 _ => false,
             };
             if part.steps.iter().any(is_new_balance) {

@@ -32,7 +32,11 @@ impl Corrector<'_> {
         rules: &[NodeRules],
     ) -> Result<(), Rejection> {
         let id_of = |rules: &NodeRules| NodeId::derived(root.node, &rules.path);
-        let parts: Vec<_> = rules.iter().skip(1).map(|it| (id_of(it), it)).collect();
+        let parts: Vec<_> = rules
+            .iter()
+            .skip(1)
+            .map(|part| (id_of(part), part))
+            .collect();
         let mut missing = parts.clone();
         for step in steps {
             let Mutation::Spawn(part) = step else {
@@ -70,10 +74,10 @@ impl Corrector<'_> {
         let unsynced = root.properties.split_off(own.properties.len());
         let allowed = unsynced
             .into_iter()
-            .filter(|it| self.may_set_once(&it.path, rules));
-        root.properties.extend(allowed.map(|it| PropertySpec {
+            .filter(|property| self.may_set_once(&property.path, rules));
+        root.properties.extend(allowed.map(|property| PropertySpec {
             lane: Lane::Spawn,
-            ..it
+            ..property
         }));
         Ok(())
     }
@@ -118,7 +122,7 @@ impl Corrector<'_> {
         if spawn
             .properties
             .iter()
-            .any(|it| self.is_fixed_balance(&it.path))
+            .any(|property| self.is_fixed_balance(&property.path))
         {
             return Err(Rejection::against_rules(
                 "only a node of an exported scene can have a balance: export the scene rules again",

@@ -137,7 +137,7 @@ impl SceneRulesFile {
         let file: Self = serde_json::from_str(text).map_err(|error| format!("{error}{advice}"))?;
         file.balances
             .iter()
-            .try_for_each(|it| file.check_balance(it))?;
+            .try_for_each(|balance| file.check_balance(balance))?;
         file.check_sections()?;
         Ok(file)
     }
@@ -164,13 +164,16 @@ impl SceneRulesFile {
     fn check_balance(&self, path: &str) -> Result<(), String> {
         let mut is_used = false;
         for (file, scene) in &self.scenes {
-            let nodes = scene.nodes.iter().map(|it| (&it.path, &it.properties));
+            let nodes = scene
+                .nodes
+                .iter()
+                .map(|node| (&node.path, &node.properties));
             let sections = scene
                 .player_data
                 .iter()
-                .map(|it| (&it.name, &it.properties));
+                .map(|section| (&section.name, &section.properties));
             for (name, properties) in nodes.chain(sections) {
-                for property in properties.iter().filter(|it| it.path == path) {
+                for property in properties.iter().filter(|property| property.path == path) {
                     if property.lane != Lane::Confirmed
                         || !matches!(property.value, Some(Value::Int(0..)))
                     {

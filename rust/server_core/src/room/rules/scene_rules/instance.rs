@@ -97,7 +97,10 @@ pub(super) fn set(
         };
         Some((
             node,
-            rules.properties.iter().position(|it| it.path == path)?,
+            rules
+                .properties
+                .iter()
+                .position(|property| property.path == path)?,
         ))
     });
     let components = pose_components(path);
@@ -118,8 +121,8 @@ pub(super) fn set(
         let listed = spawns[0]
             .properties
             .iter_mut()
-            .filter(|it| it.lane != Lane::Spawn);
-        for pose in listed.filter(|it| pose_components(&it.path) & components != 0) {
+            .filter(|property| property.lane != Lane::Spawn);
+        for pose in listed.filter(|property| pose_components(&property.path) & components != 0) {
             match (path, &mut pose.value, &value) {
                 ("position", Value::Transform3D([.., x, y, z]), Value::Vector3(to)) => {
                     [*x, *y, *z] = *to

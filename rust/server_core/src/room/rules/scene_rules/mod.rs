@@ -116,7 +116,7 @@ impl SceneRules {
             sections: file
                 .scenes
                 .values_mut()
-                .flat_map(|it| mem::take(&mut it.player_data))
+                .flat_map(|scene| mem::take(&mut scene.player_data))
                 .collect(),
             ..Self::default()
         };
@@ -129,7 +129,7 @@ impl SceneRules {
         let opened = file
             .opened
             .iter()
-            .filter_map(|it| Some((&it.path, file.scenes.get(&it.scene)?)));
+            .filter_map(|opened| Some((&opened.path, file.scenes.get(&opened.scene)?)));
         // The first scene at a path comes last, so that it wins.
         let anchors: HashMap<_, _> = opened
             .clone()
@@ -165,7 +165,7 @@ impl SceneRules {
                 let path = join(path, &spawner.path);
                 rules.add_spawner(SpawnerId::opened(&path).spawner, spawner, &spawnable);
                 let named = |scene: &String| {
-                    let name = file.scenes.get(scene).map(|it| it.name.clone());
+                    let name = file.scenes.get(scene).map(|scene| scene.name.clone());
                     (scene.clone(), name.unwrap_or_default())
                 };
                 let opened = OpenedSpawner {
@@ -215,7 +215,7 @@ impl SceneRules {
 
     /// Returns `None` if the game has no balances.
     pub(crate) fn balances(&self) -> Option<&Balances> {
-        Some(&self.balances).filter(|it| !it.is_empty())
+        Some(&self.balances).filter(|balances| !balances.is_empty())
     }
 
     /// Returns the number of synced nodes in opened scenes.
@@ -278,7 +278,10 @@ impl SceneRules {
             if comparisons > COMPARISONS_MAX {
                 return Err(Rejection::TooLarge(Limit::Steps));
             }
-            let length = steps.iter().take_while(|it| it.spawner().is_none()).count();
+            let length = steps
+                .iter()
+                .take_while(|step| step.spawner().is_none())
+                .count();
             corrector.scene(
                 root,
                 steps.split_off_mut(..length).unwrap_or_default(),
@@ -296,8 +299,9 @@ impl SceneRules {
         keeps_values: bool,
     ) -> Result<(), Rejection> {
         let rules = self.sections.iter().find(|rules| {
-            let paths = rules.properties.iter().map(|it| &it.path);
-            rules.name == mirror.name && paths.eq(mirror.properties.iter().map(|it| &it.path))
+            let paths = rules.properties.iter().map(|property| &property.path);
+            rules.name == mirror.name
+                && paths.eq(mirror.properties.iter().map(|property| &property.path))
         });
         let rules = rules.ok_or_else(|| {
             Rejection::against_rules(
@@ -459,7 +463,7 @@ fn resolve(from: &str, path: &str) -> String {
 
 /// Refers to a path from its nearest synced ancestor, which hides and despawns what is below it.
 fn anchored(path: &str, anchor_at: impl Fn(&str) -> Option<NodeId>) -> ParentRef {
-    let mut ancestors = std::iter::successors(Some(path), |it| Some(it.rsplit_once('/')?.0));
+    let mut ancestors = std::iter::successors(Some(path), |path| Some(path.rsplit_once('/')?.0));
     let found = ancestors.find_map(|above| Some((anchor_at(above)?, &path[above.len()..])));
     let (anchor, rest) = found.unwrap_or((NodeId::ROOT, path));
     ParentRef {

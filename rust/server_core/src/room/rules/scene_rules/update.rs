@@ -148,7 +148,7 @@ fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
     let stored = node
         .properties()
         .iter()
-        .map(|it| (it.path(), it.lane(), it.value()));
+        .map(|property| (property.path(), property.lane(), property.value()));
     let scene = rules.properties.iter().map(|property| SceneProperty {
         path: &property.path,
         lane: property.lane,
