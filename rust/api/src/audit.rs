@@ -135,7 +135,9 @@ impl AuditLog {
             (Some(Subject::Server(_)), _) if is_passed_on => return None,
             (Some(Subject::Server(server)), _) => format!("server:{}", server.0),
             (Some(Subject::Operator), _) => {
-                let fingerprint = caller.fingerprint().map(|it| it.to_string());
+                let fingerprint = caller
+                    .fingerprint()
+                    .map(|fingerprint| fingerprint.to_string());
                 format!("certificate:{:.12}", fingerprint.unwrap_or_default())
             }
             (None, Access::Anonymous) => return None,

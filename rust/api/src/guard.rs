@@ -129,7 +129,9 @@ pub(crate) async fn authorize(
 async fn as_json_error(response: Response) -> Response {
     let status = response.status();
     let content_type = response.headers().get(header::CONTENT_TYPE);
-    if !status.is_client_error() || content_type.is_some_and(|it| it == "application/json") {
+    if !status.is_client_error()
+        || content_type.is_some_and(|media_type| media_type == "application/json")
+    {
         return response;
     }
     let text = axum::body::to_bytes(response.into_body(), limits::BODY_BYTES_MAX).await;

@@ -37,7 +37,7 @@ pub(crate) fn file(packets: &[Vec<u8>]) -> io::Result<Vec<u8>> {
 /// Returns the duration of a well-formed packet (RFC 6716, section 3). The packet must be shorter
 /// than 252 bytes, so that every valid length in it is one byte.
 fn samples(mut packet: &[u8]) -> Option<usize> {
-    let next = |packet: &mut &[u8]| packet.split_off_first().map(|it| usize::from(*it));
+    let next = |packet: &mut &[u8]| packet.split_off_first().map(|byte| usize::from(*byte));
     let toc = next(&mut packet)?;
     let (frames, has_lengths, mut claimed) = match toc & 3 {
         0 => (1, false, 0),

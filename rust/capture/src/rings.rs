@@ -109,7 +109,7 @@ impl SampleWriter {
             || last.is_some_and(|last| Curve::between(&last, &frame).is_jump());
         let counters = &*self.counters;
         counters.samples.fetch_add(1, Relaxed);
-        let pose = |it: InputFrame| (it.position, it.orientation);
+        let pose = |frame: InputFrame| (frame.position, frame.orientation);
         if pose(last.unwrap_or_default()) == pose(frame) {
             counters.repeats.fetch_add(1, Relaxed);
         }

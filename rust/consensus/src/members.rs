@@ -25,7 +25,7 @@ impl TargetMembers {
     #[must_use]
     pub fn of_voters(addresses: Vec<MemberAddress>) -> Self {
         Self {
-            voters: addresses.iter().map(|it| it.peer.server).collect(),
+            voters: addresses.iter().map(|member| member.peer.server).collect(),
             learners: Vec::new(),
             addresses,
         }

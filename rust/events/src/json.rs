@@ -46,7 +46,7 @@ pub fn room(world: &World) -> impl Serialize {
         digest: Hex(world.digest()),
         host: world.host().0,
         players: List(move || world.players().map(|(id, known)| player(known.entry(id)))),
-        nodes: List(move || world.nodes().map(move |it| node(world, it))),
+        nodes: List(move || world.nodes().map(move |stored| node(world, stored))),
     }
 }
 
@@ -95,7 +95,7 @@ pub fn node<'a>(world: &World, node: &'a Node) -> impl Serialize + use<'a> {
         properties: Map(move || {
             node.properties()
                 .iter()
-                .map(|it| (property_name(it), value(it.value())))
+                .map(|property| (property_name(property), value(property.value())))
         }),
     }
 }
@@ -169,28 +169,34 @@ impl Serialize for JsonValue<'_> {
     fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
         match self.0 {
             Value::Nil => out.serialize_none(),
-            Value::Bool(it) => it.serialize(out),
-            Value::Int(it) => it.serialize(out),
-            Value::Float(it) => it.serialize(out),
-            Value::String(it) | Value::StringName(it) | Value::NodePath(it) => it.serialize(out),
-            Value::Vector2(it) => it.serialize(out),
-            Value::Vector2i(it) => it.serialize(out),
-            Value::Vector3(it) => it.serialize(out),
-            Value::Vector3i(it) => it.serialize(out),
-            Value::Vector4(it) | Value::Quaternion(it) | Value::Color(it) => it.serialize(out),
-            Value::Basis(it) => it.serialize(out),
-            Value::Transform2D(it) => it.serialize(out),
-            Value::Transform3D(it) => it.serialize(out),
-            Value::Node(it) => Hex(it.0).serialize(out),
-            Value::PackedByteArray(it) => hexadecimal::encode(it).serialize(out),
-            Value::PackedInt32Array(it) => it.serialize(out),
-            Value::PackedInt64Array(it) => it.serialize(out),
-            Value::PackedFloat32Array(it) => it.serialize(out),
-            Value::PackedFloat64Array(it) => it.serialize(out),
-            Value::PackedStringArray(it) => it.serialize(out),
-            Value::PackedVector2Array(it) => it.serialize(out),
-            Value::PackedVector3Array(it) => it.serialize(out),
-            Value::PackedVector4Array(it) | Value::PackedColorArray(it) => it.serialize(out),
+            Value::Bool(content) => content.serialize(out),
+            Value::Int(content) => content.serialize(out),
+            Value::Float(content) => content.serialize(out),
+            Value::String(content) | Value::StringName(content) | Value::NodePath(content) => {
+                content.serialize(out)
+            }
+            Value::Vector2(content) => content.serialize(out),
+            Value::Vector2i(content) => content.serialize(out),
+            Value::Vector3(content) => content.serialize(out),
+            Value::Vector3i(content) => content.serialize(out),
+            Value::Vector4(content) | Value::Quaternion(content) | Value::Color(content) => {
+                content.serialize(out)
+            }
+            Value::Basis(content) => content.serialize(out),
+            Value::Transform2D(content) => content.serialize(out),
+            Value::Transform3D(content) => content.serialize(out),
+            Value::Node(content) => Hex(content.0).serialize(out),
+            Value::PackedByteArray(content) => hexadecimal::encode(content).serialize(out),
+            Value::PackedInt32Array(content) => content.serialize(out),
+            Value::PackedInt64Array(content) => content.serialize(out),
+            Value::PackedFloat32Array(content) => content.serialize(out),
+            Value::PackedFloat64Array(content) => content.serialize(out),
+            Value::PackedStringArray(content) => content.serialize(out),
+            Value::PackedVector2Array(content) => content.serialize(out),
+            Value::PackedVector3Array(content) => content.serialize(out),
+            Value::PackedVector4Array(content) | Value::PackedColorArray(content) => {
+                content.serialize(out)
+            }
             Value::Array(items) => out.collect_seq(items.iter().map(value)),
             Value::Dictionary(pairs) => {
                 let converted = pairs.iter().map(|(key, item)| (value(key), value(item)));

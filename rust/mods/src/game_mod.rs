@@ -139,7 +139,7 @@ impl Mod {
         services: &mut dyn Services,
     ) -> Option<Reaction> {
         let function = self.on_event?;
-        Some(self.act(world, services, |it, run| {
+        Some(self.act(world, services, |game_mod, run| {
             let steps = &transaction.steps;
             for (index, mutation) in steps.iter().enumerate() {
                 if message::is_passed_to_mods(mutation) {
@@ -148,7 +148,7 @@ impl Mod {
                             Message::write(writer, world, player, &steps[..index], mutation)?;
                         Some((message.address, ()))
                     };
-                    it.call(function, run, None, write)?;
+                    game_mod.call(function, run, None, write)?;
                 }
             }
             Ok(())
@@ -169,8 +169,8 @@ impl Mod {
         services: &mut dyn Services,
     ) -> Option<Reaction> {
         let function = self.tick?;
-        Some(self.act(world, services, |it, run| {
-            it.call(function, run, None, |_| Some((session_time.0, ())))?;
+        Some(self.act(world, services, |game_mod, run| {
+            game_mod.call(function, run, None, |_| Some((session_time.0, ())))?;
             Ok(())
         }))
     }

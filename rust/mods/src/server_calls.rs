@@ -211,7 +211,7 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
         self.run.changes.as_ref()?;
         let text = |at| str::from_utf8(memory.text(at, MAX_NAME_BYTES)?).ok();
         let count =
-            Some(count_and_owner & 0xffff_ffff).filter(|it| *it <= MAX_PROPERTIES as u64)?;
+            Some(count_and_owner & 0xffff_ffff).filter(|count| *count <= MAX_PROPERTIES as u64)?;
         let property = |index| {
             let at = properties.checked_add(PROPERTY_BYTES as u64 * index)?;
             Some((text(memory.u64(at)?)?, variant::read(memory, at + 8)?))
@@ -226,7 +226,7 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
         let mut bytes: usize = request
             .properties
             .iter()
-            .map(|(_, it)| it.memory_bytes())
+            .map(|(_, value)| value.memory_bytes())
             .sum();
         let mut root = NodeId::ROOT;
         match self.run.services.spawn(self.run.world, request) {
@@ -262,7 +262,8 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
             .run
             .world
             .mirrors_of(PlayerId(u32::try_from(player).ok()?));
-        let found = mirrors.find(|it| it.name().as_bytes() == section && it.is_loaded_mirror());
+        let found =
+            mirrors.find(|mirror| mirror.name().as_bytes() == section && mirror.is_loaded_mirror());
         Some((found.map_or(NodeId::ROOT, Node::id).0, LOOKUP_COST))
     }
 

@@ -75,7 +75,7 @@ impl NodeOwnership {
 
     /// Applies the log's change of the owner.
     pub fn set_owner(&mut self, owner: PlayerId) {
-        self.announcer.take_if(|it| *it == owner);
+        self.announcer.take_if(|announcer| *announcer == owner);
         self.owner = owner;
     }
 
@@ -86,7 +86,8 @@ impl NodeOwnership {
 
     /// Applies the log's change of the simulator.
     pub fn set_simulator(&mut self, simulator: Simulator) {
-        self.announcer.take_if(|it| *it == simulator.player);
+        self.announcer
+            .take_if(|announcer| *announcer == simulator.player);
         self.simulator = simulator;
     }
 

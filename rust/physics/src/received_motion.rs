@@ -91,13 +91,13 @@ impl ReceivedMotion {
 
     /// Returns the first motion with its session time, and keeps it.
     pub(crate) fn oldest(&self) -> Option<(Micros, BodyMotion)> {
-        self.motions.front().map(|it| self.marked(*it))
+        self.motions.front().map(|motion| self.marked(*motion))
     }
 
     /// Returns the last motion up to a session time with its own, and keeps it.
     pub(crate) fn newest_until(&self, at: Micros) -> Option<(Micros, BodyMotion)> {
         let due = self.motions.iter().take_while(|(stamp, _)| *stamp <= at);
-        due.last().map(|it| self.marked(*it))
+        due.last().map(|motion| self.marked(*motion))
     }
 
     fn marked(&self, (stamp, motion): (Micros, BodyMotion)) -> (Micros, BodyMotion) {

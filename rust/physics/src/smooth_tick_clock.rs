@@ -79,7 +79,8 @@ mod tests {
 
     fn largest_change_of_step(times: &[(Micros, i64)]) -> u64 {
         let steps = times.windows(3);
-        let changes = steps.map(|it| (it[2].0 - it[1].0).offset_from(it[1].0 - it[0].0));
+        let changes =
+            steps.map(|ticks| (ticks[2].0 - ticks[1].0).offset_from(ticks[1].0 - ticks[0].0));
         changes.map(i64::unsigned_abs).max().unwrap()
     }
 

@@ -104,7 +104,7 @@ impl Arm {
         let local = wrist.relative_to(chest);
         let root = body.shoulders[side] - body.spine[2];
         let collarbone = body.arms[side][0] - body.shoulders[side];
-        let bones = bones(body.arms[side]).map(|it| it * scale);
+        let bones = bones(body.arms[side]).map(|length| length * scale);
         let (length, target) = (bones[0] + bones[1], local.position - root);
 
         let reach = ((target - collarbone) / length).clamp_length_max(1.0);

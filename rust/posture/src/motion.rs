@@ -50,7 +50,7 @@ impl Motion {
         let by_tilt = level - tracking.head.position.y - slack;
         skull.y -= 1.25 * by_tilt.min(level - EYE_HEIGHT).max(0.0);
         let [left, right] = tracking.wrists.map(|wrist| {
-            Some(wrist?.position - skull).filter(|it| it.length() < HAND_DISTANCE_MAX)
+            Some(wrist?.position - skull).filter(|offset| offset.length() < HAND_DISTANCE_MAX)
         });
         Self {
             skull: Pose::new(skull, tracking.head.rotation),

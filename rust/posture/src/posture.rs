@@ -126,7 +126,7 @@ impl Posture {
         self.calibrate_mounts(&mut tracking, &motion);
         if moved.is_some() {
             self.gait.hold(resized, motion.ground);
-            self.feet.iter_mut().for_each(|it| it.rescale(resized));
+            self.feet.iter_mut().for_each(|foot| foot.rescale(resized));
         }
         let support = moved.map(|_| self.gait.support());
         if moved.is_none() {
@@ -160,9 +160,9 @@ impl Posture {
             spine: torso.spine,
             neck: torso.neck,
             head: tracking.head.rotation,
-            shoulders: arms.map(|it| it.collarbone),
-            arms: arms.map(|it| it.limb.scaled(unit)),
-            legs: legs.map(|it| it.scaled(unit)),
+            shoulders: arms.map(|arm| arm.collarbone),
+            arms: arms.map(|arm| arm.limb.scaled(unit)),
+            legs: legs.map(|leg| leg.scaled(unit)),
             toes: [0, 1].map(|side| legs::toes(&self.body, side, legs[side].target)),
         }
     }
@@ -170,7 +170,7 @@ impl Posture {
     /// Returns the factor that converts stored positions to the new size.
     fn calibrate_height(&mut self, tracking: &Tracking, delta: f32) -> f32 {
         let size = self.height.size();
-        let speed = self.motion.map_or(0.0, |it| it.drift.length());
+        let speed = self.motion.map_or(0.0, |motion| motion.drift.length());
         self.height
             .observe(&tracking.scaled(tracking.world_scale.recip()), speed, delta);
         size / self.height.size()
@@ -183,7 +183,7 @@ impl Posture {
         } = *motion;
         let heights = tracking
             .feet
-            .map(|foot| foot.map_or(0.0, |it| it.position.y));
+            .map(|foot| foot.map_or(0.0, |foot| foot.position.y));
         let stands = drop.abs() < 0.05
             && sway.length() < 0.1
             && (skull.rotation * Vec3::Y).y > 0.9

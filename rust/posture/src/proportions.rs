@@ -53,8 +53,8 @@ impl Proportions {
             neck: scale(self.neck),
             head: scale(self.head),
             shoulders: self.shoulders.map(&mut scale),
-            arms: self.arms.map(|it| it.map(&mut scale)),
-            legs: self.legs.map(|it| it.map(&mut scale)),
+            arms: self.arms.map(|arm| arm.map(&mut scale)),
+            legs: self.legs.map(|leg| leg.map(&mut scale)),
             toes: self.toes.map(&mut scale),
         };
         let limbs = body.arms.into_iter().chain(body.legs);

@@ -174,7 +174,7 @@ impl Stance {
         let hanging = [Vec3::new(0.0, -0.6, -0.1); 2];
         let [left, right] = motion
             .hands
-            .map_or(hanging, |it| it.map(|hand| to_body * hand));
+            .map_or(hanging, |hands| hands.map(|hand| to_body * hand));
         let hands = left.midpoint(right);
         let velocity = to_body * motion.velocity();
         let lunge = to_body * motion.lunge(weights);

@@ -47,7 +47,7 @@ impl Torso {
                 stance.tilt(1.0 - weights.hips_lean_deficit * curve)
                     * Quat::from_rotation_y(stance.yaw + stance.swerve)
             },
-            |it| it.rotation,
+            |tracked| tracked.rotation,
         );
         let mut chest = stance.tilt(1.0 + weights.chest_lean_excess * curve) * heading;
         let mut twist =
@@ -87,7 +87,7 @@ impl Torso {
         let sacrum = hips * (body.spine[0] - body.hips);
         if let Some(tracked) = tracked_hips {
             let aim = arc(span(&spine), top - tracked.position - sacrum);
-            spine = spine.map(|it| aim * it);
+            spine = spine.map(|rotation| aim * rotation);
         }
         Self {
             hips: Pose::new(top - span(&spine) - sacrum, hips),

@@ -59,15 +59,15 @@ impl Tracking {
                 previous.world_scale
             },
             head: valid(self.head).unwrap_or(previous.head),
-            wrists: self.wrists.map(|it| it.and_then(valid)),
+            wrists: self.wrists.map(|wrist| wrist.and_then(valid)),
             hips: self.hips.and_then(valid),
-            feet: self.feet.map(|it| it.and_then(valid)),
+            feet: self.feet.map(|foot| foot.and_then(valid)),
         }
     }
 
     /// Converts the poses of the body to another unit.
     pub(crate) fn scaled(&self, factor: f32) -> Self {
-        let scale = |pose: Option<Pose>| pose.map(|it| it.scaled(factor));
+        let scale = |pose: Option<Pose>| pose.map(|pose| pose.scaled(factor));
         Self {
             head: self.head.scaled(factor),
             wrists: self.wrists.map(scale),

@@ -57,7 +57,7 @@ pub(crate) fn is_taken(path: &Path) -> Result<bool, Failure> {
         )));
     }
     let mut entries = fs::read_dir(path).into_iter().flatten().flatten();
-    Ok(entries.any(|it| it.file_name() != DRAFT && it.file_name() != LOST_AND_FOUND))
+    Ok(entries.any(|entry| entry.file_name() != DRAFT && entry.file_name() != LOST_AND_FOUND))
 }
 
 /// Fails if the creation of a folder has begun but not ended.
@@ -69,7 +69,7 @@ pub(crate) fn check_complete(path: &Path) -> Result<(), Failure> {
     };
     drafts
         .iter()
-        .find(|it| it.exists())
+        .find(|draft| draft.exists())
         .map_or(Ok(()), |draft| {
             Err(Failure::storage(format_args!(
                 "{} is left from an unfinished restore; run that command again",

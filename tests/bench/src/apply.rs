@@ -80,7 +80,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let to_script = FigureTarget {
         what: "main thread in Godot, 1000 confirmed updates, p50 relative to a script".to_owned(),
         measured: Some(ratio(samples, subjects, &settings(1_000), "p50"))
-            .filter(|it| it.count() > 0),
+            .filter(|ratios| ratios.count() > 0),
         unit: "times",
         at_most: 3.0,
     };

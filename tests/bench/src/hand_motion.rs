@@ -60,7 +60,10 @@ impl HandMotion {
         };
         let entries = fs::read_dir(folder).map_err(Failure::of(folder.display()))?;
         let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
-        paths.retain(|path| path.extension().is_some_and(|it| it == "json"));
+        paths.retain(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "json")
+        });
         paths.sort();
         let mut takes = Vec::new();
         for path in paths {

@@ -121,7 +121,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     Ok(())
 }
 
-fn values(it: &Measurement) -> Vec<Sample> {
+fn values(measured: &Measurement) -> Vec<Sample> {
     let of = |subject, errors: Errors, unpredicted_ms, bandwidth: Bandwidth| {
         let more = [
             (UNPREDICTED_AGE, "ms", unpredicted_ms),
@@ -134,15 +134,15 @@ fn values(it: &Measurement) -> Vec<Sample> {
     [
         of(
             SUBJECTS[0],
-            it.synced.errors,
-            it.synced.delay_msec,
-            it.synced_bandwidth(),
+            measured.synced.errors,
+            measured.synced.delay_msec,
+            measured.synced_bandwidth(),
         ),
         of(
             SUBJECTS[1],
-            it.built_in.errors,
+            measured.built_in.errors,
             f64::NAN,
-            it.built_in_bandwidth(),
+            measured.built_in_bandwidth(),
         ),
     ]
     .concat()
@@ -162,7 +162,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
             SUBJECTS[1]
         ),
         measured: Some(ratio(samples, SUBJECTS, &case.settings(), figure))
-            .filter(|it| it.count() > 0),
+            .filter(|ratios| ratios.count() > 0),
         unit: "times",
         at_most,
     };

@@ -171,16 +171,18 @@ fn run(options: Options) -> Outcome<ExitCode> {
     }
     let print = |samples, limits: &'static [_]| Printout::new(samples, limits).print(format);
     match command {
-        Command::Rooms(it) => print(rooms::measure(setup, &it)?, &rooms::TARGETS),
-        Command::Transactions(it) => {
-            print(transactions::measure(setup, &it)?, &transactions::TARGETS)
-        }
-        Command::VrCrowd(it) => print(vr_crowd::measure(setup, &it)?, &vr_crowd::TARGETS),
-        Command::AntiEntropy(it) => {
-            print(anti_entropy::measure(setup, &it)?, &anti_entropy::TARGETS)
-        }
-        Command::Rally(it) => print(rally::measure(&it)?, &rally::TARGETS),
-        Command::Mocap(it) => print(mocap::measure(&it)?, it.targets()),
+        Command::Rooms(options) => print(rooms::measure(setup, &options)?, &rooms::TARGETS),
+        Command::Transactions(options) => print(
+            transactions::measure(setup, &options)?,
+            &transactions::TARGETS,
+        ),
+        Command::VrCrowd(options) => print(vr_crowd::measure(setup, &options)?, &vr_crowd::TARGETS),
+        Command::AntiEntropy(options) => print(
+            anti_entropy::measure(setup, &options)?,
+            &anti_entropy::TARGETS,
+        ),
+        Command::Rally(options) => print(rally::measure(&options)?, &rally::TARGETS),
+        Command::Mocap(options) => print(mocap::measure(&options)?, options.targets()),
         Command::Report(_) | Command::Consistency | Command::Instructions(_)
             if options.json || *setup != Setup::default() =>
         {
@@ -189,9 +191,9 @@ fn run(options: Options) -> Outcome<ExitCode> {
                  --game-version, --servers and --server-program",
             ))
         }
-        Command::Report(it) => report::command::run(it),
+        Command::Report(options) => report::command::run(options),
         Command::Consistency => consistency::write_page(),
-        Command::Instructions(it) => return instructions::run(it),
+        Command::Instructions(options) => return instructions::run(options),
     }?;
     Ok(ExitCode::SUCCESS)
 }

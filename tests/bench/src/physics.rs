@@ -59,48 +59,52 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     Ok(())
 }
 
-fn values(it: &PhysicsMeasurement) -> Vec<Sample> {
+fn values(measured: &PhysicsMeasurement) -> Vec<Sample> {
     let busier = |[up, down]: [f64; 2]| up.max(down);
     Sample::list(
-        it.sharing.name(),
+        measured.sharing.name(),
         &[
-            ("reaction", "ticks", it.answer_ticks.median()),
-            ("largest jump", "mm", it.jumps_mm.quantile(1.0)),
-            (APART, "mm", it.apart_mm.quantile(0.99)),
+            ("reaction", "ticks", measured.answer_ticks.median()),
+            ("largest jump", "mm", measured.jumps_mm.quantile(1.0)),
+            (APART, "mm", measured.apart_mm.quantile(0.99)),
             (
                 "apart at once p99",
                 "mm",
-                it.apart_at_once_mm.quantile(0.99),
+                measured.apart_at_once_mm.quantile(0.99),
             ),
             (
                 "largest jump on the host",
                 "mm",
-                it.host_jumps_mm.quantile(1.0),
+                measured.host_jumps_mm.quantile(1.0),
             ),
-            ("apart at rest", "mm", it.rest.apart_mm),
-            ("different at rest", "crates", it.rest.differing as f64),
-            ("in play", "kbit/s", busier(it.play_kbits)),
-            ("in the air", "kbit/s", busier(it.burst_kbits)),
+            ("apart at rest", "mm", measured.rest.apart_mm),
+            (
+                "different at rest",
+                "crates",
+                measured.rest.differing as f64,
+            ),
+            ("in play", "kbit/s", busier(measured.play_kbits)),
+            ("in the air", "kbit/s", busier(measured.burst_kbits)),
             (
                 "main thread p50",
                 "ms",
-                it.main_thread.map_or(f64::NAN, |times| times.p50_ms),
+                measured.main_thread.map_or(f64::NAN, |times| times.p50_ms),
             ),
             (
                 "jump of a falling crate",
                 "mm",
-                it.hitch_jumps_mm[0].quantile(1.0),
+                measured.hitch_jumps_mm[0].quantile(1.0),
             ),
             (
                 "jump after a hitch",
                 "mm",
-                it.hitch_jumps_mm[1].quantile(1.0),
+                measured.hitch_jumps_mm[1].quantile(1.0),
             ),
-            ("stop after a kill", "ms", it.after_kill.stop_msec),
+            ("stop after a kill", "ms", measured.after_kill.stop_msec),
             (
                 "apart after a kill p99",
                 "mm",
-                it.after_kill.apart_mm.quantile(0.99),
+                measured.after_kill.apart_mm.quantile(0.99),
             ),
         ],
     )
@@ -109,8 +113,8 @@ fn values(it: &PhysicsMeasurement) -> Vec<Sample> {
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let theirs = samples
         .first()
-        .and_then(|it| find(samples, THEIRS, &it.settings, APART));
-    let apart = theirs.map(|it| Limit::new(OURS, APART, "mm", it.median().round()));
+        .and_then(|sample| find(samples, THEIRS, &sample.settings, APART));
+    let apart = theirs.map(|distances| Limit::new(OURS, APART, "mm", distances.median().round()));
     let limits: Vec<_> = TARGETS.into_iter().chain(apart).collect();
     Ok(Chapter {
         title: "Physics",

@@ -43,8 +43,11 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             "the soak test's samples.csv has no memory figures",
         ));
     }
-    for subject in distinct(memory.iter().map(|it| it.0)) {
-        let points: Vec<_> = memory.iter().filter(|it| it.0 == subject).collect();
+    for subject in distinct(memory.iter().map(|reading| reading.0)) {
+        let points: Vec<_> = memory
+            .iter()
+            .filter(|reading| reading.0 == subject)
+            .collect();
         for (_, second, value) in points.iter().step_by(points.len().div_ceil(POINTS_MAX)) {
             let values = vec![Sample::new(subject, "memory", "MB", *value)];
             bench.import(&RunSettings::new([("second", second)]), values);
@@ -60,11 +63,12 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let line = |subject: &String| {
-        let own = samples.iter().filter(|it| it.subject == *subject);
-        let points = own.filter_map(|it| Some((it.settings.number("second")? / 60.0, it.value)));
+        let own = samples.iter().filter(|sample| sample.subject == *subject);
+        let points =
+            own.filter_map(|sample| Some((sample.settings.number("second")? / 60.0, sample.value)));
         (subject.clone(), points.collect())
     };
-    let subjects = distinct(samples.iter().map(|it| &it.subject));
+    let subjects = distinct(samples.iter().map(|sample| &sample.subject));
     let chart = (!samples.is_empty()).then(|| {
         Chart::linear(
             ("memory-over-time.svg", "Memory of each process"),

@@ -94,7 +94,9 @@ impl ClusterUsage {
 
     /// Like [`when`](Self::when), until the statistics show a leader.
     pub(crate) fn with_leader(cluster: &mut SyncedCluster) -> Outcome<Self> {
-        Self::when(cluster, "a leader is elected", |it| it.leader().is_some())
+        Self::when(cluster, "a leader is elected", |usage| {
+            usage.leader().is_some()
+        })
     }
 
     pub(crate) fn servers(&self) -> impl ExactSizeIterator<Item = &ServerUsage> {
@@ -110,24 +112,26 @@ impl ClusterUsage {
         let claims = self
             .0
             .iter()
-            .filter_map(|(number, it)| Some((it.leader_term?, *number)));
+            .filter_map(|(number, server)| Some((server.leader_term?, *number)));
         claims.max().map(|(_, number)| number)
     }
 
     /// Returns the resident memory of all servers together.
     pub(crate) fn resident_bytes(&self) -> f64 {
-        self.servers().map(|it| it.resident_bytes).sum()
+        self.servers().map(|server| server.resident_bytes).sum()
     }
 
     /// Returns the mean resident memory of the servers that do not lead, or NaN if there are none.
     pub(crate) fn follower_bytes(&self) -> f64 {
-        let leader_bytes = self.leader().map_or(f64::NAN, |it| it.resident_bytes);
+        let leader_bytes = self
+            .leader()
+            .map_or(f64::NAN, |leader| leader.resident_bytes);
         (self.resident_bytes() - leader_bytes) / (self.0.len() as f64 - 1.0)
     }
 
     /// Returns the replicas of rooms that all servers together have in memory.
     pub(crate) fn replicas(&self) -> usize {
-        self.servers().map(|it| it.replicas).sum()
+        self.servers().map(|server| server.replicas).sum()
     }
 
     /// Returns the busy cores of all servers together, or NaN unless every server has written new

@@ -65,12 +65,12 @@ impl FromIterator<Deviation> for Accuracy {
     fn from_iter<I: IntoIterator<Item = Deviation>>(deviations: I) -> Self {
         let all: Vec<_> = deviations.into_iter().collect();
         let of = |number: fn(&Deviation) -> f64| Distribution::from_iter(all.iter().map(number));
-        let errors = of(|it| it.error_mm);
+        let errors = of(|deviation| deviation.error_mm);
         Self {
             mean_mm: errors.mean(),
             p99_mm: errors.quantile(0.99),
-            overshoot_mm: of(|it| it.overshoot_mm).quantile(0.99),
-            age_ms: of(|it| it.age_ms).median(),
+            overshoot_mm: of(|deviation| deviation.overshoot_mm).quantile(0.99),
+            age_ms: of(|deviation| deviation.age_ms).median(),
         }
     }
 }
@@ -93,8 +93,8 @@ mod tests {
     use super::*;
 
     fn rounded(shown_mm: [f64; 3], truth: impl Fn(f64) -> DVec3) -> [f64; 3] {
-        let it = Deviation::of(DVec3::from(shown_mm) / 1e3, 0.0, truth);
-        [it.error_mm, it.overshoot_mm, it.age_ms].map(f64::round)
+        let deviation = Deviation::of(DVec3::from(shown_mm) / 1e3, 0.0, truth);
+        [deviation.error_mm, deviation.overshoot_mm, deviation.age_ms].map(f64::round)
     }
 
     #[test]

@@ -309,7 +309,10 @@ impl SyncedCluster {
             .arg(self.folder(server).join("server.toml"));
         for (name, _) in env::vars_os() {
             let text = name.to_string_lossy();
-            if PER_SERVER_VARIABLES.iter().any(|it| text.starts_with(it)) {
+            if PER_SERVER_VARIABLES
+                .iter()
+                .any(|prefix| text.starts_with(prefix))
+            {
                 command.env_remove(name);
             }
         }

@@ -143,7 +143,7 @@ fn unix_time() -> Duration {
 #[must_use]
 pub fn idle_time() -> Option<Duration> {
     let stat = fs::read_to_string("/proc/stat").ok()?;
-    let cores = stat.lines().skip(1).filter(|it| it.starts_with("cpu"));
+    let cores = stat.lines().skip(1).filter(|line| line.starts_with("cpu"));
     let uptime = fs::read_to_string("/proc/uptime").ok()?;
     let seconds: f64 = uptime.split_whitespace().nth(1)?.parse().ok()?;
     Duration::try_from_secs_f64(seconds / cores.count() as f64).ok()

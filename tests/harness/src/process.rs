@@ -128,7 +128,9 @@ impl Process {
         time_max: Duration,
         find: impl Fn(&str) -> Option<T>,
     ) -> Outcome<T> {
-        self.wait_until(what, time_max, |it| it.output().lines().find_map(&find))
+        self.wait_until(what, time_max, |process| {
+            process.output().lines().find_map(&find)
+        })
     }
 
     /// Polls the program until `find` returns a value.
@@ -165,8 +167,8 @@ impl Process {
     /// See [`wait_for_line`](Self::wait_for_line).
     pub fn printed(&mut self, prefix: &str) -> Outcome<String> {
         let rest = |line: &str| line.strip_prefix(prefix).map(str::to_owned);
-        self.wait_until(prefix, PRINT_TIME_MAX, |it| {
-            it.stdout().lines().find_map(rest)
+        self.wait_until(prefix, PRINT_TIME_MAX, |process| {
+            process.stdout().lines().find_map(rest)
         })
     }
 
@@ -265,7 +267,9 @@ impl Drop for Process {
         let _ = self.child.wait();
         if !thread::panicking() {
             let log = self.output();
-            let error = log.lines().find(|it| it.contains(internal_error::MARKER));
+            let error = log
+                .lines()
+                .find(|line| line.contains(internal_error::MARKER));
             assert!(
                 error.is_none(),
                 "{}",

@@ -37,7 +37,10 @@ impl QuotedFigures {
     /// # Errors
     /// Fails with a list of the figures that are malformed or have no value.
     pub fn new(definitions: &str, samples: &str) -> Outcome<Self> {
-        let samples: Vec<Vec<_>> = samples.lines().map(|it| it.split(',').collect()).collect();
+        let samples: Vec<Vec<_>> = samples
+            .lines()
+            .map(|line| line.split(',').collect())
+            .collect();
         let (mut figures, mut missing) = (BTreeMap::new(), Vec::new());
         for line in definitions.lines().skip(1) {
             let cells: Vec<_> = line.split(',').collect();
@@ -77,7 +80,8 @@ impl QuotedFigures {
             let Figure { section, text } = self.0.get(name).ok_or_else(|| {
                 Failure::new(format!("unknown figure {name}: add it to {DEFINITIONS}"))
             })?;
-            let fragment = anchor(section).map_or_else(|| fragment.into(), |it| format!("#{it}"));
+            let fragment =
+                anchor(section).map_or_else(|| fragment.into(), |anchor| format!("#{anchor}"));
             updated += &format!("{prose}[{text}]({path}{fragment} \"{name}\")");
             rest = following;
         }
@@ -105,7 +109,7 @@ fn median(
             if [a, b, d] == [section, subject, figure] && (settings.is_empty() || c == settings))
     };
     let found: Vec<_> = samples.iter().filter(is_match).collect();
-    let values: Distribution = found.iter().filter_map(|it| it[6].parse().ok()).collect();
+    let values: Distribution = found.iter().filter_map(|row| row[6].parse().ok()).collect();
     let number = rounded(values.median());
     Some(match found.first()?[4].trim_start_matches("IP ") {
         "" | "1/s" => number,
@@ -134,12 +138,12 @@ pub fn rounded(value: f64) -> String {
 /// Fails if one cannot be read.
 pub fn pages() -> Outcome<Vec<(PathBuf, String)>> {
     let mut pages = Vec::new();
-    let mut paths = Vec::from(["README.md", "addons"].map(|it| folder::repository().join(it)));
+    let mut paths = Vec::from(["README.md", "addons"].map(|name| folder::repository().join(name)));
     while let Some(path) = paths.pop() {
         if path.is_dir() {
             let entries = fs::read_dir(&path).map_err(Failure::of(path.display()))?;
             paths.extend(entries.flatten().map(|entry| entry.path()));
-        } else if path.extension().is_some_and(|it| it == "md") {
+        } else if path.extension().is_some_and(|extension| extension == "md") {
             let text = read(&path)?;
             pages.push((path, text));
         }

@@ -271,8 +271,8 @@ pub(crate) fn configure(command: &mut Command, settings: &[(String, String)]) {
 
 /// Waits until a server listens, and returns its address and its fingerprint.
 pub(crate) fn await_listening(process: &mut Process) -> Outcome<(SocketAddr, String)> {
-    process.wait_until("it listened", START_TIME_MAX, |it| {
-        it.stdout().lines().find_map(listening)
+    process.wait_until("it listened", START_TIME_MAX, |process| {
+        process.stdout().lines().find_map(listening)
     })
 }
 

@@ -128,7 +128,10 @@ fn add_placeholders(from: &Path, to: &Path) -> io::Result<()> {
         let copy = to.join(entry.file_name());
         if entry.path().is_dir() {
             add_placeholders(&entry.path(), &copy)?;
-        } else if copy.extension().is_some_and(|it| it == "import") {
+        } else if copy
+            .extension()
+            .is_some_and(|extension| extension == "import")
+        {
             let medium = copy.with_extension("");
             let placeholder = blank.with_extension(medium.extension().unwrap_or_default());
             if placeholder.exists() && !medium.exists() {

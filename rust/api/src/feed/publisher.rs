@@ -74,8 +74,15 @@ impl FeedPublisher {
             self.subscribers
                 .retain(|subscriber| !subscriber.items.is_closed());
             self.watched.retain(|&room| {
-                let of_room = || self.subscribers.iter().filter(|it| it.room == room);
-                server.set_watches_live(room, of_room().any(|it| it.interest.wants_live));
+                let of_room = || {
+                    self.subscribers
+                        .iter()
+                        .filter(|subscriber| subscriber.room == room)
+                };
+                server.set_watches_live(
+                    room,
+                    of_room().any(|subscriber| subscriber.interest.wants_live),
+                );
                 let is_wanted = of_room().next().is_some();
                 if is_wanted {
                     server.keep_loaded(now, room);
@@ -139,7 +146,8 @@ impl FeedPublisher {
     /// Returns the limit that another subscriber would exceed, and whom it applies to.
     fn exceeded_limit(&self, access: Access) -> Option<(usize, &'static str)> {
         let subscribers = self.subscribers.iter();
-        let readers = subscribers.filter(|it| it.interest.access == Access::ReadOnly);
+        let readers =
+            subscribers.filter(|subscriber| subscriber.interest.access == Access::ReadOnly);
         if access == Access::ReadOnly && readers.count() >= READER_SUBSCRIPTIONS_MAX {
             return Some((READER_SUBSCRIPTIONS_MAX, "the read-only token"));
         }

@@ -87,7 +87,7 @@ fn server(out: &mut Encoder<'_>, stats: &ServerStats, state: State) -> fmt::Resu
         "synced_state",
         "state",
         "1 for the current state of the server.",
-        State::NAMES.map(|(it, name)| (name, u32::from(it == state))),
+        State::NAMES.map(|(named, name)| (name, u32::from(named == state))),
     )?;
     out.gauge(
         "synced_busy_ratio",
@@ -320,49 +320,49 @@ fn network(
         "synced_network_sent_bytes",
         "endpoint",
         "UDP payload sent.",
-        &both(|it| it.bytes_sent),
+        &both(|endpoint| endpoint.bytes_sent),
     )?;
     out.counters(
         "synced_network_received_bytes",
         "endpoint",
         "UDP payload received.",
-        &both(|it| it.bytes_received),
+        &both(|endpoint| endpoint.bytes_received),
     )?;
     out.counters(
         "synced_network_sent_packets",
         "endpoint",
         "QUIC packets sent.",
-        &both(|it| it.packets_sent),
+        &both(|endpoint| endpoint.packets_sent),
     )?;
     out.counters(
         "synced_network_received_packets",
         "endpoint",
         "UDP datagrams received.",
-        &both(|it| it.udp_received),
+        &both(|endpoint| endpoint.udp_received),
     )?;
     out.counters(
         "synced_network_lost_packets",
         "endpoint",
         "QUIC packets that were sent and declared lost.",
-        &both(|it| it.packets_lost),
+        &both(|endpoint| endpoint.packets_lost),
     )?;
     out.counters(
         "synced_network_dropped_datagrams",
         "endpoint",
         "Outgoing datagrams that did not fit.",
-        &both(|it| it.datagrams_dropped),
+        &both(|endpoint| endpoint.datagrams_dropped),
     )?;
     out.counters(
         "synced_network_refused_connections",
         "endpoint",
         "Incoming connections that were refused or failed.",
-        &both(|it| it.refused),
+        &both(|endpoint| endpoint.refused),
     )?;
     out.gauges(
         "synced_network_connections",
         "endpoint",
         "Open connections.",
-        both(|it| it.connections),
+        both(|endpoint| endpoint.connections),
     )?;
     out.gauge(
         "synced_network_tunnels",

@@ -91,7 +91,10 @@ mod tests {
     fn assert_lines(monitor: &Monitor, lines: &[&str]) {
         let text = monitor.encode().unwrap();
         for line in lines {
-            assert!(text.lines().any(|it| it == *line), "no {line} in {text}");
+            assert!(
+                text.lines().any(|printed| printed == *line),
+                "no {line} in {text}"
+            );
         }
     }
 

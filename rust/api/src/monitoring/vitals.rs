@@ -159,19 +159,28 @@ mod tests {
             vitals.update(now, &stats(change), true);
             (vitals.state(now), vitals.state(now).is_healthy())
         };
-        assert_eq!(after(|it| it.drained = true), (State::Drained, true));
         assert_eq!(
-            after(|it| it.directory_leader = None),
+            after(|vitals| vitals.drained = true),
+            (State::Drained, true)
+        );
+        assert_eq!(
+            after(|vitals| vitals.directory_leader = None),
             (State::Isolated, true)
         );
         assert_eq!(
-            after(|it| it.directory_leader = Some(2)),
+            after(|vitals| vitals.directory_leader = Some(2)),
             (State::Isolated, true)
         );
-        assert_eq!(after(|it| it.time_is_sure = false), (State::Isolated, true));
-        assert_eq!(after(|it| it.servers = vec![2, 3]), (State::Isolated, true));
         assert_eq!(
-            after(|it| it.failure = Some(String::new())),
+            after(|vitals| vitals.time_is_sure = false),
+            (State::Isolated, true)
+        );
+        assert_eq!(
+            after(|vitals| vitals.servers = vec![2, 3]),
+            (State::Isolated, true)
+        );
+        assert_eq!(
+            after(|vitals| vitals.failure = Some(String::new())),
             (State::Failed, false)
         );
     }

@@ -84,7 +84,7 @@ async fn list_players(
             players.push(player);
         }
     }
-    players.sort_by_key(|it| (it.room.clone(), it.player));
+    players.sort_by_key(|listed| (listed.room.clone(), listed.player));
     for player in &mut players {
         player.room.get_or_insert_with(|| DEFAULT_ROOM.to_owned());
     }
@@ -183,7 +183,8 @@ impl Endpoint for Unban {
     type Answer = Empty;
 
     fn call(&self) -> Call {
-        let escaped = |text: &str| String::from_iter(text.bytes().map(|it| format!("%{it:02x}")));
+        let escaped =
+            |text: &str| String::from_iter(text.bytes().map(|byte| format!("%{byte:02x}")));
         let who = escaped(&self.who);
         Call::delete(match &self.room {
             Some(room) => format!("/v1/bans?who={who}&room={}", escaped(room)),

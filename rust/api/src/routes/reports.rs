@@ -87,7 +87,7 @@ async fn get_report_voice(
     let packets = cluster::ask_leader(&state, GetReportVoice { report }).await?;
     let packets = packets
         .iter()
-        .map(|it| hexadecimal::decode(it).unwrap_or_default());
+        .map(|packet| hexadecimal::decode(packet).unwrap_or_default());
     let file = ogg_opus::file(&Vec::from_iter(packets)).map_err(ApiError::internal)?;
     let ogg = hexadecimal::encode(&file);
     Ok(Json(ReportVoice { ogg }))

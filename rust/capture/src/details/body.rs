@@ -51,7 +51,10 @@ impl Body {
             .sum();
         let poses = self.joints.iter().flatten();
         let count = poses.clone().count();
-        let first = poses.clone().next().map_or(Vec3::ZERO, |it| it.position);
+        let first = poses
+            .clone()
+            .next()
+            .map_or(Vec3::ZERO, |pose| pose.position);
         let start = numbers::steps(first, START_STEP_M);
         numbers::put(&mut out, START, start);
         let mut position = start.as_vec3() * START_STEP_M;

@@ -60,7 +60,13 @@ impl Hand {
     /// Poses a hand at a controller's grip pose. `trigger` curls the index finger and `grip` the
     /// others, each from 0 to 1.
     pub fn holding(is_left: bool, grip: f32, trigger: f32) -> Self {
-        let [grip, trigger] = [grip, trigger].map(|it| if it > 0.0 { it.min(1.0) } else { 0.0 });
+        let [grip, trigger] = [grip, trigger].map(|pressure| {
+            if pressure > 0.0 {
+                pressure.min(1.0)
+            } else {
+                0.0
+            }
+        });
         Self::chained(standard(is_left, grip, trigger), [RADIUS_M; HAND_JOINTS])
     }
 
@@ -155,7 +161,8 @@ impl Hand {
     }
 
     pub(super) fn blend(&self, to: &Self, weight: f32) -> Self {
-        let joints = array::from_fn(|it| numbers::blend(self.joints[it], to.joints[it], weight));
+        let joints =
+            array::from_fn(|joint| numbers::blend(self.joints[joint], to.joints[joint], weight));
         Self { joints, ..*to }
     }
 }

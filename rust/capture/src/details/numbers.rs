@@ -51,7 +51,10 @@ pub(super) fn rotation(steps: IVec3, step: f32) -> Quat {
 
 /// Returns a number of a detail, or zero if it has too few.
 pub(super) fn number(detail: &Detail, index: usize) -> i32 {
-    detail.numbers().get(index).map_or(0, |it| (*it).into())
+    detail
+        .numbers()
+        .get(index)
+        .map_or(0, |number| (*number).into())
 }
 
 /// Returns three numbers that are `stride` apart.

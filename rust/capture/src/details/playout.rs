@@ -99,8 +99,9 @@ impl DetailPlayout {
         if has_body_moved {
             shown.body = shown.body.map(|body| body.near(position / scale));
         }
-        let mix =
-            |a: &Face, b: &Face, weight: f32| array::from_fn(|it| a[it] + (b[it] - a[it]) * weight);
+        let mix = |a: &Face, b: &Face, weight: f32| {
+            array::from_fn(|shape| a[shape] + (b[shape] - a[shape]) * weight)
+        };
         let has_changed = has_body_moved
             | (std::mem::replace(&mut shown.scale, scale) != scale)
             | self.hand.play(at, &mut shown.hand, Hand::blend)

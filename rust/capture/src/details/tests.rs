@@ -80,9 +80,9 @@ fn hand(seconds: f32, seed: u64, crooked: f32) -> Details {
 
 /// The largest error of any joint in degrees, relative to the tracked node or to its parent.
 fn error(a: &Details, b: &Details) -> f32 {
-    let [a, b] = [a, b].map(|it| it.hand.unwrap().joints);
-    let local =
-        below_wrist().map(|(it, parent)| (relative(a[parent], a[it]), relative(b[parent], b[it])));
+    let [a, b] = [a, b].map(|details| details.hand.unwrap().joints);
+    let local = below_wrist()
+        .map(|(joint, parent)| (relative(a[parent], a[joint]), relative(b[parent], b[joint])));
     let pairs = a.into_iter().zip(b).chain(local);
     pairs
         .map(|(a, b)| a.orientation.angle_between(b.orientation).to_degrees())
@@ -116,11 +116,12 @@ fn moving_fingers_stay_within_two_degrees_and_two_kilobytes_per_second() {
         let mut link = Link::new(TrackerTarget::LeftHand);
         let at = |frame: u64, age: f32| hand(frame as f32 / fps as f32 - age, 1, 0.1);
         let shown: Vec<_> = (0..10 * fps)
-            .map(|it| link.frame(fps, &at(it, 0.0)))
+            .map(|frame| link.frame(fps, &at(frame, 0.0)))
             .collect();
         let errors = (40..110).map(|half_ms| {
             let age = half_ms as f32 / 2e3;
-            let errors = (7 * fps..10 * fps).map(|it| error(&at(it, age), &shown[it as usize]));
+            let errors =
+                (7 * fps..10 * fps).map(|frame| error(&at(frame, age), &shown[frame as usize]));
             (errors.fold(0.0, f32::max), age)
         });
         let (worst, age) = errors.min_by(|a, b| a.0.total_cmp(&b.0)).unwrap();
@@ -150,7 +151,10 @@ fn absent_details_cost_nothing_and_silent_ones_end() {
         gaze,
         ..Details::NONE
     };
-    let plain = |it| Details { revision: 0, ..it };
+    let plain = |details| Details {
+        revision: 0,
+        ..details
+    };
     assert_eq!(plain(link.hold(&all)), all);
     let ended = (link.hold(&Details::NONE), link.bytes);
     assert_eq!(plain(ended.0), Details::NONE);
@@ -166,7 +170,8 @@ fn arbitrary_numbers_give_bounded_poses() {
     for target in [TrackerTarget::Head, TrackerTarget::RightHand] {
         let mut playout = DetailPlayout::new(target);
         for seed in 0..5_000 {
-            let numbers = (0..mix(seed) % 230).map(|it| mix(seed << 8 | it) as i32 >> (seed % 31));
+            let numbers =
+                (0..mix(seed) % 230).map(|index| mix(seed << 8 | index) as i32 >> (seed % 31));
             let at = Micros::from_millis(5 * seed + mix(!seed) % 99);
             playout.insert(&Detail::new(
                 DetailKind::ALL[seed as usize % 6],
@@ -182,12 +187,16 @@ fn arbitrary_numbers_give_bounded_poses() {
                 gaze,
                 ..
             } = playout.details();
-            let body = body.iter().flat_map(|it| it.joints).flatten();
-            for pose in hand.iter().flat_map(|it| it.joints).chain(body) {
+            let body = body.iter().flat_map(|body| body.joints).flatten();
+            for pose in hand.iter().flat_map(|hand| hand.joints).chain(body) {
                 assert!(pose.position.length() < 3.01 && pose.orientation.is_normalized());
             }
             assert!((0.01..=1e3).contains(scale) && gaze.is_none_or(Quat::is_normalized));
-            assert!(face.iter().flatten().all(|it| (0.0..=1.0).contains(it)));
+            assert!(
+                face.iter()
+                    .flatten()
+                    .all(|weight| (0.0..=1.0).contains(weight))
+            );
         }
     }
 }

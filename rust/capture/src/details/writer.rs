@@ -58,7 +58,7 @@ impl DetailWriter {
     /// Sends what is due at the local time `now`.
     pub fn write(&mut self, now: Micros, details: &Details) {
         for (kind, slot) in DetailKind::ALL.into_iter().zip(&mut self.streams) {
-            if self.network.is_abandoned() || slot.as_ref().is_some_and(|it| now < it.due_at) {
+            if self.network.is_abandoned() || slot.as_ref().is_some_and(|last| now < last.due_at) {
                 continue;
             }
             let end = || slot.as_ref().map(|_| Detail::new(kind, now, []));
@@ -67,7 +67,7 @@ impl DetailWriter {
             };
             let repeats = match slot
                 .as_ref()
-                .filter(|it| it.sent.numbers() == detail.numbers())
+                .filter(|last| last.sent.numbers() == detail.numbers())
             {
                 None => REPEATS,
                 Some(same) if same.repeats > 0 => same.repeats - 1,
@@ -79,7 +79,7 @@ impl DetailWriter {
                 let interval = Micros(bytes * 1_000_000 / BUDGETS[kind as usize]).max(INTERVAL_MIN);
                 let from = slot
                     .as_ref()
-                    .map_or(now, |it| it.due_at.max(now - CATCH_UP_MAX));
+                    .map_or(now, |last| last.due_at.max(now - CATCH_UP_MAX));
                 let goes_on = repeats > 0 || !detail.numbers().is_empty();
                 *slot = goes_on.then_some(Stream {
                     sent: detail,
@@ -106,7 +106,9 @@ fn quantize(kind: DetailKind, now: Micros, details: &Details, is_left: bool) -> 
         DetailKind::Face => Detail::new(
             kind,
             now,
-            details.face?.map(|it| (it * FACE_STEPS).round() as i32),
+            details
+                .face?
+                .map(|weight| (weight * FACE_STEPS).round() as i32),
         ),
         DetailKind::Gaze => Detail::new(
             kind,

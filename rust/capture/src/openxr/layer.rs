@@ -59,7 +59,9 @@ pub(super) fn repeat(session: xr::Session) {
     let Ok(below) = NEXT_LAYER.try_lock() else {
         return;
     };
-    let Some((function, synced)) = below.as_ref().and_then(|it| it.sync_actions.zip(it.synced))
+    let Some((function, synced)) = below
+        .as_ref()
+        .and_then(|below| below.sync_actions.zip(below.synced))
     else {
         return;
     };

@@ -188,7 +188,7 @@ impl Sampler {
                 SamplerCommand::Remove(id) => self.remove(id),
                 SamplerCommand::Controls(id, controls) => {
                     let channel = self.channels.iter_mut().find(|channel| channel.id() == id);
-                    let channel = channel.filter(|it| it.handles().actions.is_none());
+                    let channel = channel.filter(|channel| channel.handles().actions.is_none());
                     if let Some(channel) = channel {
                         channel.set_controls(controls);
                     }
@@ -234,7 +234,7 @@ impl Sampler {
         if self
             .channels
             .iter()
-            .all(|it| it.handles().actions.is_none())
+            .all(|channel| channel.handles().actions.is_none())
         {
             return;
         }

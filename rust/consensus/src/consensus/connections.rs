@@ -63,8 +63,11 @@ impl Consensus {
         let servers = read_addresses(&mut reader)?;
         reader.finish()?;
         self.set_now(now);
-        let is_listed =
-            |known: &MemberAddress| servers.iter().any(|it| it.peer.server == known.peer.server);
+        let is_listed = |known: &MemberAddress| {
+            servers
+                .iter()
+                .any(|listed| listed.peer.server == known.peer.server)
+        };
         self.known_servers.retain(|known| !is_listed(known));
         self.known_servers.extend(servers);
         let too_many = self.known_servers.len().saturating_sub(KNOWN_SERVERS_MAX);
@@ -87,7 +90,9 @@ impl Consensus {
         let outside = self.is_nonmember();
         let known_servers = self.known_servers.iter().filter(|_| outside);
         let group = self.groups.get(self.config.roster_group());
-        let members = group.into_iter().flat_map(|it| &it.members().addresses);
+        let members = group
+            .into_iter()
+            .flat_map(|group| &group.members().addresses);
         let targets = group.into_iter().flat_map(Group::target_addresses);
         let addresses = known_servers
             .chain(members)

@@ -141,7 +141,7 @@ impl Consensus {
     /// yet are dropped. Returns `false` if the snapshot does not cover the whole log (see
     /// [`Consensus::compact`]), or if a vote or a received snapshot is still being written.
     pub fn unload_group(&mut self, group: GroupId) -> bool {
-        let compacted = self.groups.get(group).filter(|it| it.is_compacted());
+        let compacted = self.groups.get(group).filter(|group| group.is_compacted());
         let Some(hard_state) = compacted.map(Group::hard_state) else {
             return false;
         };

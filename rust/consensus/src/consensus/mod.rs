@@ -227,7 +227,10 @@ impl Consensus {
     /// durability.
     pub fn stored(&mut self, now: Micros, write: WriteId) {
         self.set_now(now);
-        while let Some((_, id)) = self.awaited_writes.pop_front_if(|(it, _)| *it <= write) {
+        while let Some((_, id)) = self
+            .awaited_writes
+            .pop_front_if(|(awaited, _)| *awaited <= write)
+        {
             self.with_group(id, |group, io| group.stored(io, write));
         }
     }
@@ -282,14 +285,16 @@ impl Consensus {
     /// are told with the next packet to their server, if a ping is due within 10 ms. That saves a
     /// third of a commit's packets.
     pub fn set_awaited_followers(&mut self, group: GroupId, servers: Vec<ServerId>) {
-        (self.groups).update(group, |it| it.set_awaited_followers(servers));
+        (self.groups).update(group, |group| group.set_awaited_followers(servers));
     }
 
     /// Whether a group is running and needs no ticks, because the pings between its servers stand
     /// in for its heartbeats. A quiescent group still commits entries.
     #[must_use]
     pub fn is_quiescent(&self, group: GroupId) -> bool {
-        self.groups.get(group).is_some_and(|it| !it.needs_ticks())
+        self.groups
+            .get(group)
+            .is_some_and(|group| !group.needs_ticks())
     }
 
     /// Starts an election without waiting for the election timeout. Does nothing if this replica
@@ -310,7 +315,7 @@ impl Consensus {
     pub fn propose(&mut self, group: GroupId, data: Bytes) -> Result<LogIndex, ProposeError> {
         let proposed = self
             .groups
-            .update(group, |it| it.propose(&self.config, data));
+            .update(group, |group| group.propose(&self.config, data));
         proposed.unwrap_or(Err(ProposeError::NotLeader { leader: None }))
     }
 

@@ -41,7 +41,7 @@ impl Consensus {
     pub fn has_entries_after(&self, group: GroupId, index: LogIndex) -> bool {
         self.groups
             .get(group)
-            .is_some_and(|it| it.has_entries_after(index))
+            .is_some_and(|group| group.has_entries_after(index))
     }
 
     /// Declares the state machine's state wrong. The replica then hands over any leadership, sends

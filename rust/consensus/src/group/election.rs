@@ -31,7 +31,7 @@ impl Group {
             self.expedite();
         }
         let is_timer_due = is_due(self.timer_deadline());
-        if let Some(held) = self.held_pre_vote.take_if(|it| it.until <= io.now) {
+        if let Some(held) = self.held_pre_vote.take_if(|held| held.until <= io.now) {
             return self.release_pre_vote(io, held);
         }
         if !is_timer_due {
@@ -48,7 +48,7 @@ impl Group {
     }
 
     pub(crate) fn deadline(&self) -> Option<Micros> {
-        let held = self.held_pre_vote.map(|it| it.until);
+        let held = self.held_pre_vote.map(|held| held.until);
         let deadlines = [self.timer_deadline(), self.proposals.deadline(), held];
         deadlines.into_iter().flatten().min()
     }
@@ -203,7 +203,7 @@ impl Group {
     ) {
         let until = self.no_pre_votes_until(io);
         if request.pre_vote && io.now < until && !self.is_leader() {
-            let earlier = self.held_pre_vote.filter(|it| self.is_current(io, it));
+            let earlier = self.held_pre_vote.filter(|held| self.is_current(io, held));
             self.held_pre_vote = Some(earlier.unwrap_or(HeldPreVote {
                 from,
                 request,

@@ -34,13 +34,15 @@ impl Fortification {
     }
 
     fn follower(&self, replica: ReplicaId) -> Option<&PingedFollower> {
-        self.followers.iter().find(|it| it.replica == replica)
+        self.followers
+            .iter()
+            .find(|follower| follower.replica == replica)
     }
 
     fn follower_on(&mut self, server: ServerId) -> Option<&mut PingedFollower> {
         self.followers
             .iter_mut()
-            .find(|it| it.replica.server() == server)
+            .find(|follower| follower.replica.server() == server)
     }
 
     /// The pair whose pongs speak for a replica, if the replica gives its support.
@@ -49,7 +51,8 @@ impl Fortification {
         liveness: &'a Liveness,
         replica: ReplicaId,
     ) -> Option<&'a Pinger> {
-        self.follower(replica).filter(|it| it.supports)?;
+        self.follower(replica)
+            .filter(|follower| follower.supports)?;
         liveness.pinger(replica.server())
     }
 }
@@ -62,7 +65,7 @@ impl Group {
         }
         self.update_pinged_followers(io);
         let mut followers = std::mem::take(&mut self.fortification.followers);
-        for follower in followers.iter_mut().filter(|it| !it.supports) {
+        for follower in followers.iter_mut().filter(|follower| !follower.supports) {
             follower.retry_ticks = follower.retry_ticks.saturating_sub(1);
             let replica = follower.replica;
             if follower.retry_ticks == 0 && self.replicates(replica) {
@@ -83,7 +86,8 @@ impl Group {
     /// Pings exactly the other members that have identified themselves on their connection.
     fn update_pinged_followers(&mut self, io: &mut GroupIo<'_>) {
         let (term, group) = (self.term(), (self.election.pace(), self.id));
-        let is_former = |it: &mut PingedFollower| !members::contains(&self.members, it.replica);
+        let is_former =
+            |follower: &mut PingedFollower| !members::contains(&self.members, follower.replica);
         for former in self.fortification.followers.extract_if(.., is_former) {
             io.liveness
                 .pinger_mut(former.replica.server())
@@ -167,19 +171,19 @@ impl Group {
         self.drop_supporter(io, server);
         self.fortification
             .followers
-            .retain(|it| it.replica.server() != server);
+            .retain(|follower| follower.replica.server() != server);
     }
 
     fn replicates(&self, replica: ReplicaId) -> bool {
         let progress = self.engine.raft.prs().get(replica.0);
-        progress.is_some_and(|it| it.state == ProgressState::Replicate)
+        progress.is_some_and(|progress| progress.state == ProgressState::Replicate)
     }
 
     /// Whether a follower needs no heartbeats in order to stay up to date.
     fn is_fortified(&self, replica: ReplicaId) -> bool {
         self.fortification
             .follower(replica)
-            .is_some_and(|it| it.supports)
+            .is_some_and(|follower| follower.supports)
             && self.replicates(replica)
     }
 
@@ -190,25 +194,29 @@ impl Group {
             .follower(replica)
             .and_then(|_| io.liveness.pinger(replica.server()));
         !io.peers.is_connected(replica.server())
-            || pinger.is_some_and(|it| it.unanswered() >= io.config.election_ticks)
+            || pinger.is_some_and(|pinger| pinger.unanswered() >= io.config.election_ticks)
     }
 
     fn present_followers(&self, io: &GroupIo<'_>) -> impl Iterator<Item = ReplicaId> {
-        members::all(&self.members).filter(|it| *it != self.own && !self.is_away(io, *it))
+        members::all(&self.members)
+            .filter(|replica| *replica != self.own && !self.is_away(io, *replica))
     }
 
     fn has_quorum(&self, counts: impl Fn(ReplicaId) -> bool) -> bool {
-        members::quorum_reached(&self.members, |it| {
-            (it == self.own || counts(it)).then_some(())
+        members::quorum_reached(&self.members, |replica| {
+            (replica == self.own || counts(replica)).then_some(())
         })
         .is_some()
     }
 
     fn may_quiesce(&self, io: &GroupIo<'_>) -> bool {
-        let is_current =
-            |it| self.is_fortified(it) && self.matched(it) >= self.fortification.expected_index;
+        let is_current = |follower| {
+            self.is_fortified(follower)
+                && self.matched(follower) >= self.fortification.expected_index
+        };
         self.present_followers(io).all(is_current)
-            && self.has_quorum(|it| self.is_fortified(it) && !self.is_away(io, it))
+            && self
+                .has_quorum(|follower| self.is_fortified(follower) && !self.is_away(io, follower))
             && self.outgoing_snapshots.is_empty()
             && self.is_settled(io)
     }
@@ -221,11 +229,15 @@ impl Group {
         }
         let answers = |replica| {
             let pinger = self.fortification.supporter(io.liveness, replica);
-            pinger.is_some_and(|it| {
-                it.silence(io.config, self.election.pace()) < io.config.quorum_silence_ticks
+            pinger.is_some_and(|pinger| {
+                pinger.silence(io.config, self.election.pace()) < io.config.quorum_silence_ticks
             })
         };
-        if self.has_quorum(answers) && self.present_followers(io).all(|it| self.is_fortified(it)) {
+        if self.has_quorum(answers)
+            && self
+                .present_followers(io)
+                .all(|follower| self.is_fortified(follower))
+        {
             self.start_watchdog(io);
         } else {
             self.wake(io);
@@ -248,7 +260,10 @@ impl Group {
             return;
         }
         let last = self.engine.raft.raft_log.last_index();
-        if self.present_followers(io).any(|it| self.matched(it) < last) {
+        if self
+            .present_followers(io)
+            .any(|follower| self.matched(follower) < last)
+        {
             // With aligned times, one wake-up serves many groups.
             let step = io.config.tick.0 * WATCHDOG_TICKS / 2;
             self.fortification.watchdog = Some(Micros((io.now.0.div_ceil(step) + 2) * step));

@@ -104,7 +104,9 @@ impl Group {
         let single = |step, replicas: &[ReplicaId]| Some(vec![(step, *replicas.first()?)]);
         // A full cluster must lose a server before it gains another.
         let servers = members::servers(&self.members);
-        let fits = |it: &ReplicaId| servers.len() < MAX_SERVERS || servers.contains(&it.server());
+        let fits = |replica: &ReplicaId| {
+            servers.len() < MAX_SERVERS || servers.contains(&replica.server())
+        };
         plan.learners_to_add.retain(fits);
         if let Some(steps) = single(MembershipStep::AddLearner, &plan.learners_to_add)
             .or_else(|| single(MembershipStep::Remove, &plan.learners_to_remove))
@@ -187,7 +189,10 @@ impl Group {
                 .replica(server)
                 .or_else(|| self.members.latest_of(server))
         };
-        let voters: Vec<_> = voters.into_iter().map(|it| (it, latest(it))).collect();
+        let voters: Vec<_> = voters
+            .into_iter()
+            .map(|voter| (voter, latest(voter)))
+            .collect();
         let learners: Vec<_> = learners.into_iter().map(latest).collect();
         let target = voters.iter().map(|(_, replica)| replica).chain(&learners);
         let target: BTreeSet<ReplicaId> = target.flatten().copied().collect();
@@ -195,7 +200,9 @@ impl Group {
         let current_learners = self.members.learners.iter().copied();
         MembershipPlan {
             learners_to_add: target.difference(&known).copied().collect(),
-            learners_to_remove: current_learners.filter(|it| !target.contains(it)).collect(),
+            learners_to_remove: current_learners
+                .filter(|learner| !target.contains(learner))
+                .collect(),
             learners,
             voters: self.next_voters(&voters),
         }
@@ -206,10 +213,15 @@ impl Group {
         if let Some(target) = &self.target_members {
             return (target.voters.clone(), target.learners.clone());
         }
-        let voters: Vec<_> = self.members.voters.iter().map(|it| it.server()).collect();
-        let learners = self.members.learners.iter().map(|it| it.server());
+        let voters: Vec<_> = self
+            .members
+            .voters
+            .iter()
+            .map(|voter| voter.server())
+            .collect();
+        let learners = self.members.learners.iter().map(|learner| learner.server());
         let learners = learners
-            .filter(|it| self.keeps_learners && !voters.contains(it))
+            .filter(|learner| self.keeps_learners && !voters.contains(learner))
             .collect();
         (voters, learners)
     }

@@ -86,7 +86,8 @@ impl Group {
         // Persist the commit index of a membership change. Otherwise a restarted replica would use
         // the previous members, which may no longer exist.
         let mut committed = ready.committed_entries().iter();
-        let changes_members = committed.any(|it| it.get_entry_type() != EntryType::EntryNormal);
+        let changes_members =
+            committed.any(|entry| entry.get_entry_type() != EntryType::EntryNormal);
         if snapshot.is_none() && entries.is_empty() && !changes_members && !ready.must_sync() {
             return None;
         }
@@ -126,8 +127,9 @@ impl Group {
         io: &mut GroupIo<'_>,
         mut messages: Vec<EngineMessage>,
     ) -> Vec<EngineMessage> {
-        let is_response =
-            |it: &mut EngineMessage| it.get_msg_type() == MessageType::MsgHeartbeatResponse;
+        let is_response = |message: &mut EngineMessage| {
+            message.get_msg_type() == MessageType::MsgHeartbeatResponse
+        };
         for response in messages.extract_if(.., is_response) {
             self.send(io, response);
         }
@@ -142,7 +144,7 @@ impl Group {
     /// Whether a snapshot from the leader is not stored yet. If raft-rs campaigned now, it would
     /// look up entries that the snapshot replaced, and panic.
     pub(super) fn has_unstored_snapshot(&self) -> bool {
-        self.unstored.iter().any(|it| it.snapshot.is_some())
+        self.unstored.iter().any(|write| write.snapshot.is_some())
     }
 
     fn hold_until_stored(&mut self, io: &mut GroupIo<'_>, unstored: UnstoredReady) {

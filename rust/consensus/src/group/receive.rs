@@ -77,7 +77,7 @@ impl Group {
         let is_awaited = |servers: &Vec<ServerId>| servers.contains(&follower.server());
         let pinger = self.fortification.supporter(io.liveness, follower);
         !self.awaited_followers.as_ref().is_none_or(is_awaited)
-            && pinger.is_some_and(|it| it.gap_max() <= ANNOUNCEMENT_DELAY_MAX)
+            && pinger.is_some_and(|pinger| pinger.gap_max() <= ANNOUNCEMENT_DELAY_MAX)
     }
 
     pub(crate) fn set_awaited_followers(&mut self, servers: Vec<ServerId>) {

@@ -18,9 +18,9 @@ use crate::{
 impl Group {
     /// Whether this replica leads and no other leader can have been elected.
     pub(crate) fn holds_lease(&self, now: Micros, liveness: &Liveness) -> bool {
-        let pongs = |it| {
+        let pongs = |replica| {
             self.fortification
-                .supporter(liveness, it)
+                .supporter(liveness, replica)
                 .map(Pinger::promised_until)
         };
         let until = || self.lease.until(&self.members, self.own, pongs);

@@ -11,7 +11,7 @@ use crate::{codec::GroupMessage, liveness::Watcher};
 
 impl Group {
     pub(super) fn is_quiescent_follower(&self) -> bool {
-        self.support.is_some_and(|it| it.is_quiescent)
+        self.support.is_some_and(|support| support.is_quiescent)
     }
 
     /// The pair whose promises bind this replica, if any.
@@ -26,7 +26,9 @@ impl Group {
         term: u64,
         tick: Micros,
     ) {
-        if !self.follows(leader, term) || self.support.is_some_and(|it| it.leader != leader) {
+        if !self.follows(leader, term)
+            || self.support.is_some_and(|support| support.leader != leader)
+        {
             return;
         }
         let watcher = io.liveness.watcher_mut(leader.server());
@@ -73,7 +75,7 @@ impl Group {
     /// Ends the support, and any wait for a campaign, once the term has changed.
     pub(super) fn notice_term(&mut self, io: &mut GroupIo<'_>) {
         let term = self.term();
-        if let Some(support) = self.support.filter(|it| it.term != term) {
+        if let Some(support) = self.support.filter(|support| support.term != term) {
             if self.engine.raft.leader_id == raft::INVALID_ID {
                 self.withdraw_support(io);
             } else {
@@ -86,7 +88,7 @@ impl Group {
             self.lost_leader = None;
             self.election.restart(io);
         }
-        if self.lost_leader.take_if(|it| it.term != term).is_some() {
+        if self.lost_leader.take_if(|lost| lost.term != term).is_some() {
             self.election.restart(io);
         }
     }
@@ -105,7 +107,10 @@ impl Group {
 
     /// Ends the support for a server whose connection was lost or replaced.
     pub(super) fn forget_leader(&mut self, io: &mut GroupIo<'_>, server: ServerId) {
-        if self.support.is_some_and(|it| it.leader.server() == server) {
+        if self
+            .support
+            .is_some_and(|support| support.leader.server() == server)
+        {
             self.withdraw_support(io);
         }
     }

@@ -63,7 +63,7 @@ impl Liveness {
         let promises = self
             .watchers
             .values_mut()
-            .filter_map(|it| it.withdraw_unloaded(group));
+            .filter_map(|watcher| watcher.withdraw_unloaded(group));
         promises.max().unwrap_or_default()
     }
 

@@ -75,7 +75,12 @@ fn inject_fault(cluster: &mut TestCluster) {
             let _ = cluster.act(one, |consensus, _| consensus.transfer(group, None));
         }
         12 if alive => {
-            for group in cluster.groups.clone().into_iter().filter(|it| *it != GROUP) {
+            for group in cluster
+                .groups
+                .clone()
+                .into_iter()
+                .filter(|group| *group != GROUP)
+            {
                 cluster.unload(one, group);
             }
         }

@@ -12,7 +12,9 @@ const ROOM: GroupId = GroupId(9);
 
 /// Returns five servers. The first three have created a room, which the third leads.
 fn with_room(seed: u64) -> TestCluster {
-    let mut cluster = TestCluster::with(5, seed, &[GROUP], |it| it.log_bytes_kept_max = 64 * 1024);
+    let mut cluster = TestCluster::with(5, seed, &[GROUP], |config| {
+        config.log_bytes_kept_max = 64 * 1024
+    });
     cluster.elect();
     let voters: Vec<_> = (1..=3).map(|id| ReplicaId::new(server(id), 0)).collect();
     for voter in &voters {
@@ -122,7 +124,7 @@ fn a_group_without_traffic_takes_a_snapshot_once_others_have_written_a_lot() {
 
 #[test]
 fn the_directory_keeps_demoted_voters_as_learners_and_replaces_their_lost_stores() {
-    let mut cluster = TestCluster::with(5, 5, &[GROUP], |it| it.directory = Some(GROUP));
+    let mut cluster = TestCluster::with(5, 5, &[GROUP], |config| config.directory = Some(GROUP));
     let leader = cluster.elect();
     let target = TargetMembers {
         voters: (2..=4).map(server).collect(),
@@ -140,7 +142,7 @@ fn the_directory_keeps_demoted_voters_as_learners_and_replaces_their_lost_stores
     let index = cluster.commit("x");
     cluster.converge(Micros::from_millis(100));
     let mut learners = cluster.status(server(2)).members.learners;
-    learners.sort_by_key(|it| it.server());
+    learners.sort_by_key(|learner| learner.server());
     assert_eq!(
         learners,
         [ReplicaId::new(server(1), 0), ReplicaId::new(server(5), 7)]
@@ -149,6 +151,6 @@ fn the_directory_keeps_demoted_voters_as_learners_and_replaces_their_lost_stores
     assert!(
         cluster
             .running()
-            .all(|(_, it, _)| !it.consensus().is_changing_members(GROUP))
+            .all(|(_, running, _)| !running.consensus().is_changing_members(GROUP))
     );
 }

@@ -198,7 +198,7 @@ fn voters_are_not_removed_unless_the_remaining_voters_have_a_quorum() {
     cluster.run_until(Micros::from_secs(2), |cluster| {
         let leader = cluster.leader();
         let members = leader.map(|leader| cluster.status(leader).members);
-        members.is_some_and(|it| it.outgoing.is_empty() && it.voters.len() == 5)
+        members.is_some_and(|members| members.outgoing.is_empty() && members.voters.len() == 5)
     });
     cluster.commit("on");
 }

@@ -25,7 +25,7 @@ fn is_quiescent(cluster: &TestCluster) -> bool {
         cluster
             .groups
             .iter()
-            .all(|it| server.consensus().is_quiescent(*it))
+            .all(|group| server.consensus().is_quiescent(*group))
     })
 }
 
@@ -37,7 +37,7 @@ fn leaders(cluster: &TestCluster) -> Vec<Option<ServerId>> {
     cluster
         .groups
         .iter()
-        .map(|it| cluster.leader_of(*it))
+        .map(|group| cluster.leader_of(*group))
         .collect()
 }
 
@@ -131,7 +131,7 @@ fn dormant_groups_replace_a_dead_leader_later_unless_their_pace_is_raised() {
     let killed = cluster.leader().unwrap();
     cluster.kill(killed);
     cluster.run_ms(500);
-    let orphans = |c: &TestCluster| leaders(c).iter().filter(|it| it.is_none()).count();
+    let orphans = |c: &TestCluster| leaders(c).iter().filter(|leader| leader.is_none()).count();
     let before = orphans(&cluster);
     assert!(before > 1);
     cluster.set_pace(GROUP, Pace::Active);

@@ -45,10 +45,10 @@ fn recreated(cluster: &TestCluster, from: ServerId) -> StoredGroup {
     let changes = former
         .entries
         .iter()
-        .filter(|it| it.kind == EntryKind::Normal && !it.data.is_empty());
+        .filter(|entry| entry.kind == EntryKind::Normal && !entry.data.is_empty());
     state
         .entries
-        .extend(changes.map(|it| (it.index.0, it.data.clone())));
+        .extend(changes.map(|entry| (entry.index.0, entry.data.clone())));
     let voters = (1..=5).map(|id| ReplicaId::new(server(id), INCARNATION));
     let members = Members {
         voters: voters.collect(),

@@ -74,8 +74,10 @@ fn proposals_are_batched_while_others_are_in_flight() {
 #[test]
 fn a_busy_leader_commits_each_entry_about_one_round_trip_later_between_distant_servers() {
     let round_trip = Micros::from_millis(40);
-    let mut cluster = TestCluster::with(5, 15, &[GROUP], |it| it.tick = Micros::from_millis(20));
-    cluster.run_until(Micros::from_secs(5), |it| it.leader().is_some());
+    let mut cluster = TestCluster::with(5, 15, &[GROUP], |config| {
+        config.tick = Micros::from_millis(20)
+    });
+    cluster.run_until(Micros::from_secs(5), |cluster| cluster.leader().is_some());
     let leader = cluster.leader().unwrap();
     cluster.set_delay_us([round_trip.0 / 2; 2]);
     let mut proposed = Vec::new();
@@ -204,7 +206,7 @@ fn heartbeats_of_many_groups_to_one_server_share_a_datagram() {
     for id in (1..=3).map(server) {
         let led = groups
             .iter()
-            .filter(|it| cluster.leader_of(**it) == Some(id));
+            .filter(|group| cluster.leader_of(**group) == Some(id));
         assert!(led.count() >= 8, "the groups elect different leaders");
     }
     cluster.shared().sent.clear();

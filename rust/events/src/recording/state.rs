@@ -152,7 +152,7 @@ impl RoomState {
             | Effect::OwnerChanged { node, .. } => {
                 let properties = (node, PropertyId(0))..=(node, PropertyId(u8::MAX));
                 let values = self.values.extract_if(properties, |_, _| true);
-                self.live_bytes -= values.map(|(_, it)| it.memory_bytes()).sum::<usize>();
+                self.live_bytes -= values.map(|(_, value)| value.memory_bytes()).sum::<usize>();
                 let kinds = (node, 0)..=(node, u8::MAX);
                 let hands = self.hands.extract_if(kinds, |_, _| true);
                 self.live_bytes -= DATAGRAM_BYTES * hands.count();
@@ -162,6 +162,9 @@ impl RoomState {
     }
 
     fn drop_value(&mut self, key: (NodeId, PropertyId)) {
-        self.live_bytes -= self.values.remove(&key).map_or(0, |it| it.memory_bytes());
+        self.live_bytes -= self
+            .values
+            .remove(&key)
+            .map_or(0, |value| value.memory_bytes());
     }
 }

@@ -376,5 +376,5 @@ fn a_stream_decodes_byte_by_byte_and_is_written_back_unchanged() {
 #[test]
 fn a_recording_holds_no_key_hash() {
     let room = Room::with_everything();
-    assert!(!room.bytes.windows(15).any(|it| *it == SECRET[..15]));
+    assert!(!room.bytes.windows(15).any(|window| *window == SECRET[..15]));
 }

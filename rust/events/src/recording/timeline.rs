@@ -250,7 +250,9 @@ impl Keyframes {
     }
 
     fn before(&self, time: Micros) -> Option<&Position> {
-        let after = self.all.partition_point(|(it, _)| it.state.time() <= time);
+        let after = self
+            .all
+            .partition_point(|(position, _)| position.state.time() <= time);
         self.all[..after].last().map(|(position, _)| position)
     }
 }

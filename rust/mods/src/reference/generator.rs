@@ -106,14 +106,14 @@ impl Program {
     /// Returns the encodings that are not in the trace of a run.
     pub(super) fn missing_in(&self, data: &[u8]) -> Vec<&'static str> {
         let mut run: Vec<_> = numbers(&data[TRACE..])
-            .filter_map(|it| Some(self.tagged(it)?.0))
+            .filter_map(|number| Some(self.tagged(number)?.0))
             .collect();
         run.dedup();
         let compared = all_encodings()
             .into_iter()
-            .filter(|it| it.form != Form::System);
+            .filter(|encoding| encoding.form != Form::System);
         compared
-            .map(|it| it.name)
+            .map(|encoding| encoding.name)
             .filter(|name| !run.contains(name))
             .collect()
     }
@@ -124,7 +124,7 @@ impl Program {
         let at = places.find(|at| expected[*at..at + 8] != found[*at..at + 8])?;
         let (name, word) = numbers(&expected[..at])
             .rev()
-            .find_map(|it| self.tagged(it))
+            .find_map(|number| self.tagged(number))
             .unwrap_or(("the last instruction", 0));
         let (expected, found) = (
             numbers(&expected[at..]).next()?,
@@ -149,22 +149,22 @@ struct Generator {
 impl Generator {
     fn generate(mut self) -> Program {
         let mut encodings = all_encodings();
-        encodings.retain(|it| it.form != Form::System);
+        encodings.retain(|encoding| encoding.form != Form::System);
         self.constant(self.data, DATA);
         self.constant(self.trace, DATA + TRACE as u64);
         self.store(RA, self.data, RETURN_ADDRESS);
         (1..32).for_each(|register| self.load_any(register));
         for encoding in &encodings {
-            self.repeat(256, |it| it.test(encoding, Operands::Edges));
+            self.repeat(256, |generator| generator.test(encoding, Operands::Edges));
         }
-        self.repeat(3, |it| {
+        self.repeat(3, |generator| {
             for _ in 0..MIXED_INSTRUCTIONS {
-                let encoding = encodings[it.below(encodings.len() as u32) as usize];
-                match it.below(10) {
+                let encoding = encodings[generator.below(encodings.len() as u32) as usize];
+                match generator.below(10) {
                     0 if encoding.form == Form::Compute => {
-                        it.call(|it| it.test(&encoding, Operands::Any))
+                        generator.call(|generator| generator.test(&encoding, Operands::Any))
                     }
-                    _ => it.test(&encoding, Operands::Any),
+                    _ => generator.test(&encoding, Operands::Any),
                 }
             }
         });
@@ -216,7 +216,7 @@ impl Generator {
             ),
         };
         let tag = tag(self.tested.len());
-        self.record_with(|it| it.constant(it.counter, tag));
+        self.record_with(|generator| generator.constant(generator.counter, tag));
         self.tested.push((encoding.name, word));
         for (index, register) in (0..).zip(operands) {
             if values == Operands::Edges {
@@ -298,7 +298,9 @@ impl Generator {
         if form == Form::LoadReserved {
             self.emit(0x1800_302f | self.data << 15);
         }
-        self.record_with(|it| it.immediate(LD, it.counter, it.data, CELL));
+        self.record_with(|generator| {
+            generator.immediate(LD, generator.counter, generator.data, CELL)
+        });
     }
 
     /// Jumps forward or backward over invalid instructions. The trace shows which way was taken.

@@ -95,7 +95,8 @@ fn the_interpreter_and_the_jit_agree_with_qemu() {
         String::from_utf8_lossy(&setup.stderr)
     );
     let qemu = String::from_utf8(setup.stdout).unwrap();
-    let programs = env::var("SYNCED_MODS_PROGRAMS").map_or(PROGRAMS, |it| it.parse().unwrap());
+    let programs =
+        env::var("SYNCED_MODS_PROGRAMS").map_or(PROGRAMS, |count| count.parse().unwrap());
     for seed in 0..programs {
         let program = Program::new(seed);
         let expected = run_in_qemu(qemu.trim_end(), &program);
@@ -115,7 +116,7 @@ fn the_interpreter_and_the_jit_agree_with_qemu() {
 fn the_decoder_accepts_exactly_the_encodings_that_are_compared() {
     let check = |word: u32, encodings: &[Encoding]| {
         let decoded = Instruction::decode(word as u16, (word >> 16) as u16);
-        let is_listed = encodings.iter().any(|it| it.matches(word));
+        let is_listed = encodings.iter().any(|encoding| encoding.matches(word));
         assert_eq!(
             decoded.operation != Operation::Invalid,
             is_listed,
@@ -130,9 +131,9 @@ fn the_decoder_accepts_exactly_the_encodings_that_are_compared() {
         let same: Vec<_> = all
             .iter()
             .copied()
-            .filter(|it| it.bits & 0x7f == opcode)
+            .filter(|encoding| encoding.bits & 0x7f == opcode)
             .collect();
-        for functions in (0..0x400).map(|it| it >> 3 << 25 | (it & 7) << 12) {
+        for functions in (0..0x400).map(|bits| bits >> 3 << 25 | (bits & 7) << 12) {
             for registers in [0, 1 << 7, 1 << 15, 1 << 20, 2 << 20, 0x1ff_8f80] {
                 check(opcode | functions | registers, &same);
             }

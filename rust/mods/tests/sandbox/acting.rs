@@ -87,7 +87,7 @@ fn a_mod_can_change_the_world_in_its_tick_and_event_hooks() {
         assert_eq!(tick(&code), expected);
         let mut game_mod = load("on_event", &code);
         let reaction = game_mod.react(&world(), ANN, &set_score(6), &mut Rehearsal(0));
-        assert_eq!(reaction.map(|it| it.changes), Some(expected));
+        assert_eq!(reaction.map(|reaction| reaction.changes), Some(expected));
         assert!(!game_mod.has_tick());
         assert_eq!(game_mod.tick(&world(), Micros(5), &mut Rehearsal(0)), None);
         assert_eq!(decide(&mut game_mod, 7).verdict, Verdict::Allowed);

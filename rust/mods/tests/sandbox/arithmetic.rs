@@ -57,7 +57,11 @@ fn program(seed: u64) -> Vec<u32> {
     let mut random = Random::new(seed, Purpose::Logic);
     let operations: Vec<_> = OPERATIONS
         .iter()
-        .flat_map(|(kind, variant, functions)| functions.iter().map(|it| (*kind, *variant, *it)))
+        .flat_map(|(kind, variant, functions)| {
+            functions
+                .iter()
+                .map(|function| (*kind, *variant, *function))
+        })
         .collect();
     let mut code = li(MULTIPLIER, mix(1) | 1);
     for register in REGISTERS {

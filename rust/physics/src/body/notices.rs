@@ -36,7 +36,7 @@ impl Notices {
             && !self
                 .distrusted
                 .iter()
-                .any(|(it, until)| *it == player && now < *until)
+                .any(|(distrusted, until)| *distrusted == player && now < *until)
     }
 
     pub(super) const fn follow(&mut self, now: Micros, before: BodyState) {

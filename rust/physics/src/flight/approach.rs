@@ -114,9 +114,9 @@ impl Course {
         let scale = Vec3::ONE.with_y(if is_weightless { 1.0 } else { HEIGHT_SHARE });
         let (velocity, speed) = (self.velocity * scale, (self.velocity * scale).length());
         // A shift in time would move the body along the vehicle.
-        let travels_along = |it: &Anchor| {
-            it.position.distance(self.position) < VEHICLE_M
-                && it.drift.distance(self.velocity) < it.drift.length()
+        let travels_along = |anchor: &Anchor| {
+            anchor.position.distance(self.position) < VEHICLE_M
+                && anchor.drift.distance(self.velocity) < anchor.drift.length()
         };
         if speed < FAST_M_S || anchors.iter().any(travels_along) {
             return None;

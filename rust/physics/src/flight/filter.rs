@@ -169,10 +169,10 @@ impl Flight {
         let hands = space
             .anchors()
             .iter()
-            .filter(|it| it.player == player)
-            .map(|it| it.position);
-        let nearest = hands.min_by_key(|it| it.distance(course.position).to_bits());
-        let seconds = nearest.map_or(0.0, |it| course.seconds_to(it) + self.tick_s / 2.0);
+            .filter(|anchor| anchor.player == player)
+            .map(|anchor| anchor.position);
+        let nearest = hands.min_by_key(|hand| hand.distance(course.position).to_bits());
+        let seconds = nearest.map_or(0.0, |hand| course.seconds_to(hand) + self.tick_s / 2.0);
         course
             .after(seconds.clamp(-2.0 * self.tick_s, 0.0))
             .position
@@ -210,7 +210,8 @@ impl Flight {
             .min(age_s.min(LEAD_MAX_S))
             .min(course.seconds_to_stop())
             .max(-REWIND_MAX_S);
-        let is_free = |it: &f32| !space.is_blocked(course.position, course.after(*it).position);
+        let is_free =
+            |seconds: &f32| !space.is_blocked(course.position, course.after(*seconds).position);
         let mut seconds = [nearest_s, nearest_s / 2.0]
             .into_iter()
             .find(is_free)
@@ -275,7 +276,9 @@ impl Flight {
             } else {
                 ANSWER_TICKS
             };
-            let answer_s = anchor.delay_s.map_or(0.0, |it| it + ticks * self.tick_s);
+            let answer_s = anchor
+                .delay_s
+                .map_or(0.0, |delay_s| delay_s + ticks * self.tick_s);
             if anchor.player == self.sender {
                 return (self.flown_s > FOLLOW_THROUGH_S && seconds > 0.0).then_some(answer_s);
             }
@@ -290,7 +293,7 @@ impl Flight {
             Some((answer_s + (answer_s - gained_s).max(kept_s).max(0.0)).min(LAG_MAX_S))
         };
         let approach = self.course().approach(space.anchors(), lag_at);
-        approach.filter(|it| !space.meets_body(self.course(), it.seconds))
+        approach.filter(|approach| !space.meets_body(self.course(), approach.seconds))
     }
 
     /// Returns the change to the copy, or `None` if the flight has ended. It ends when no touch is
@@ -303,7 +306,7 @@ impl Flight {
 
         let approach = self.approach(space);
         self.is_aimed_at = self.prospect.meeting.is_none()
-            && approach.is_some_and(|it| !it.is_remote && it.seconds < SWING_S);
+            && approach.is_some_and(|approach| !approach.is_remote && approach.seconds < SWING_S);
         self.fixed_gain_s = self.fixed_gain_s.or_else(|| self.shift_to_meeting());
         let wanted_s = match approach {
             _ if self.fixed_gain_s.is_some() => self.fixed_gain_s.unwrap_or_default(),
@@ -581,7 +584,10 @@ mod tests {
             Flight::new(THROWER, thrown(15.0), GRAVITY, TICK_S),
         );
         assert!(flight.approach(&space).is_some());
-        space.0.iter_mut().for_each(|it| it.drift = Vec3::X * 10.0);
+        space
+            .0
+            .iter_mut()
+            .for_each(|anchor| anchor.drift = Vec3::X * 10.0);
         assert_eq!(flight.approach(&space), None);
     }
 }

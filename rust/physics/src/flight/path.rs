@@ -59,7 +59,9 @@ impl FlightPath {
             }
         });
         let least = deviations.min_by(|a, b| a.size_m().total_cmp(&b.size_m()));
-        least.filter(|it| it.size_m() < PATH_TOLERANCE_M + remote.velocity.length() * tick_s / 2.0)
+        least.filter(|deviation| {
+            deviation.size_m() < PATH_TOLERANCE_M + remote.velocity.length() * tick_s / 2.0
+        })
     }
 
     /// Moves the path as the copy is about to be moved, so that a deviation is corrected once.

@@ -40,13 +40,13 @@ impl ConfirmedContacts {
         seen: LogIndex,
         contact: &ReportedContact,
     ) -> bool {
-        let mut unseen = self.recent.iter_mut().filter(|it| {
-            it.index > Some(seen) && it.reporter != reporter && it.passed_by != reporter
+        let mut unseen = self.recent.iter_mut().filter(|recent| {
+            recent.index > Some(seen) && recent.reporter != reporter && recent.passed_by != reporter
         });
         if *contact == ReportedContact::Touch {
-            unseen.for_each(|it| it.passed_by = reporter);
+            unseen.for_each(|recent| recent.passed_by = reporter);
             self.last_toucher = reporter;
-        } else if let Some(original) = unseen.find(|it| it.contact == *contact) {
+        } else if let Some(original) = unseen.find(|recent| recent.contact == *contact) {
             original.passed_by = reporter;
             return false;
         } else {
@@ -84,10 +84,10 @@ mod tests {
         assert!(
             first
                 .iter()
-                .all(|it| confirmed.accept(PlayerId(1), LogIndex(0), it))
+                .all(|contact| confirmed.accept(PlayerId(1), LogIndex(0), contact))
         );
         confirmed.commit_ended(LogIndex(5));
-        second.map(|it| confirmed.accept(PlayerId(2), LogIndex(seen), &it))
+        second.map(|contact| confirmed.accept(PlayerId(2), LogIndex(seen), &contact))
     }
 
     #[test]

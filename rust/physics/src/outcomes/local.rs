@@ -34,10 +34,10 @@ impl LocalContacts {
     pub(crate) fn meet(&mut self, contact: ReportedContact) {
         if contact == ReportedContact::Touch {
             if std::mem::replace(&mut self.touch_ends_at, self.now + CONTACT_PAUSE) <= self.now {
-                self.ahead.retain(|it| it.0 != ReportedContact::Touch);
+                self.ahead.retain(|entry| entry.0 != ReportedContact::Touch);
                 push_recent(&mut self.ahead, (contact, self.now + TOUCH_AGE_MAX));
             }
-        } else if let Some(index) = self.behind.iter().position(|it| it.0 == contact) {
+        } else if let Some(index) = self.behind.iter().position(|entry| entry.0 == contact) {
             self.behind.remove(index);
         } else {
             push_recent(&mut self.ahead, (contact, self.now + CONTACT_LEAD_MAX));
@@ -57,7 +57,7 @@ impl LocalContacts {
     pub(crate) fn confirm(&mut self, contact: &ReportedContact) {
         if *contact == ReportedContact::Touch {
             self.discard(self.ahead.len());
-        } else if let Some(index) = self.ahead.iter().position(|it| it.0 == *contact) {
+        } else if let Some(index) = self.ahead.iter().position(|entry| entry.0 == *contact) {
             self.discard(index + 1);
         } else if !self.has_touched {
             push_recent(
@@ -76,19 +76,23 @@ impl LocalContacts {
         is_on_course: bool,
     ) -> Vec<ReportedContact> {
         self.now = self.now + length;
-        self.behind.retain(|it| it.1 > self.now);
+        self.behind.retain(|entry| entry.1 > self.now);
         if mover == Mover::Me {
             self.followed = None;
-            if self.ahead.iter().any(|it| it.0 == ReportedContact::Touch) {
+            if self
+                .ahead
+                .iter()
+                .any(|entry| entry.0 == ReportedContact::Touch)
+            {
                 self.has_touched = true;
                 self.behind.clear();
             }
-            return self.ahead.drain(..).map(|it| it.0).collect();
+            return self.ahead.drain(..).map(|entry| entry.0).collect();
         }
         if std::mem::take(&mut self.has_touched) {
             self.touch_ends_at = self.now;
         }
-        self.ahead.retain(|it| it.1 > self.now);
+        self.ahead.retain(|entry| entry.1 > self.now);
         let before = std::mem::replace(&mut self.followed, is_on_course.then(|| mover.sender()));
         if !is_on_course || (before != self.followed && mover != Mover::Nobody) {
             self.discard(self.ahead.len());
@@ -101,7 +105,7 @@ impl LocalContacts {
         let touch = self
             .ahead
             .drain(..count)
-            .find(|it| it.0 == ReportedContact::Touch);
+            .find(|entry| entry.0 == ReportedContact::Touch);
         if let Some(touch) = touch {
             self.ahead.insert(0, touch);
         }
@@ -142,11 +146,11 @@ mod tests {
     fn a_toucher_reports_only_the_hits_that_are_not_confirmed() {
         assert_eq!(report(|_| (), |_| ()), [HIT, ReportedContact::Touch]);
         assert_eq!(
-            report(|it| it.confirm(&HIT), |_| ()),
+            report(|contacts| contacts.confirm(&HIT), |_| ()),
             [ReportedContact::Touch]
         );
         assert_eq!(
-            report(|_| (), |it| it.confirm(&HIT)),
+            report(|_| (), |contacts| contacts.confirm(&HIT)),
             [ReportedContact::Touch]
         );
     }
@@ -154,11 +158,11 @@ mod tests {
     #[test]
     fn a_copy_that_flies_on_as_a_miss_scores_nothing() {
         assert_eq!(
-            report(|it| follow(it, TICK, false), |_| ()),
+            report(|contacts| follow(contacts, TICK, false), |_| ()),
             [ReportedContact::Touch]
         );
         assert_eq!(
-            report(|_| (), |it| it.confirm(&ReportedContact::Touch)),
+            report(|_| (), |contacts| contacts.confirm(&ReportedContact::Touch)),
             [ReportedContact::Touch]
         );
     }
@@ -166,11 +170,11 @@ mod tests {
     #[test]
     fn a_hit_on_an_announced_course_outlasts_the_confirmation_of_the_touch() {
         assert_eq!(
-            report(|_| (), |it| it.hand_over(RIVAL)),
+            report(|_| (), |contacts| contacts.hand_over(RIVAL)),
             [HIT, ReportedContact::Touch]
         );
         assert_eq!(
-            report(|_| (), |it| it.hand_over(PlayerId(3))),
+            report(|_| (), |contacts| contacts.hand_over(PlayerId(3))),
             [ReportedContact::Touch]
         );
     }
@@ -178,12 +182,12 @@ mod tests {
     #[test]
     fn unmatched_contacts_expire() {
         assert_eq!(
-            report(|_| (), |it| follow(it, CONTACT_LEAD_MAX, true)),
+            report(|_| (), |contacts| follow(contacts, CONTACT_LEAD_MAX, true)),
             [ReportedContact::Touch]
         );
-        let skip = |it: &mut LocalContacts| {
-            it.confirm(&HIT);
-            follow(it, CONTACT_LAG_MAX, true);
+        let skip = |contacts: &mut LocalContacts| {
+            contacts.confirm(&HIT);
+            follow(contacts, CONTACT_LAG_MAX, true);
         };
         assert_eq!(report(skip, |_| ()), [HIT, ReportedContact::Touch]);
         let mut local = LocalContacts::default();

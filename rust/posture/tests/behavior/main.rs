@@ -23,7 +23,7 @@ fn assert_near(value: f32, expected: f32, tolerance: f32) {
 fn largest_move(frames: &[Frame], joint: impl Fn(&Frame) -> Vec3) -> f32 {
     let moves = frames
         .windows(2)
-        .map(|it| joint(&it[0]).distance(joint(&it[1])));
+        .map(|pair| joint(&pair[0]).distance(joint(&pair[1])));
     moves.fold(0.0, f32::max)
 }
 
@@ -39,12 +39,12 @@ fn feet_step_without_sliding_at_any_speed_frame_rate_and_world_scale() {
     for (hz, scale, by_stick) in [(90.0, 1.0, true), (72.0, 1.0, false), (15.0, 10.0, true)] {
         for velocity in courses {
             let mut player = Player::new(1.6 * scale, hz);
-            player.hold(1.0, |it| it.world_scale = scale);
-            let frames = player.play(5.0, |it, _| {
+            player.hold(1.0, |tracking| tracking.world_scale = scale);
+            let frames = player.play(5.0, |tracking, _| {
                 let moving = if by_stick {
-                    &mut it.origin
+                    &mut tracking.origin
                 } else {
-                    &mut it.head
+                    &mut tracking.head
                 };
                 moving.position += velocity * scale / hz;
             });
@@ -76,10 +76,10 @@ fn feet_step_without_sliding_at_any_speed_frame_rate_and_world_scale() {
 fn teleports_snap_turns_elevators_and_recentering_take_no_steps() {
     let mut player = Player::standing();
     let changes: [fn(&mut Tracking, f32); 4] = [
-        |it, _| it.origin.position.x = 3.0,
-        |it, _| it.origin.rotation = Quat::from_rotation_y(PI / 4.0),
-        |it, time| it.origin.position.y = 2.0 * time,
-        |it, _| it.head.position.x = 1.0,
+        |tracking, _| tracking.origin.position.x = 3.0,
+        |tracking, _| tracking.origin.rotation = Quat::from_rotation_y(PI / 4.0),
+        |tracking, time| tracking.origin.position.y = 2.0 * time,
+        |tracking, _| tracking.head.position.x = 1.0,
     ];
     for change in changes {
         for frame in player.play(2.0, change) {
@@ -96,13 +96,15 @@ fn teleports_snap_turns_elevators_and_recentering_take_no_steps() {
 #[test]
 fn the_feet_ignore_a_glance_and_follow_a_turn() {
     let mut player = Player::standing();
-    let look = |it: &mut Tracking, yaw| {
-        it.head.rotation = Quat::from_rotation_y(yaw);
-        it.head.position = Vec3::Z * 0.09 + it.head.rotation * model().eyes;
+    let look = |tracking: &mut Tracking, yaw| {
+        tracking.head.rotation = Quat::from_rotation_y(yaw);
+        tracking.head.position = Vec3::Z * 0.09 + tracking.head.rotation * model().eyes;
     };
-    let glances = player.play(4.0, |it, time| look(it, 0.8 * (PI * time).sin()));
+    let glances = player.play(4.0, |tracking, time| {
+        look(tracking, 0.8 * (PI * time).sin())
+    });
     assert!(glances.iter().all(Frame::stands));
-    player.play(1.0, |it, time| look(it, PI * time));
+    player.play(1.0, |tracking, time| look(tracking, PI * time));
     for leg in player.wait(4.0).solution.legs {
         assert!((leg.target.rotation * Vec3::NEG_Z).z > 0.7);
     }
@@ -132,7 +134,11 @@ fn the_path_of_the_head_tells_squatting_bending_sitting_and_lying_apart() {
         {
             assert_near(joints.eyes.distance(tracking.head.position), 0.0, 0.001);
             assert!(
-                joints.legs.as_flattened().iter().all(|it| it.y > 0.04),
+                joints
+                    .legs
+                    .as_flattened()
+                    .iter()
+                    .all(|joint| joint.y > 0.04),
                 "{joints:?}"
             );
         }
@@ -159,8 +165,8 @@ fn the_size_follows_the_standing_height_but_no_jump_or_seat() {
         let mut player = Player::new(height, 30.0);
         let scale = player.wait(1.0).solution.scale;
         assert_near(scale, height / 1.6, 0.02);
-        let jump = player.play(0.5, |it, time| {
-            it.head.position.y = height + 0.3 * (TAU * time).sin()
+        let jump = player.play(0.5, |tracking, time| {
+            tracking.head.position.y = height + 0.3 * (TAU * time).sin()
         });
         assert!(!jump[7].stands());
         player.move_head(vec3(0.0, 0.75 * height, 0.3), 0.0);
@@ -170,7 +176,7 @@ fn the_size_follows_the_standing_height_but_no_jump_or_seat() {
     handed_over.wait(2.0);
     assert_near(
         handed_over
-            .hold(45.0, |it| it.head.position.y = 1.6)
+            .hold(45.0, |tracking| tracking.head.position.y = 1.6)
             .solution
             .scale,
         1.0,
@@ -234,7 +240,7 @@ fn a_low_player_sits_until_they_stand_up_or_walk() {
     assert_near(hip.y, knee.y, 0.1);
     adult.move_head(vec3(0.0, 1.75, -0.4), 0.0);
     assert_near(adult.wait(0.1).solution.scale, 1.75 / 1.6, 0.02);
-    child.play(4.0, |it, time| it.head.position.z = -0.6 * time);
+    child.play(4.0, |tracking, time| tracking.head.position.z = -0.6 * time);
     assert_near(child.wait(0.1).solution.scale, 1.2 / 1.6, 0.02);
 }
 
@@ -242,7 +248,7 @@ fn a_low_player_sits_until_they_stand_up_or_walk() {
 fn arms_fit_the_players_reach_but_not_a_controller_on_a_table() {
     for (span, scale) in [(0.78, 1.12), (0.68, 0.93), (1.5, 1.0)] {
         let spread = SIDES.map(|sign| wrist(vec3(sign * span, 1.39, 0.09)));
-        let frame = Player::standing().hold(45.0, |it| it.wrists = spread);
+        let frame = Player::standing().hold(45.0, |tracking| tracking.wrists = spread);
         assert_near(frame.solution.arm_scale, scale, 0.02);
         assert_eq!((frame.joints.arms[1][2].x - span).abs() < 0.01, span < 1.0);
     }
@@ -254,12 +260,16 @@ fn a_circling_wrist_is_reached_and_its_elbow_never_flips() {
         (Vec3::X, vec3(0.1, -0.4, 0.0)),
         (Vec3::Z, vec3(0.4, 0.0, -0.2)),
     ] {
-        let frames = Player::new(1.6, 90.0).play(4.0, |it, time| {
-            it.wrists[1] = wrist(
+        let frames = Player::new(1.6, 90.0).play(4.0, |tracking, time| {
+            tracking.wrists[1] = wrist(
                 vec3(0.18, 1.39, 0.09) + Quat::from_axis_angle(axis, time * PI / 2.0) * start,
             );
         });
-        assert_near(largest_move(&frames, |it| it.joints.arms[1][1]), 0.0, 0.025);
+        assert_near(
+            largest_move(&frames, |frame| frame.joints.arms[1][1]),
+            0.0,
+            0.025,
+        );
         for Frame {
             joints, tracking, ..
         } in frames
@@ -275,10 +285,14 @@ fn a_circling_wrist_is_reached_and_its_elbow_never_flips() {
 
 #[test]
 fn a_lost_hand_sinks_and_hangs_with_its_palm_inward() {
-    let frames = Player::new(1.6, 72.0).play(2.0, |it, time| {
-        it.wrists[1] = wrist(vec3(0.2, 1.4, -0.3)).filter(|_| time < 1.0);
+    let frames = Player::new(1.6, 72.0).play(2.0, |tracking, time| {
+        tracking.wrists[1] = wrist(vec3(0.2, 1.4, -0.3)).filter(|_| time < 1.0);
     });
-    assert_near(largest_move(&frames, |it| it.joints.arms[1][2]), 0.0, 0.03);
+    assert_near(
+        largest_move(&frames, |frame| frame.joints.arms[1][2]),
+        0.0,
+        0.03,
+    );
     let hand = frames.last().unwrap().solution.arms[1].target;
     assert!(hand.position.y < 0.9 && (hand.rotation * Vec3::Z).x < -0.9);
 }
@@ -291,14 +305,14 @@ fn hips_and_feet_follow_their_trackers_however_those_are_mounted() {
         Quat::from_rotation_y(3.0),
     ] {
         let mut player = Player::standing();
-        player.hold(1.0, |it| {
-            it.hips = Some(Pose::new(vec3(0.0, 0.95, 0.09), mount));
-            it.feet = SIDES.map(|x| Some(Pose::new(vec3(0.1 * x, 0.08, 0.09), mount)));
+        player.hold(1.0, |tracking| {
+            tracking.hips = Some(Pose::new(vec3(0.0, 0.95, 0.09), mount));
+            tracking.feet = SIDES.map(|x| Some(Pose::new(vec3(0.1 * x, 0.08, 0.09), mount)));
         });
         let (kick, turn) = (vec3(0.1, 0.6, -0.5), Quat::from_rotation_y(0.6));
-        let Frame { solution, .. } = player.hold(0.1, |it| {
-            it.hips = Some(Pose::new(vec3(0.1, 0.95, 0.09), turn * mount));
-            it.feet[1] = Some(Pose::new(kick, turn * mount));
+        let Frame { solution, .. } = player.hold(0.1, |tracking| {
+            tracking.hips = Some(Pose::new(vec3(0.1, 0.95, 0.09), turn * mount));
+            tracking.feet[1] = Some(Pose::new(kick, turn * mount));
         });
         assert_near(solution.hips.position.x, 0.1, 0.01);
         assert_near(solution.hips.rotation.angle_between(turn), 0.0, 0.01);
@@ -314,11 +328,15 @@ fn hips_and_feet_follow_their_trackers_however_those_are_mounted() {
 #[test]
 fn a_tracked_foot_ignores_jitter_and_follows_a_shuffle() {
     let mut player = Player::new(1.6, 72.0);
-    let jitter = player.play(2.0, |it, time| {
-        it.feet[1] = Some(at(0.1 + 0.005 * (40.0 * time).sin(), 0.08, 0.09))
+    let jitter = player.play(2.0, |tracking, time| {
+        tracking.feet[1] = Some(at(0.1 + 0.005 * (40.0 * time).sin(), 0.08, 0.09))
     });
-    assert_near(largest_move(&jitter, |it| it.joints.legs[1][2]), 0.0, 1e-4);
-    let moved = player.hold(0.5, |it| it.feet[1] = Some(at(0.2, 0.08, 0.09)));
+    assert_near(
+        largest_move(&jitter, |frame| frame.joints.legs[1][2]),
+        0.0,
+        1e-4,
+    );
+    let moved = player.hold(0.5, |tracking| tracking.feet[1] = Some(at(0.2, 0.08, 0.09)));
     assert_near(moved.planted(1).unwrap().x, 0.2, 0.005);
 }
 
@@ -356,33 +374,33 @@ fn impossible_input_gives_no_nan_stretches_nothing_and_allocates_nothing() {
                 feet: [Some(foot), None],
             };
             for _ in 0..3 {
-                let it = posture.solve(&tracking, 0.2 * number());
+                let solution = posture.solve(&tracking, 0.2 * number());
                 let rotations = [
-                    it.spine[0],
-                    it.spine[1],
-                    it.spine[2],
-                    it.neck,
-                    it.hips.rotation,
+                    solution.spine[0],
+                    solution.spine[1],
+                    solution.spine[2],
+                    solution.neck,
+                    solution.hips.rotation,
                 ];
                 assert!(
                     rotations
                         .iter()
-                        .chain(&it.shoulders)
-                        .chain(&it.toes)
-                        .all(|it| it.is_normalized()),
-                    "{it:?}"
+                        .chain(&solution.shoulders)
+                        .chain(&solution.toes)
+                        .all(|rotation| rotation.is_normalized()),
+                    "{solution:?}"
                 );
-                for limb in it.arms.iter().chain(&it.legs) {
+                for limb in solution.arms.iter().chain(&solution.legs) {
                     assert!(
                         (limb.target.position + limb.pole).is_finite()
                             && limb.target.rotation.is_normalized(),
-                        "{it:?}"
+                        "{solution:?}"
                     );
                 }
-                assert!((0.89..1.21).contains(&it.arm_scale));
+                assert!((0.89..1.21).contains(&solution.arm_scale));
                 // Farther out, rounding alone exceeds the tolerance.
-                if it.hips.position.length() < 100.0 * it.scale {
-                    Frame::new(tracking, it);
+                if solution.hips.position.length() < 100.0 * solution.scale {
+                    Frame::new(tracking, solution);
                 }
             }
         }
@@ -402,5 +420,5 @@ fn degenerate_models_are_refused() {
     models[1].arms[0][1] = models[1].arms[0][0];
     models[2].head.y = 0.5;
     models[3].eyes.y = 0.0;
-    assert!(models.iter().all(|it| Posture::new(it).is_none()));
+    assert!(models.iter().all(|model| Posture::new(model).is_none()));
 }

@@ -151,7 +151,9 @@ impl Player {
     }
 
     pub(crate) fn hold(&mut self, seconds: f32, change: impl Fn(&mut Tracking)) -> Frame {
-        self.play(seconds, |it, _| change(it)).pop().unwrap()
+        self.play(seconds, |tracking, _| change(tracking))
+            .pop()
+            .unwrap()
     }
 
     pub(crate) fn wait(&mut self, seconds: f32) -> Frame {
@@ -165,10 +167,10 @@ impl Player {
 
     pub(crate) fn move_head_to(&mut self, to: Pose) -> Vec<Frame> {
         let from = self.tracking.head;
-        self.play(3.0, |it, time| {
+        self.play(3.0, |tracking, time| {
             let share = 0.5 - 0.5 * (PI * time.min(1.0)).cos();
-            it.head.position = from.position.lerp(to.position, share);
-            it.head.rotation = from.rotation.slerp(to.rotation, share);
+            tracking.head.position = from.position.lerp(to.position, share);
+            tracking.head.rotation = from.rotation.slerp(to.rotation, share);
         })
     }
 }

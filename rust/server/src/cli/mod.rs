@@ -174,7 +174,7 @@ mod tests {
         );
         assert!(
             cli.get_subcommands()
-                .all(|it| it.get_all_aliases().count() == 0)
+                .all(|command| command.get_all_aliases().count() == 0)
         );
     }
 

@@ -180,13 +180,16 @@ impl AdminClient {
     /// Returns the leader of the default room.
     pub(crate) fn leader(&self) -> Option<ServerId> {
         let statuses = self.statuses().into_iter();
-        let leaders = statuses.filter_map(|(id, it)| Some((it.server.leader_term()?, id)));
+        let leaders = statuses.filter_map(|(id, status)| Some((status.server.leader_term()?, id)));
         leaders.max_by_key(|(term, _)| *term).map(|(_, id)| id)
     }
 
     /// Returns the addresses of the known servers.
     pub(crate) fn addresses(&self) -> Vec<String> {
-        self.servers.iter().map(|it| it.address.clone()).collect()
+        self.servers
+            .iter()
+            .map(|server| server.address.clone())
+            .collect()
     }
 
     pub(crate) const fn client(&self) -> &Client {

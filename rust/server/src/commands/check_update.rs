@@ -52,7 +52,7 @@ fn read_folder(folder: &Path) -> Result<Recovery, Failure> {
 
 fn report_all(service: &Recovery, default_title: &str, rules: &SceneRules) -> Result<(), Failure> {
     let rooms = service.rooms().iter();
-    for room in rooms.filter(|it| !service.holds_player_data(it.group)) {
+    for room in rooms.filter(|room| !service.holds_player_data(room.group)) {
         let title = room
             .name
             .0

@@ -143,7 +143,8 @@ fn description(removed: &RemovedPlayer) -> String {
 
 /// Fails if a server has not applied the request.
 fn check(failures: &[ServerFailure]) -> Result<(), Failure> {
-    let describe = |it: &ServerFailure| format!("server {}: {}", it.server, it.error);
+    let describe =
+        |failure: &ServerFailure| format!("server {}: {}", failure.server, failure.error);
     let failures: Vec<_> = failures.iter().map(describe).collect();
     if failures.is_empty() {
         return Ok(());

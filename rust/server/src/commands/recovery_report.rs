@@ -104,11 +104,12 @@ fn summary(rooms: &[RoomReport]) -> String {
 }
 
 fn partial_lines(partial: &[PartialTransaction]) -> String {
-    let line = |it: &PartialTransaction| {
-        let [kept, lost] = [&it.kept_in, &it.lost_in].map(|rooms| names(rooms.iter().copied()));
+    let line = |transaction: &PartialTransaction| {
+        let [kept, lost] =
+            [&transaction.kept_in, &transaction.lost_in].map(|rooms| names(rooms.iter().copied()));
         format!(
             "partial: the transaction of {} is kept in {kept}, but lost in {}\n",
-            time(it.id.started.physical()),
+            time(transaction.id.started.physical()),
             if lost.is_empty() {
                 "an unlisted room"
             } else {

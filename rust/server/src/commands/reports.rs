@@ -63,11 +63,11 @@ pub(super) fn run(options: Reports, target_dir: &TargetDirectory) -> Result<(), 
 
 /// Quotes and escapes what players have written, which could contain terminal control sequences.
 fn describe(report: &Report) -> String {
-    let party = |it: &ReportParty| {
+    let party = |party: &ReportParty| {
         format!(
             "{} {:?}",
-            it.identity.as_deref().unwrap_or("no identity"),
-            it.name
+            party.identity.as_deref().unwrap_or("no identity"),
+            party.name
         )
     };
     let Report {

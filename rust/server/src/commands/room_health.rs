@@ -15,7 +15,7 @@ pub(super) fn lines(answers: &[&ServerStatus]) -> String {
     if rooms.degraded.count > 0 {
         text += &format!("rooms that lack a copy: {}\n", rooms.degraded);
     }
-    let servers = answers.iter().map(|it| it.survey.replica.server());
+    let servers = answers.iter().map(|answer| answer.survey.replica.server());
     let spare = servers.filter(|server| can_stop(*server, answers.iter().copied()).is_ok());
     let spare: Vec<_> = spare.map(|server| server.0.to_string()).collect();
     if !spare.is_empty() {

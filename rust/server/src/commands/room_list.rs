@@ -13,7 +13,10 @@ pub(crate) fn all_rooms(client: &AdminClient) -> Result<Vec<Room>, Failure> {
     let (mut rooms, mut next) = (Vec::new(), Some(0));
     while let Some(from) = next {
         let page = client.ask(&ListRooms { from })?;
-        let listed = page.rooms.into_iter().filter(|it| it.code != DEFAULT_ROOM);
+        let listed = page
+            .rooms
+            .into_iter()
+            .filter(|room| room.code != DEFAULT_ROOM);
         rooms.extend(listed.map(Room::without_activity));
         next = page.next;
     }

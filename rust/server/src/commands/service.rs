@@ -42,7 +42,7 @@ impl<'a> ServiceClient<'a> {
         let known = client
             .servers()
             .iter()
-            .map(|it| (it.server, it.address.clone()));
+            .map(|known| (known.server, known.address.clone()));
         let mut service = Self {
             client,
             addresses: known.collect(),
@@ -108,7 +108,7 @@ impl Servers for ServiceClient<'_> {
         let pause = self
             .silent
             .remove(&server)
-            .map_or(SILENT_TIME, |(_, it)| SILENT_TIME_MAX.min(2 * it));
+            .map_or(SILENT_TIME, |(_, pause)| SILENT_TIME_MAX.min(2 * pause));
         let response = self
             .client
             .exchange_at(self.addresses.get(&server)?, request);

@@ -153,16 +153,16 @@ fn rooms_line<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
     }
     if !game_servers.is_empty() {
         let count = game_servers.len();
-        game_servers.retain(|it| it.state != "running");
+        game_servers.retain(|game_server| game_server.state != "running");
         text += &format!(
             "game servers: {} of {count} running\n",
             count - game_servers.len()
         );
     }
-    for it in game_servers {
+    for game_server in game_servers {
         text += &format!(
             "  room {}: {}; failures: {}\n",
-            it.room, it.state, it.failures
+            game_server.room, game_server.state, game_server.failures
         );
     }
     text
@@ -205,7 +205,9 @@ fn ask_unconfirmed_again(operator: &AdminClient, replies: &mut [ServerReply]) {
         let unconfirmed = ClusterHealth::new(answers(replies)).unconfirmed().to_vec();
         let behind: Vec<_> = replies
             .iter_mut()
-            .filter(|it| it.answer.is_some() && unconfirmed.contains(&it.member.peer.server))
+            .filter(|reply| {
+                reply.answer.is_some() && unconfirmed.contains(&reply.member.peer.server)
+            })
             .collect();
         if behind.is_empty() {
             return;
@@ -261,7 +263,7 @@ fn ask(operator: &AdminClient, members: Vec<MemberAddress>) -> Vec<ServerReply> 
 fn last_statuses(replies: &[ServerReply]) -> Vec<LastStatus> {
     let last = |reply: &ServerReply| LastStatus {
         server: reply.member.peer.server,
-        stats: reply.answer.as_ref().map(|it| it.server.clone()),
+        stats: reply.answer.as_ref().map(|answer| answer.server.clone()),
     };
     replies.iter().map(last).collect()
 }

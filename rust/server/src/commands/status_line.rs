@@ -27,7 +27,10 @@ pub(crate) fn line(last_statuses: &[LastStatus]) -> String {
     let term = stats.leader_term().unwrap_or_default();
     let answers = last_statuses.iter().flat_map(|last| &last.stats);
     let players: usize = answers.map(|stats| stats.served).sum();
-    let committed = stats.cluster.as_ref().map_or(0, |it| it.committed);
+    let committed = stats
+        .cluster
+        .as_ref()
+        .map_or(0, |cluster| cluster.committed);
     format!(
         "{server} leads in term {term}; {up} of {all} servers up; players: {players}; \
          {committed} committed"

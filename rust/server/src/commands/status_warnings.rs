@@ -33,12 +33,12 @@ pub(super) fn of_cluster(folder: &ClusterFolder, replies: &[ServerReply]) -> Res
 fn of_addresses(folder: &ClusterFolder, replies: &[ServerReply]) {
     let views = replies
         .iter()
-        .filter_map(|it| it.answer.as_ref()?.server.cluster.as_ref());
+        .filter_map(|reply| reply.answer.as_ref()?.server.cluster.as_ref());
     for member in folder.servers() {
         let server = member.peer.server;
         let mut known = views.clone().filter_map(|view| view.peer(server.0));
         if let Some(other) =
-            known.find(|it| it.peer != member.peer.address || it.players != member.players)
+            known.find(|seen| seen.peer != member.peer.address || seen.players != member.players)
         {
             eprintln!(
                 "warning: {server} is known to other servers at {} and {}, unlike in \

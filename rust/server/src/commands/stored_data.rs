@@ -67,7 +67,7 @@ pub(crate) fn identity(
     }
     let failures = failures
         .iter()
-        .map(|it| format!("room {}: {}", it.room, it.error));
+        .map(|failure| format!("room {}: {}", failure.room, failure.error));
     let failures = Vec::from_iter(failures).join("\n");
     Err(Failure::new(
         Exit::Unanswered,

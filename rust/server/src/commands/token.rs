@@ -47,13 +47,16 @@ fn sign(options: &PlayerToken) -> Result<(), Failure> {
     })?;
     let now = get_current_timestamp();
     let claims = Claims {
-        aud: options.audience.as_ref().map(|it| it.0.as_str()),
+        aud: options
+            .audience
+            .as_ref()
+            .map(|audience| audience.0.as_str()),
         create_rooms: options.create_rooms,
         exp: now + options.valid.0.as_secs(),
         iat: now,
         name: &options.player.0,
-        roles: options.role.iter().map(|it| it.0.as_str()).collect(),
-        rooms: options.room.iter().map(|it| it.0.as_str()).collect(),
+        roles: options.role.iter().map(|role| role.0.as_str()).collect(),
+        rooms: options.room.iter().map(|room| room.0.as_str()).collect(),
         sub: &options.player.0,
     };
     let token = encode(&Header::new(Algorithm::EdDSA), &claims, &key);

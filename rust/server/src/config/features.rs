@@ -29,7 +29,9 @@ const FEATURES: [Feature; 2] = [
 /// # Errors
 /// Fails if a setting needs a feature that this build lacks. The message names both.
 pub(super) fn check(settings: &Settings) -> Result<(), Failure> {
-    FEATURES.iter().try_for_each(|it| it.check(settings))
+    FEATURES
+        .iter()
+        .try_for_each(|feature| feature.check(settings))
 }
 
 impl Feature {

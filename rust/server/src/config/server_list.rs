@@ -114,7 +114,10 @@ pub(crate) fn invitation_url<'a>(
     servers: impl IntoIterator<Item = &'a MemberAddress>,
     authority: Fingerprint,
 ) -> Result<ServerAddress, Failure> {
-    let hosts: Vec<_> = servers.into_iter().map(|it| it.players.as_str()).collect();
+    let hosts: Vec<_> = servers
+        .into_iter()
+        .map(|server| server.players.as_str())
+        .collect();
     let address: ServerAddress = hosts
         .join(",")
         .parse()

@@ -147,7 +147,7 @@ impl Settings {
     /// A misspelled name would otherwise be noticed only when a report lacks its voice.
     fn voice_in_reports(&self) -> Result<Vec<String>, Failure> {
         let games = self.games()?;
-        let is_carried = |name: &str| games.iter().any(|it| it.game().name == name);
+        let is_carried = |name: &str| games.iter().any(|rules| rules.game().name == name);
         match self.voice_in_reports.iter().find(|name| !is_carried(name)) {
             None => Ok(self.voice_in_reports.clone()),
             Some(name) => Err(Failure::configuration(format_args!(

@@ -45,7 +45,10 @@ pub(super) fn configure(
 
 /// Returns the lines that announce the port for plain HTTP, if there is one.
 pub(super) fn announcement(config: &ApiConfig, has_dashboard: bool) -> String {
-    let address = config.listener.as_ref().and_then(|it| it.local_addr().ok());
+    let address = config
+        .listener
+        .as_ref()
+        .and_then(|listener| listener.local_addr().ok());
     match address.zip(config.tokens.as_ref()) {
         None => String::new(),
         Some((address, tokens)) if has_dashboard => {
@@ -84,7 +87,9 @@ fn read_token(path: &Path) -> Result<Token, Failure> {
     let text = fs::read_to_string(path).map_err(|error| failure(&error))?;
     // Only warns, because a container's secrets are often mounted like this.
     #[cfg(unix)]
-    if fs::metadata(path).is_ok_and(|it| std::os::unix::fs::MetadataExt::mode(&it) & 0o004 != 0) {
+    if fs::metadata(path)
+        .is_ok_and(|metadata| std::os::unix::fs::MetadataExt::mode(&metadata) & 0o004 != 0)
+    {
         tracing::warn!(
             "every user can read {}: run `chmod 600` on it",
             path.display()

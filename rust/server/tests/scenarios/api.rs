@@ -34,7 +34,7 @@ fn operations(description: &Value) -> BTreeSet<(String, String)> {
             .as_object()
             .unwrap()
             .iter()
-            .filter(|(_, it)| it["security"].is_array());
+            .filter(|(_, operation)| operation["security"].is_array());
         guarded.map(|(method, _)| (method.to_uppercase(), path.clone()))
     });
     operations.collect()
@@ -126,7 +126,7 @@ fn the_policy_of_the_dashboard_allows_only_its_own_files_and_no_markup_from_text
     let policy = page.headers()["content-security-policy"].to_str().unwrap();
     let directives: Vec<_> = policy
         .split("; ")
-        .map(|it| it.split_once(' ').unwrap())
+        .map(|directive| directive.split_once(' ').unwrap())
         .collect();
     for name in [
         "default-src",

@@ -60,7 +60,7 @@ fn load(bot: &mut Bot) -> Value {
         mirrors.apply(event);
         let mirror = mirrors
             .get(player, "progress")
-            .filter(|it| it.is_loaded())?;
+            .filter(|mirror| mirror.is_loaded())?;
         Some(mirror.property("coins")?.1.clone())
     });
     loaded.unwrap()
@@ -118,7 +118,7 @@ fn populate(folder: &Path, players: u32) {
         ];
         let value = Value::Dictionary(
             entries
-                .map(|(key, it)| (Value::String(key.to_owned()), it))
+                .map(|(key, value)| (Value::String(key.to_owned()), value))
                 .into(),
         );
         let record = Spawn {
@@ -216,7 +216,7 @@ fn an_absent_player_costs_at_most_200_bytes() {
             times
         })
         .unzip();
-    let [load, commit] = [&mut loads, &mut commits].map(|it| *it.select_nth_unstable(50).1);
+    let [load, commit] = [&mut loads, &mut commits].map(|times| *times.select_nth_unstable(50).1);
     println!("medians after a join: {load:?} for the data, {commit:?} for a commit");
     assert!(filled.0.max(restarted.0) <= empty.0 + 200 * u64::from(PLAYERS));
     stop(server);

@@ -64,7 +64,7 @@ fn a_report_outlasts_a_restore_and_a_deletion_of_data_and_leads_to_a_ban() {
     let id = listed.split(' ').nth(1).unwrap();
     let shown: Json = run(&format!("players reports show {id}")).parse().unwrap();
     let [reporter, reported] =
-        ["reporter", "reported"].map(|it| shown["report"][it]["identity"].as_str().unwrap());
+        ["reporter", "reported"].map(|party| shown["report"][party]["identity"].as_str().unwrap());
     assert!(listed.contains(reporter) && listed.contains(reported));
     assert!(!run(&format!("players export-data {reported}")).contains(id));
     assert!(run(&format!("players delete-data {reported}")).contains(id));

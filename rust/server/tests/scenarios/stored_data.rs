@@ -55,7 +55,7 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
         Json::from_iter(
             rooms
                 .iter()
-                .map(|it| json!([it["room"], it["entries"][0]["value"]])),
+                .map(|room| json!([room["room"], room["entries"][0]["value"]])),
         )
     };
     let server = serve(&folder, &["--world-dir", "world"]);
@@ -76,7 +76,7 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
     assert!(
         ["1 kB", " now ", " never "]
             .iter()
-            .all(|it| rooms.contains(it)),
+            .all(|text| rooms.contains(text)),
         "{rooms}"
     );
     drop(players);

@@ -52,8 +52,9 @@ impl Store {
                 // A room whose majority has crashed never reaches the new replica.
                 let former = former.into_iter().flat_map(|(_, groups)| groups);
                 groups.extend(former);
-                groups.sort_by_key(|it| (it.group, it.last().1 == LogIndex::ZERO));
-                groups.dedup_by_key(|it| it.group);
+                groups
+                    .sort_by_key(|salvaged| (salvaged.group, salvaged.last().1 == LogIndex::ZERO));
+                groups.dedup_by_key(|salvaged| salvaged.group);
                 let trusted = read_trusted(&latest);
                 (
                     (identity, groups),

@@ -79,8 +79,8 @@ fn only_the_latest_queued_snapshot_is_written() {
             .flat_map(|found| found.groups);
         applied.extend(
             found
-                .filter(|it| it.group == GROUPS[0])
-                .map(|it| it.snapshot.index.0),
+                .filter(|salvaged| salvaged.group == GROUPS[0])
+                .map(|salvaged| salvaged.snapshot.index.0),
         );
     }
     assert!(applied.is_subset(&[0, 1, 4].into()), "{applied:?}");

@@ -102,12 +102,12 @@ impl CarrierEnd {
     pub(crate) async fn while_connected<T>(&self, attempt: impl Future<Output = T>) -> Option<T> {
         let mut status = self.status.clone();
         status
-            .wait_for(|it| *it != CarrierStatus::Connecting)
+            .wait_for(|status| *status != CarrierStatus::Connecting)
             .await
             .ok()?;
         tokio::select! {
             biased;
-            _ = status.wait_for(|it| *it != CarrierStatus::Connected) => None,
+            _ = status.wait_for(|status| *status != CarrierStatus::Connected) => None,
             result = attempt => Some(result),
         }
     }

@@ -148,7 +148,7 @@ impl Socket for HostSocket {
     fn send(&self, transmits: &[Transmit<'_>]) -> usize {
         match transmits
             .iter()
-            .take_while(|it| !is_alias(it.destination))
+            .take_while(|transmit| !is_alias(transmit.destination))
             .count()
         {
             0 => self.carrier.send(&transmits[..1]),

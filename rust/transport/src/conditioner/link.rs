@@ -201,9 +201,15 @@ mod tests {
         let arrivals = wifi(1);
         assert!(arrivals.len() == 3_000 && arrivals.is_sorted());
         let together = arrivals.chunk_by(|a, b| a.0 + a.1 == b.0 + b.1);
-        let bursts: Vec<_> = together.map(<[_]>::len).filter(|it| *it > 1).collect();
+        let bursts: Vec<_> = together
+            .map(<[_]>::len)
+            .filter(|length| *length > 1)
+            .collect();
         assert_eq!(bursts.len(), 10);
-        assert!(bursts.iter().all(|it| (20..=41).contains(it)), "{bursts:?}");
+        assert!(
+            bursts.iter().all(|length| (20..=41).contains(length)),
+            "{bursts:?}"
+        );
         assert_eq!(arrivals, wifi(1));
         assert_ne!(arrivals, wifi(2));
     }

@@ -76,7 +76,10 @@ impl RefusalReason {
 /// Whether the first packet of a connection could not be decrypted. A late packet of a handshake
 /// that was abandoned, as around a restart, looks like that. quinn has no code for this case.
 fn is_stray_packet(error: &ConnectionError) -> bool {
-    matches!(error, ConnectionError::TransportError(it) if it.reason == "authentication failed")
+    matches!(
+        error,
+        ConnectionError::TransportError(cause) if cause.reason == "authentication failed"
+    )
 }
 
 fn code(error: &ConnectionError) -> Option<TransportErrorCode> {

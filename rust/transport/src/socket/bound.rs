@@ -140,7 +140,12 @@ mod tests {
     #[test]
     fn only_the_unspecified_ipv6_address_falls_back_to_ipv4() {
         let bound = |address: &str, error: io::ErrorKind| {
-            let bind = |it: SocketAddr| it.is_ipv4().then(|| it.to_string()).ok_or(error.into());
+            let bind = |local: SocketAddr| {
+                local
+                    .is_ipv4()
+                    .then(|| local.to_string())
+                    .ok_or(error.into())
+            };
             bind_or_ipv4(address.parse().unwrap(), bind).ok()
         };
         let fallback = bound("[::]:7", io::ErrorKind::Unsupported);

@@ -69,7 +69,8 @@ pub(crate) fn service_fingerprint(
 /// authority signs through intermediates, and must not stand for one of its customers.
 fn is_own_authority(leaf: &CertificateDer<'_>, authority: &CertificateDer<'_>) -> bool {
     let usage = CertificateUsage::Server;
-    EndEntityCert::try_from(authority).is_ok_and(|it| it.subject() == it.issuer())
+    EndEntityCert::try_from(authority)
+        .is_ok_and(|certificate| certificate.subject() == certificate.issuer())
         && check_chain(leaf, &[], authority, usage, UnixTime::now()).is_ok()
 }
 

@@ -60,7 +60,10 @@ impl Trust {
     /// local network, or everywhere with `allows_public`, and otherwise the default.
     #[must_use]
     pub fn for_address(address: &ServerAddress, allows_public: bool) -> Self {
-        let scopes = address.hosts().iter().map(|it| Scope::of_host(it.host()));
+        let scopes = address
+            .hosts()
+            .iter()
+            .map(|server| Scope::of_host(server.host()));
         match scopes.max().filter(|_| address.fingerprint().is_none()) {
             Some(Scope::LocalNetwork) => Self::FirstUse { allows_public },
             Some(Scope::Internet) if allows_public => Self::FirstUse { allows_public },

@@ -107,11 +107,11 @@ fn measure_returns(setup: &Setup, nodes: usize, keys: u32) -> Outcome<Vec<Sample
 
 /// `first_kb` is the cost of a first join of the same world.
 fn traffic_samples(subject: &str, costs: &[JoinCost], first_kb: f64) -> Vec<Sample> {
-    let [sketch, sketch_max] = median_and_max(costs, |it| it.sketch_bytes as f64 / 1e3);
-    let [trips, trips_max] = median_and_max(costs, |it| it.round_trips as f64);
-    let [corrections, _] = median_and_max(costs, |it| it.correction_bytes as f64 / 1e3);
-    let [all, all_max] = median_and_max(costs, |it| it.all_bytes as f64 / 1e3);
-    let snapshots = costs.iter().filter(|it| it.has_snapshot).count() as f64;
+    let [sketch, sketch_max] = median_and_max(costs, |cost| cost.sketch_bytes as f64 / 1e3);
+    let [trips, trips_max] = median_and_max(costs, |cost| cost.round_trips as f64);
+    let [corrections, _] = median_and_max(costs, |cost| cost.correction_bytes as f64 / 1e3);
+    let [all, all_max] = median_and_max(costs, |cost| cost.all_bytes as f64 / 1e3);
+    let snapshots = costs.iter().filter(|cost| cost.has_snapshot).count() as f64;
     let figures = [
         ("sketch", "kB", sketch),
         ("sketch max", "kB", sketch_max),
@@ -134,9 +134,13 @@ fn median_and_max(costs: &[JoinCost], of: fn(&JoinCost) -> f64) -> [f64; 2] {
 fn cpu_samples(subject: &str, costs: &[JoinCost]) -> Vec<Sample> {
     let median_ms = |of| 1e3 * median_and_max(costs, of)[0];
     let figures = [
-        ("client CPU", "ms", median_ms(|it| it.client_cpu_s)),
-        ("server CPU", "ms", median_ms(|it| it.server_cpu_s)),
-        ("longest step", "ms", median_ms(|it| it.server_step_max_s)),
+        ("client CPU", "ms", median_ms(|cost| cost.client_cpu_s)),
+        ("server CPU", "ms", median_ms(|cost| cost.server_cpu_s)),
+        (
+            "longest step",
+            "ms",
+            median_ms(|cost| cost.server_step_max_s),
+        ),
     ];
     Sample::list(subject, &figures)
 }

@@ -160,7 +160,7 @@ impl Visitor {
                 cost.correction_bytes += bytes;
                 let values = corrections
                     .iter()
-                    .filter(|it| matches!(it, Correction::Value { .. }));
+                    .filter(|correction| matches!(correction, Correction::Value { .. }));
                 if let Some(corrected) = cost.corrected.last_mut() {
                     *corrected += values.count();
                 }

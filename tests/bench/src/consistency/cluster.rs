@@ -365,8 +365,11 @@ impl Cluster {
             .network
             .running()
             .map(|(_, server, _)| server.stats().counters);
-        all.fold([0, 0], |sum, it| {
-            [sum[0] + it.reconciliations, sum[1] + it.snapshots_sent]
+        all.fold([0, 0], |sum, counters| {
+            [
+                sum[0] + counters.reconciliations,
+                sum[1] + counters.snapshots_sent,
+            ]
         })
     }
 }

@@ -20,16 +20,23 @@ pub(crate) fn mean(values: impl ExactSizeIterator<Item = f64>) -> f64 {
 
 impl Latencies {
     pub(crate) fn new(deliveries: &[Delivery], filter: impl Fn(&Delivery) -> bool) -> Self {
-        let chosen: Vec<_> = deliveries.iter().filter(|it| filter(it)).collect();
-        let mut micros: Vec<_> = chosen.iter().map(|it| it.latency).collect();
+        let chosen: Vec<_> = deliveries
+            .iter()
+            .filter(|delivery| filter(delivery))
+            .collect();
+        let mut micros: Vec<_> = chosen.iter().map(|delivery| delivery.latency).collect();
         micros.sort_unstable();
         let sorted: Vec<_> = micros.into_iter().map(milliseconds).collect();
         let average = mean(sorted.iter().copied());
         Self {
             mean: average,
-            sigma: mean(sorted.iter().map(|it| (it - average).powi(2))).sqrt(),
-            superseded: mean(chosen.iter().map(|it| f64::from(it.is_superseded))),
-            lost: chosen.iter().filter(|it| it.is_lost).count(),
+            sigma: mean(sorted.iter().map(|latency| (latency - average).powi(2))).sqrt(),
+            superseded: mean(
+                chosen
+                    .iter()
+                    .map(|delivery| f64::from(delivery.is_superseded)),
+            ),
+            lost: chosen.iter().filter(|delivery| delivery.is_lost).count(),
             sorted,
         }
     }
@@ -45,7 +52,7 @@ impl Latencies {
 
     /// Returns the share of the deliveries that took less than `limit`.
     pub(crate) fn share_below(&self, limit: f64) -> f64 {
-        self.sorted.partition_point(|it| *it < limit) as f64 / self.sorted.len() as f64
+        self.sorted.partition_point(|latency| *latency < limit) as f64 / self.sorted.len() as f64
     }
 
     /// Like [`Self::share_below`], for the normal distribution with the same mean and deviation.

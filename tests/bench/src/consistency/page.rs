@@ -177,7 +177,7 @@ impl Page {
                 .flat_map(|trial| trial.deliveries.iter().flatten())
         };
         let (lost, diverged) = (
-            deliveries().filter(|it| it.is_lost).count(),
+            deliveries().filter(|delivery| delivery.is_lost).count(),
             trials.iter().map(|trial| trial.diverged).sum::<usize>(),
         );
         self.fill("eventual_verdict", verdict(&[lost == 0 && diverged == 0]));
@@ -193,8 +193,8 @@ impl Page {
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for ((layout, load), trials) in &experiment.setups {
             for (trial, partition, is_everyone) in trials.iter().flat_map(cases) {
-                let [live, quorum] = by_path(trial, |it| {
-                    is_counted(trial.cut, it) && (is_everyone || !it.is_cut_off)
+                let [live, quorum] = by_path(trial, |delivery| {
+                    is_counted(trial.cut, delivery) && (is_everyone || !delivery.is_cut_off)
                 });
                 let case = format!("| {} | {} | {partition} |", layout.name, load.name);
                 let both =
@@ -209,20 +209,20 @@ impl Page {
                 spreads.extend(is_narrower.map(|_| (load.name, spread)));
                 tail_rows.push(format!(
                     "{case} {} | {} | {} | {} | {} | {} |",
-                    both(|it| it.percentile(99)),
+                    both(|latencies| latencies.percentile(99)),
                     percent(tail),
                     yes_or_no(tail <= 1.0 - TAIL_GAIN),
-                    both(|it| it.sigma),
+                    both(|latencies| latencies.sigma),
                     percent(spread),
                     is_narrower.map_or("", yes_or_no)
                 ));
                 other_rows.push(format!(
                     "{case} {} | {} | {} | {} | {} |",
-                    both(|it| it.percentile(50)),
-                    both(|it| it.mean),
+                    both(|latencies| latencies.percentile(50)),
+                    both(|latencies| latencies.mean),
                     percent(live.superseded),
                     percent(quorum.superseded),
-                    both(|it| it.lost as f64)
+                    both(|latencies| latencies.lost as f64)
                 ));
             }
         }
@@ -273,8 +273,9 @@ impl Page {
             for (side, is_everyone) in sides {
                 for (path, deliveries) in PATHS.iter().zip(&trial.deliveries) {
                     let points = (0..(MARGIN + PARTITION + MARGIN).0 / WINDOW.0).map(|window| {
-                        let latencies = Latencies::new(deliveries, |it| {
-                            it.written.0 / WINDOW.0 == window && (*is_everyone || !it.is_cut_off)
+                        let latencies = Latencies::new(deliveries, |delivery| {
+                            delivery.written.0 / WINDOW.0 == window
+                                && (*is_everyone || !delivery.is_cut_off)
                         });
                         (
                             (window as f64 + 0.5) * WINDOW.as_secs_f64() - MARGIN.as_secs_f64(),
@@ -298,14 +299,15 @@ impl Page {
 
     fn fit_normal(&mut self, paths: &[Latencies; 2]) -> Outcome {
         let (mut lines, mut rows, mut distances) = (Vec::new(), Vec::new(), Vec::new());
-        for (path, it) in PATHS.iter().zip(paths) {
+        for (path, latencies) in PATHS.iter().zip(paths) {
             let histogram = |below: fn(&Latencies, f64) -> f64| {
                 let starts = (0..BINS).map(|bin| f64::from(bin) * BIN_MS);
                 starts
                     .map(|start| {
                         (
                             start + BIN_MS / 2.0,
-                            100.0 * (below(it, start + BIN_MS) - below(it, start)) / BIN_MS,
+                            100.0 * (below(latencies, start + BIN_MS) - below(latencies, start))
+                                / BIN_MS,
                         )
                     })
                     .collect()
@@ -318,13 +320,13 @@ impl Page {
                 format!("{path}, fitted normal"),
                 histogram(Latencies::normal_share_below),
             ));
-            let distance = it.distance_from_normal();
+            let distance = latencies.distance_from_normal();
             rows.push(format!(
                 "| {path} | {:.1} | {:.1} | {:.0} | {:.0} | {} |",
-                it.mean,
-                it.sigma,
-                it.percentile(99),
-                it.mean + NORMAL_P99 * it.sigma,
+                latencies.mean,
+                latencies.sigma,
+                latencies.percentile(99),
+                latencies.mean + NORMAL_P99 * latencies.sigma,
                 percent(distance)
             ));
             distances.push(distance);
@@ -335,7 +337,7 @@ impl Page {
             verdict(
                 &distances
                     .iter()
-                    .map(|it| *it <= NORMAL_TOLERANCE)
+                    .map(|distance| *distance <= NORMAL_TOLERANCE)
                     .collect::<Vec<_>>(),
             ),
         );
@@ -358,9 +360,22 @@ impl Page {
         };
         let round = milliseconds(round_trip(PLAYER_LINK));
         let bits = column(&|epsilon, _| epsilon.bits().into());
-        let healing = column(&|_, trial| mean(trial.recoveries.iter().map(|it| it.since_healing)));
-        let connecting =
-            column(&|_, trial| mean(trial.recoveries.iter().map(|it| it.since_connecting)));
+        let healing = column(&|_, trial| {
+            mean(
+                trial
+                    .recoveries
+                    .iter()
+                    .map(|recovery| recovery.since_healing),
+            )
+        });
+        let connecting = column(&|_, trial| {
+            mean(
+                trial
+                    .recoveries
+                    .iter()
+                    .map(|recovery| recovery.since_connecting),
+            )
+        });
         let shares = column(&|epsilon, _| f64::from(epsilon.bits()) * LN_2 * round);
         let stale = column(&|epsilon, trial| {
             trial.recoveries.len() as f64 * f64::from(epsilon.bits()) * LN_2 * round
@@ -369,7 +384,7 @@ impl Page {
         let fit = |measured: &[f64]| -> Vec<f64> {
             let dot = |other: &[f64]| bits.iter().zip(other).map(|(a, b)| a * b).sum::<f64>();
             bits.iter()
-                .map(|it| it * dot(measured) / dot(&bits))
+                .map(|row_bits| row_bits * dot(measured) / dot(&bits))
                 .collect()
         };
         let mut error = f64::INFINITY;
@@ -384,8 +399,8 @@ impl Page {
         }
         self.fill("model_verdict", verdict(&[error <= MODEL_TOLERANCE]));
         self.fill("model_error", percent(error));
-        self.fill("model_measured", range(&healing, |it| format!("{it:.0}")));
-        self.fill("model_predicted", range(&shares, |it| format!("{it:.0}")));
+        self.fill("model_measured", range(&healing, |ms| format!("{ms:.0}")));
+        self.fill("model_predicted", range(&shares, |ms| format!("{ms:.0}")));
         let fitted = fit(&healing);
         let rows = experiment
             .epsilons
@@ -395,7 +410,7 @@ impl Page {
                 let slowest = trial
                     .recoveries
                     .iter()
-                    .map(|it| it.since_healing)
+                    .map(|recovery| recovery.since_healing)
                     .fold(0.0, f64::max);
                 let times = [
                     healing[row],
@@ -405,7 +420,7 @@ impl Page {
                     stale[row],
                     fitted[row],
                 ]
-                .map(|it| format!("{it:.0}"));
+                .map(|value| format!("{value:.0}"));
                 format!(
                     "| 2^-{} | {} | {} | {} | {} |",
                     epsilon.bits(),

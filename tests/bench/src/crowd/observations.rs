@@ -107,8 +107,12 @@ impl Observations {
             self.server_details(),
         ];
         let mut all = all.concat();
-        let subjects: Vec<_> = all.iter().map(|it| it.subject.clone()).collect();
-        all.sort_by_key(|sample| subjects.iter().position(|it| *it == sample.subject));
+        let subjects: Vec<_> = all.iter().map(|sample| sample.subject.clone()).collect();
+        all.sort_by_key(|sample| {
+            subjects
+                .iter()
+                .position(|subject| *subject == sample.subject)
+        });
         all
     }
 
@@ -119,7 +123,9 @@ impl Observations {
             .collect();
         let [_, replication, propagation] = self.server_stages();
         let commit = self.crowd.as_ref().map(|crowd| &crowd.confirmed.commit);
-        if let Some(commit) = commit.filter(|it| it.count() > 0 && replication.1.count > 0) {
+        if let Some(commit) =
+            commit.filter(|latencies| latencies.count() > 0 && replication.1.count > 0)
+        {
             let mean_ms = commit.mean_ms() - replication.1.mean_us as f64 / 1e3;
             samples.push(Sample::new("leader", "mean", "ms", mean_ms));
         }
@@ -136,7 +142,9 @@ impl Observations {
             .copied()
             .unwrap_or_default();
         let servers = totals.into_iter().flat_map(ClusterUsage::servers);
-        let propagation = servers.map(|it| it.propagation).max_by_key(|it| it.count);
+        let propagation = servers
+            .map(|server| server.propagation)
+            .max_by_key(|latencies| latencies.count);
         [
             ("leader's batch", leader.batches),
             ("replication", leader.replication),
@@ -146,24 +154,32 @@ impl Observations {
 
     fn costs(&self) -> Vec<Sample> {
         let (crowd, load) = (self.crowd.as_ref(), self.server_load);
-        let each_player = crowd.map(|it| it.traffic.rates(it.span_s * self.players as f64));
+        let each_player =
+            crowd.map(|crowd| crowd.traffic.rates(crowd.span_s * self.players as f64));
         let leader = self.servers_after.as_ref().and_then(ClusterUsage::leader);
         let cpu = |subject, cores| Sample::new(subject, "CPU", "cores", cores);
         let deliveries = crowd.map_or(f64::NAN, |crowd| {
             (crowd.confirmed.whole.count() + crowd.live.count()) as f64 / crowd.span_s
         });
         let costs = [
-            crowd.map(|it| cpu(PLAYERS, it.cpu_s / it.span_s)),
-            load.map(|it| cpu(SERVERS, it.cores)),
-            load.map(|it| cpu(LEADER, it.leader_cores)),
+            crowd.map(|crowd| cpu(PLAYERS, crowd.cpu_s / crowd.span_s)),
+            load.map(|load| cpu(SERVERS, load.cores)),
+            load.map(|load| cpu(LEADER, load.leader_cores)),
             crowd.map(|crowd| per_delivery(PLAYERS, crowd.cpu_s / crowd.span_s, deliveries)),
             load.map(|load| per_delivery(SERVERS, load.cores, deliveries)),
-            crowd.map(|it| memory(PLAYERS, "memory", it.resident_end_bytes as f64)),
-            leader.map(|it| memory(LEADER, "memory", it.resident_bytes)),
+            crowd.map(|crowd| memory(PLAYERS, "memory", crowd.resident_end_bytes as f64)),
+            leader.map(|leader| memory(LEADER, "memory", leader.resident_bytes)),
         ];
         let mut costs: Vec<_> = costs.into_iter().flatten().collect();
-        costs.extend(each_player.iter().flat_map(|it| bandwidth("a player", it)));
-        costs.extend(load.iter().flat_map(|it| bandwidth(SERVERS, &it.players)));
+        costs.extend(
+            each_player
+                .iter()
+                .flat_map(|rates| bandwidth("a player", rates)),
+        );
+        costs.extend(
+            load.iter()
+                .flat_map(|load| bandwidth(SERVERS, &load.players)),
+        );
         costs
     }
 
@@ -172,7 +188,7 @@ impl Observations {
         if let Some(totals) = &self.server_totals {
             samples.push(Sample::count(SERVERS, totals.servers().len() as u64));
             // Each term after the first means a change of the leader.
-            let term = totals.leader().and_then(|it| it.leader_term);
+            let term = totals.leader().and_then(|leader| leader.leader_term);
             samples.extend(term.map(|term| Sample::new(LEADER, "term", "", term as f64)));
             let stages = self.server_stages();
             samples.extend(summarized(stages[0]));
@@ -180,11 +196,12 @@ impl Observations {
         }
         if let Some(before) = &self.servers_before {
             let leader = before.leader();
-            samples.extend(leader.map(|it| memory(LEADER, MEMORY_BEFORE, it.resident_bytes)));
+            samples
+                .extend(leader.map(|leader| memory(LEADER, MEMORY_BEFORE, leader.resident_bytes)));
             samples.push(memory(FOLLOWER, MEMORY_BEFORE, before.follower_bytes()));
         }
         let after = self.servers_after.as_ref();
-        samples.extend(after.map(|it| memory(FOLLOWER, "memory", it.follower_bytes())));
+        samples.extend(after.map(|usage| memory(FOLLOWER, "memory", usage.follower_bytes())));
         if let Some(load) = &self.server_load {
             samples.extend(packets(SERVERS, &load.players));
             samples.extend(bandwidth("between servers", &load.peers));
@@ -350,8 +367,8 @@ mod tests {
         let of = |subject: &str, figure: &str| {
             let found = samples
                 .iter()
-                .find(|it| it.subject == subject && it.figure == figure);
-            found.map(|it| it.value)
+                .find(|sample| sample.subject == subject && sample.figure == figure);
+            found.map(|sample| sample.value)
         };
         assert_eq!(of("confirmed", "mean"), Some(1.0));
         assert_eq!(of("live", "mean"), None);

@@ -65,7 +65,7 @@ fn round_trip(one: usize, other: usize) -> Micros {
 /// The round trip from a leader to the last follower of its nearest majority.
 fn majority_round_trip(leader: usize) -> Micros {
     let mut all: Vec<_> = (0..REGIONS.len())
-        .map(|it| round_trip(leader, it))
+        .map(|region| round_trip(leader, region))
         .collect();
     all.sort();
     all[REGIONS.len() / 2]
@@ -107,8 +107,9 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
             let observed = LoadTest::external(url, &setup, plan, PLAYERS).run();
             observed.check()?;
             let mut samples = observed.samples();
-            samples.retain(|it| ["confirmed", "commit", "live"].contains(&&*it.subject));
-            let mean = (samples.iter()).find(|it| it.subject == stage && it.figure == "mean");
+            samples.retain(|sample| ["confirmed", "commit", "live"].contains(&&*sample.subject));
+            let mean =
+                (samples.iter()).find(|sample| sample.subject == stage && sample.figure == "mean");
             let mean = mean.ok_or_else(|| Failure::new(format!("no {stage} was measured")))?;
             let ratio = mean.value * 1e3 / unit.0 as f64;
             for sample in &mut samples {

@@ -139,14 +139,14 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         FigureTarget {
             what: format!("five servers ({settings}): {figure} of {one} relative to {other}"),
             measured: Some(ratio(samples, [one, other], &settings, figure))
-                .filter(|it| it.count() > 0),
+                .filter(|ratios| ratios.count() > 0),
             unit: "times",
             at_most: 0.2,
         }
     });
     let compared: Vec<_> = samples
         .iter()
-        .filter(|it| it.figure != "failed")
+        .filter(|sample| sample.figure != "failed")
         .cloned()
         .collect();
     Ok(Chapter {

@@ -75,7 +75,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         let ms: Distribution = kills
             .iter()
             .filter_map(time)
-            .map(|it| it.0 as f64 / 1e3)
+            .map(|micros| micros.0 as f64 / 1e3)
             .collect();
         Sample::latencies(subject, [ms.mean(), ms.median(), ms.quantile(0.99)])
     };

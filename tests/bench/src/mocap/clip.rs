@@ -86,9 +86,9 @@ impl Clip {
     /// resamples it to `hz`. The actor must rest in a T pose that faces +Z.
     pub(super) fn read(path: &Path, hz: f32) -> Result<Self, String> {
         let read = |path: &Path| {
-            fs::read_to_string(path).map_err(|it| format!("{}: {it}", path.display()))
+            fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
         };
-        let recording = if path.extension().is_some_and(|it| it == "amc") {
+        let recording = if path.extension().is_some_and(|extension| extension == "amc") {
             let name = path.file_stem().unwrap_or_default().to_string_lossy();
             let actor = name.split('_').next().unwrap_or_default();
             formats::amc(
@@ -101,7 +101,7 @@ impl Clip {
         let recording = recording.ok_or_else(|| format!("{} is malformed", path.display()))?;
         let mut sources = [0; BONES.len()];
         for (source, (_, _, names)) in sources.iter_mut().zip(BONES) {
-            let find = |name| recording.names.iter().position(|it| it == name);
+            let find = |name| recording.names.iter().position(|recorded| recorded == name);
             *source = names.split(' ').find_map(find).ok_or_else(|| {
                 format!(
                     "{} needs a joint with one of the names: {names}",
@@ -114,14 +114,14 @@ impl Clip {
 
     fn new(recording: &Recording, sources: [usize; BONES.len()], hz: f32) -> Self {
         let turn = Quat::from_rotation_y(PI);
-        let rest = sources.map(|it| turn * recording.rest[it]);
+        let rest = sources.map(|source| turn * recording.rest[source]);
         // Files state no unit, but the length of a leg shows it.
         let unit = match rest[FEET[0]].distance(rest[FEET[0] - 2]) {
             ..2.0 => 1.0,
             ..25.0 => CMU_UNIT,
             _ => 0.01,
         };
-        let mut rest = rest.map(|it| it * unit);
+        let mut rest = rest.map(|position| position * unit);
         // CMU's actors rest with their legs spread.
         let closings = FEET.map(|foot| {
             let hip = rest[foot - 2];
@@ -136,7 +136,7 @@ impl Clip {
         let ankles = recording
             .frames
             .iter()
-            .map(|it| FEET.map(|foot| it[sources[foot]].translation.y));
+            .map(|frame| FEET.map(|foot| frame[sources[foot]].translation.y));
         let mut lower: Vec<f32> = ankles.map(|[left, right]| left.min(right) * unit).collect();
         lower.sort_by(f32::total_cmp);
         let floor = Vec3::Y * (lower[lower.len() / 4] - ANKLE_HEIGHT);
@@ -146,11 +146,11 @@ impl Clip {
                 [0, 1].map(|next| recording.frames[at as usize + next][sources[bone]])
             };
             let joints: Joints = array::from_fn(|bone| {
-                let [from, to] = around(bone).map(|it| Vec3::from(it.translation));
+                let [from, to] = around(bone).map(|transform| Vec3::from(transform.translation));
                 from.lerp(to, at.fract()) * unit - floor
             });
             let tracker = |bone: usize, axes: Quat| {
-                let [from, to] = around(bone).map(|it| Quat::from_mat3a(&it.matrix3));
+                let [from, to] = around(bone).map(|transform| Quat::from_mat3a(&transform.matrix3));
                 (joints[bone], from.lerp(to, at.fract()) * turn * axes)
             };
             let palm_down = |sign: f32| {
@@ -169,7 +169,7 @@ impl Clip {
         };
         let times = (0..).map(|index| index as f32 * recording.hz / hz);
         Self {
-            rest: rest.map(|it| it - Vec3::Y * sole),
+            rest: rest.map(|position| position - Vec3::Y * sole),
             frames: times
                 .take_while(|at| (*at as usize) < recording.frames.len() - 1)
                 .map(frame)

@@ -35,15 +35,21 @@ impl Recording {
                 global.push(
                     joint
                         .parent
-                        .map_or_else(|| at(*root), |it| global[it] * at(joint.offset)),
+                        .map_or_else(|| at(*root), |parent| global[parent] * at(joint.offset)),
                 );
             }
             global
         };
         let rest = pose(&(Vec3::ZERO, vec![Quat::IDENTITY; joints.len()]));
         (frames.len() > 2 && (1.0..=1000.0).contains(&hz)).then(|| Self {
-            names: joints.iter().map(|it| it.name.to_lowercase()).collect(),
-            rest: rest.iter().map(|it| it.translation.into()).collect(),
+            names: joints
+                .iter()
+                .map(|joint| joint.name.to_lowercase())
+                .collect(),
+            rest: rest
+                .iter()
+                .map(|transform| transform.translation.into())
+                .collect(),
             frames: frames.iter().map(pose).collect(),
             hz,
         })
@@ -61,7 +67,11 @@ fn vector<'a>(words: &mut impl Iterator<Item = &'a str>) -> Option<Vec3> {
 /// The axis of a channel such as `Xrotation` or `rx`.
 fn axis(channel: &str) -> Option<Vec3> {
     let names = [['x', 'X'], ['y', 'Y'], ['z', 'Z']];
-    Some(Vec3::AXES[names.iter().position(|it| channel.contains(*it))?])
+    Some(
+        Vec3::AXES[names
+            .iter()
+            .position(|letters| channel.contains(*letters))?],
+    )
 }
 
 /// Returns `None` if the text is malformed. An end site gets its joint's name plus `end`.
@@ -131,13 +141,13 @@ pub(super) fn amc(skeleton: &str, motion: &str) -> Option<Recording> {
     for mut names in hierarchy.lines().map(str::split_whitespace) {
         let parent = names
             .next()
-            .and_then(|name| joints.iter().position(|it| it.name == name));
+            .and_then(|name| joints.iter().position(|joint| joint.name == name));
         for name in names {
             let bone = bones
                 .split("begin")
-                .find(|it| it.split_whitespace().any(|it| it == name))?;
+                .find(|bone| bone.split_whitespace().any(|word| word == name))?;
             let field = |key| {
-                let line = bone.lines().find_map(|it| it.trim().strip_prefix(key));
+                let line = bone.lines().find_map(|line| line.trim().strip_prefix(key));
                 line.unwrap_or_default().split_whitespace()
             };
             let [x, y, z] = vector(&mut field("axis"))?.to_array().map(f32::to_radians);
@@ -156,7 +166,7 @@ pub(super) fn amc(skeleton: &str, motion: &str) -> Option<Recording> {
         let name = words.next().unwrap_or_default();
         if name.parse::<u32>().is_ok() {
             frames.push((Vec3::ZERO, vec![Quat::IDENTITY; joints.len()]));
-        } else if let Some(index) = joints.iter().position(|it| it.name == name) {
+        } else if let Some(index) = joints.iter().position(|joint| joint.name == name) {
             let (root, rotations) = frames.last_mut()?;
             if index == 0 {
                 *root = vector(&mut words)?;

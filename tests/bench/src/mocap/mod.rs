@@ -80,7 +80,7 @@ pub(crate) fn measure(options: &MocapOptions) -> Outcome<Vec<Sample>> {
     let paths = clip_paths(&options.folder)?;
     let clips = paths
         .iter()
-        .map(|it| Clip::read(it, hz).map_err(Failure::new));
+        .map(|path| Clip::read(path, hz).map_err(Failure::new));
     let clips = clips.collect::<Outcome<Vec<Clip>>>()?;
     if let Some(rounds) = options.fit {
         let prefix = options.weights.as_deref().unwrap_or_default();
@@ -113,8 +113,8 @@ pub(crate) fn measure(options: &MocapOptions) -> Outcome<Vec<Sample>> {
         ));
     }
     let column = |figure: usize| rows.iter().map(move |(_, values)| values[figure]);
-    let mean = array::from_fn(|it| score::mean(column(it)));
-    let worst = array::from_fn(|it| column(it).fold(0.0, f32::max));
+    let mean = array::from_fn(|figure| score::mean(column(figure)));
+    let worst = array::from_fn(|figure| column(figure).fold(0.0, f32::max));
     rows.extend([(MEAN.into(), mean), (WORST.into(), worst)]);
     let samples = rows.iter().flat_map(|(subject, values)| {
         let figures = FIGURES.into_iter().zip(*values);
@@ -154,8 +154,11 @@ fn fit_weights(clips: &[Clip], hz: f32, rounds: usize, prefix: &str) -> Vec<Samp
 
 fn clip_paths(folder: &Path) -> Outcome<Vec<PathBuf>> {
     let entries = fs::read_dir(folder).map_err(Failure::of(folder.display()))?;
-    let mut paths: Vec<PathBuf> = entries.flatten().map(|it| it.path()).collect();
-    paths.retain(|it| it.extension().is_some_and(|it| it == "bvh" || it == "amc"));
+    let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    paths.retain(|path| {
+        path.extension()
+            .is_some_and(|extension| extension == "bvh" || extension == "amc")
+    });
     paths.sort();
     if paths.is_empty() {
         return Err(Failure::new(format!(
@@ -169,12 +172,13 @@ fn clip_paths(folder: &Path) -> Outcome<Vec<PathBuf>> {
 /// Exchanges files with Godot in the folder `run`. The scene's script describes them.
 fn play(clips: &[Clip], fps: u16, run: &Path) -> Outcome {
     for (index, clip) in clips.iter().enumerate() {
-        let scaled = |it: Vec3| (it * clip.model_scale()).to_array();
+        let scaled = |position: Vec3| (position * clip.model_scale()).to_array();
         let bones = BONES.iter().zip(clip.rest);
         let bones = bones.map(|((name, parent, _), rest)| json!([name, parent, scaled(rest)]));
         let frames = iter::repeat_n(&clip.frames[0], LEAD_IN).chain(&clip.frames);
-        let frames = frames.map(|it| {
-            it.trackers
+        let frames = frames.map(|frame| {
+            frame
+                .trackers
                 .map(|(at, turn)| (at.to_array(), turn.to_array()))
         });
         let text = json!({
@@ -204,14 +208,14 @@ fn read_joints(path: &Path, clip: &Clip) -> Outcome<Vec<Joints>> {
         .as_chunks()
         .0
         .iter()
-        .map(|it| f32::from_le_bytes(*it))
+        .map(|chunk| f32::from_le_bytes(*chunk))
         .collect();
     let frames = numbers.chunks_exact(3 * BONES.len()).skip(LEAD_IN);
-    if frames.len() != clip.frames.len() || !numbers.iter().all(|it| it.is_finite()) {
+    if frames.len() != clip.frames.len() || !numbers.iter().all(|number| number.is_finite()) {
         let problem = "lacks frames or has NaN: see the log beside it";
         return Err(Failure::new(format!("{} {problem}", path.display())));
     }
     Ok(frames
-        .map(|it| array::from_fn(|bone| Vec3::from_slice(&it[3 * bone..])))
+        .map(|frame| array::from_fn(|bone| Vec3::from_slice(&frame[3 * bone..])))
         .collect())
 }

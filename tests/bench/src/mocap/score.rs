@@ -9,7 +9,7 @@ const PLANTED_HEIGHT: f32 = 0.01;
 
 /// The mean, or 0 of nothing.
 pub(super) fn mean(values: impl Iterator<Item = f32>) -> f32 {
-    let (sum, count) = values.fold((0.0, 0.0), |(sum, count), it| (sum + it, count + 1.0));
+    let (sum, count) = values.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
     sum / f32::max(count, 1.0)
 }
 
@@ -17,8 +17,8 @@ pub(super) fn mean(values: impl Iterator<Item = f32>) -> f32 {
 /// at the upper chest in most recordings.
 pub(super) fn joint_error(clip: &Clip, shown: &[Joints]) -> f32 {
     mean(clip.frames.iter().zip(shown).map(|(frame, shown)| {
-        let bones = (0..BONES.len()).filter(|it| !SHOULDERS.contains(it));
-        mean(bones.map(|it| frame.joints[it].distance(shown[it])))
+        let bones = (0..BONES.len()).filter(|bone| !SHOULDERS.contains(bone));
+        mean(bones.map(|bone| frame.joints[bone].distance(shown[bone])))
     }))
 }
 
@@ -32,7 +32,7 @@ pub(super) fn doll(clip: &Clip) -> Vec<Joints> {
         let (head, right) = (frame.joints[HEAD], frame.trackers[0].1 * Vec3::X);
         let turn = Quat::from_rotation_y((-right.z).atan2(right.x));
         let scale = Vec3::new(1.0, head.y / pose[HEAD].y, 1.0);
-        pose.map(|it| head + turn * ((it - pose[HEAD]) * scale))
+        pose.map(|joint| head + turn * ((joint - pose[HEAD]) * scale))
     });
     frames.collect()
 }
@@ -59,10 +59,10 @@ pub(super) fn wrist_errors(clip: &Clip, shown: &[Joints]) -> (f32, f32) {
             )
         })
     });
-    let in_reach = wrists.clone().filter(|it| it.1).map(|it| it.0);
+    let in_reach = wrists.clone().filter(|wrist| wrist.1).map(|wrist| wrist.0);
     (
         in_reach.fold(0.0, f32::max),
-        mean(wrists.map(|it| f32::from(it.0 > 0.01))),
+        mean(wrists.map(|wrist| f32::from(wrist.0 > 0.01))),
     )
 }
 
@@ -75,12 +75,12 @@ pub(super) fn sliding(clip: &Clip, shown: &[Joints], hz: f32) -> (f32, f32) {
             let standing = clip.rest[joint].y * shin(&pair[0]) / shin(&clip.rest);
             let is_planted = pair
                 .iter()
-                .all(|it| it[joint].y < standing + PLANTED_HEIGHT);
+                .all(|frame| frame[joint].y < standing + PLANTED_HEIGHT);
             is_planted.then(|| (pair[1][joint] - pair[0][joint]).with_y(0.0).length() * hz)
         })
     });
     (
         mean(speeds.clone().flatten()),
-        mean(speeds.map(|it| f32::from(it.is_some()))),
+        mean(speeds.map(|speed| f32::from(speed.is_some()))),
     )
 }

@@ -34,7 +34,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         for strategy in STRATEGIES {
             bench.once(&settings(loss), 1, || {
                 let values = FIGURES.into_iter().zip(strategy.measure(loss, seconds));
-                let value = |((figure, unit), it)| Sample::new(strategy.name, figure, unit, it);
+                let value =
+                    |((figure, unit), value)| Sample::new(strategy.name, figure, unit, value);
                 Ok(values.map(value).collect())
             })?;
         }
@@ -50,7 +51,8 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let results = STRATEGIES.map(|strategy| {
         LOSS_PERCENTS.map(|loss| {
             FIGURES.map(|(figure, _)| {
-                find(samples, strategy.name, &settings(loss), figure).map_or(0.0, |it| it.median())
+                find(samples, strategy.name, &settings(loss), figure)
+                    .map_or(0.0, |values| values.median())
             })
         })
     });

@@ -120,7 +120,9 @@ impl RallyCell {
         };
         conditions.configure(&mut command);
         let mut player = Player::start_by(command, name, folder)?.ready()?;
-        conditions.checks().try_for_each(|it| player.until(&it))?;
+        conditions
+            .checks()
+            .try_for_each(|check| player.until(&check))?;
         player.run(&format!("open(\"rally\"); world.build({side})"))?;
         Ok(player)
     }

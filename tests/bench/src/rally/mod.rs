@@ -80,7 +80,9 @@ pub(crate) struct RallyOptions {
 /// Fails if a player does not start, cannot join, or logs an error.
 pub(crate) fn measure(options: &RallyOptions) -> Outcome<Vec<Sample>> {
     let cell = CELLS.iter().find(|cell| cell.name == options.cell);
-    cell.map_or(Ok(Vec::new()), |it| it.play(options.rounds, options.seed))
+    cell.map_or(Ok(Vec::new()), |cell| {
+        cell.play(options.rounds, options.seed)
+    })
 }
 
 fn measure_all(bench: &mut Bench<'_>) -> Outcome {
@@ -93,8 +95,8 @@ fn measure_all(bench: &mut Bench<'_>) -> Outcome {
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
     let target = |limit: &Limit| {
-        let cells = samples.iter().filter(|it| limit.applies_to(it));
-        let worst = cells.map(|it| it.value).reduce(f64::max);
+        let cells = samples.iter().filter(|sample| limit.applies_to(sample));
+        let worst = cells.map(|sample| sample.value).reduce(f64::max);
         FigureTarget {
             what: format!("rally (worst conditions): {OURS}, {}", limit.figure),
             measured: worst.map(|value| [value].into_iter().collect()),

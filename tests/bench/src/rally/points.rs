@@ -35,14 +35,17 @@ type Screens<'a> = [&'a ShownPoint; 2];
 pub(super) fn figures(first: &[ShownPoint], second: &[ShownPoint]) -> Vec<Sample> {
     let games = |system: &str| -> (Vec<Screens<'_>>, Vec<Screens<'_>>) {
         let all = first.iter().zip(second).map(Screens::from);
-        all.filter(|[it, _]| it.system == system)
-            .partition(|[it, _]| it.game != CATCH)
+        all.filter(|[point, _]| point.system == system)
+            .partition(|[point, _]| point.game != CATCH)
     };
     let (offline_tennis, offline_catch) = games(OFFLINE);
     let of_system = |system: &str| {
         let (tennis, catch) = games(system);
         let lost = |points: &[Screens<'_>], offline: &[Screens<'_>]| {
-            let possible = points.iter().map(|[it, _]| f64::from(it.possible)).sum();
+            let possible = points
+                .iter()
+                .map(|[point, _]| f64::from(point.possible))
+                .sum();
             let due = if system == OFFLINE {
                 possible
             } else {
@@ -51,8 +54,12 @@ pub(super) fn figures(first: &[ShownPoint], second: &[ShownPoint]) -> Vec<Sample
             100.0 * (due - counted(points)) / due
         };
         let disputes = tennis.iter().map(|[a, b]| a.good_flights != b.good_flights);
-        let jumps = tennis.iter().chain(&catch).flatten().map(|it| it.jump_m);
-        let past_hand = catch.iter().flatten().map(|it| it.past_hand_m);
+        let jumps = tennis
+            .iter()
+            .chain(&catch)
+            .flatten()
+            .map(|point| point.jump_m);
+        let past_hand = catch.iter().flatten().map(|point| point.past_hand_m);
         Sample::list(
             system,
             &[
@@ -71,7 +78,7 @@ pub(super) fn figures(first: &[ShownPoint], second: &[ShownPoint]) -> Vec<Sample
             ],
         )
     };
-    let systems = distinct(first.iter().map(|it| it.system.as_str()));
+    let systems = distinct(first.iter().map(|point| point.system.as_str()));
     systems.into_iter().flat_map(of_system).collect()
 }
 
@@ -79,7 +86,7 @@ fn counted(points: &[Screens<'_>]) -> f64 {
     points
         .iter()
         .flatten()
-        .map(|it| f64::from(it.counted))
+        .map(|point| f64::from(point.counted))
         .sum()
 }
 
@@ -92,7 +99,7 @@ fn is_confirmed_wrongly([a, b]: &Screens<'_>) -> Option<bool> {
 
 /// The share of true values, which is not a number if there are no values.
 pub(super) fn percent(values: impl Iterator<Item = bool> + Clone) -> f64 {
-    100.0 * values.clone().filter(|it| *it).count() as f64 / values.count() as f64
+    100.0 * values.clone().filter(|holds| *holds).count() as f64 / values.count() as f64
 }
 
 #[cfg(test)]
@@ -126,8 +133,8 @@ mod tests {
             ]),
         );
         let values = |figure: &str| -> Vec<f64> {
-            let found = samples.iter().filter(|it| it.figure == figure);
-            found.map(|it| it.value).collect()
+            let found = samples.iter().filter(|sample| sample.figure == figure);
+            found.map(|sample| sample.value).collect()
         };
         assert_eq!(values(RETURNS_LOST), [25.0, 50.0]);
         assert_eq!(values(SCORED), [0.0, 50.0]);

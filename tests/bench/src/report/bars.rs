@@ -96,7 +96,7 @@ pub(crate) fn sheet((file, title): (&'static str, &'static str), groups: &[Group
                 };
                 panel.draw(&mut body, (x, y), end);
             }
-            y += BAR_STEP * row.iter().map(|it| it.bars.len()).max().unwrap_or(0) + 4;
+            y += BAR_STEP * row.iter().map(|panel| panel.bars.len()).max().unwrap_or(0) + 4;
         }
     }
     let height = y + MARGIN;

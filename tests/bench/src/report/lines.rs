@@ -29,7 +29,7 @@ pub(crate) struct Printout {
 impl Printout {
     /// Leaves out the samples that could not be measured.
     pub(crate) fn new(mut samples: Vec<Sample>, limits: &'static [Limit]) -> Self {
-        samples.retain(|it| it.value.is_finite());
+        samples.retain(|sample| sample.value.is_finite());
         Self {
             figures: samples,
             limits,
@@ -48,7 +48,7 @@ impl Printout {
             Format::Text => self
                 .figures
                 .iter()
-                .map(|it| line(it, self.limits) + "\n")
+                .map(|sample| line(sample, self.limits) + "\n")
                 .collect(),
             Format::Json => serde_json::to_string(self).map_err(Failure::new)?,
         };

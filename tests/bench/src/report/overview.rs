@@ -87,11 +87,11 @@ fn group<'a>(heading: &'a str, panels: impl Into<Vec<Panel<'a>>>) -> Group<'a> {
 impl Medians<'_> {
     /// Empty `settings` match all.
     fn get(&self, section: &str, subject: &str, settings: &str, figure: &str) -> Option<f64> {
-        let found = self.0.iter().filter(|it| {
-            [&*it.section, &*it.subject, &*it.figure] == [section, subject, figure]
-                && (settings.is_empty() || it.settings.as_str() == settings)
+        let found = self.0.iter().filter(|sample| {
+            [&*sample.section, &*sample.subject, &*sample.figure] == [section, subject, figure]
+                && (settings.is_empty() || sample.settings.as_str() == settings)
         });
-        let values: Distribution = found.map(|it| it.value).collect();
+        let values: Distribution = found.map(|sample| sample.value).collect();
         (values.count() > 0).then(|| values.median())
     }
 

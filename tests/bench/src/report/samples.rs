@@ -131,7 +131,7 @@ impl Sample {
 
 /// Keeps the samples that have the figure and the unit of one of the `columns`.
 pub(crate) fn select(mut samples: Vec<Sample>, columns: &[(&str, &str)]) -> Vec<Sample> {
-    samples.retain(|it| columns.contains(&(&it.figure, &it.unit)));
+    samples.retain(|sample| columns.contains(&(&sample.figure, &sample.unit)));
     samples
 }
 
@@ -207,8 +207,10 @@ pub(crate) fn table(samples: &[Sample]) -> String {
             .iter()
             .filter(|sample| (&sample.settings, &*sample.subject) == (settings, subject));
         let cells = columns.iter().map(|column| {
-            let found = row.clone().filter(|it| (&*it.figure, &*it.unit) == *column);
-            let values: Distribution = found.map(|it| it.value).collect();
+            let found = row
+                .clone()
+                .filter(|sample| (&*sample.figure, &*sample.unit) == *column);
+            let values: Distribution = found.map(|sample| sample.value).collect();
             if values.count() == 0 {
                 String::new()
             } else {

@@ -59,7 +59,7 @@ impl FigureTarget {
     pub(crate) fn list(topic: &str, samples: &[Sample], limits: &[Limit]) -> Vec<Self> {
         let settings = samples
             .first()
-            .map(|it| it.settings.clone())
+            .map(|sample| sample.settings.clone())
             .unwrap_or_default();
         let target = |limit: &Limit| Self {
             what: format!("{topic} ({settings}): {}, {}", limit.subject, limit.figure),
@@ -77,7 +77,7 @@ impl FigureTarget {
     pub(crate) fn is_met(&self) -> bool {
         self.measured
             .as_ref()
-            .is_some_and(|it| it.median() <= self.at_most)
+            .is_some_and(|values| values.median() <= self.at_most)
     }
 }
 

@@ -122,7 +122,7 @@ impl Run<'_> {
         let (codes, created) = self.players.visit(vec![create(true, 0); stored])?;
         ClusterUsage::when(&mut self.cluster, "the empty rooms are unloaded", |usage| {
             // The default room stays.
-            usage.servers().all(|it| it.replicas <= 1)
+            usage.servers().all(|server| server.replicas <= 1)
         })?;
         // Fresh processes have no freed memory in which the loaded rooms could hide.
         self.restart_without_unloading()?;

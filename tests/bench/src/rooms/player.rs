@@ -98,7 +98,7 @@ impl RoomPlayer {
             match (event, self.bot.proposals().last_confirmation()) {
                 (SessionEvent::Joined(_), _) if self.node.is_none() => self.spawn(),
                 (SessionEvent::CommitEnd(end), Some(last)) if end.own.is_some() => {
-                    if let Some(probe) = self.probe.as_mut().filter(|it| it.seq == last.seq) {
+                    if let Some(probe) = self.probe.as_mut().filter(|probe| probe.seq == last.seq) {
                         probe.time = Some(last.latency);
                     }
                     on_confirmed(last.latency);

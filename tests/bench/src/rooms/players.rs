@@ -176,7 +176,7 @@ impl RoomPlayers {
     pub(super) fn probe(&mut self, span: Duration) -> Outcome<Vec<Pause>> {
         self.players.iter_mut().for_each(RoomPlayer::start_probe);
         self.play(span)?;
-        self.play_until_confirmed(|players| players.iter().all(|it| it.pause().is_some()))?;
+        self.play_until_confirmed(|players| players.iter().all(|player| player.pause().is_some()))?;
         Ok(self.players.iter().filter_map(RoomPlayer::pause).collect())
     }
 

@@ -83,7 +83,10 @@ struct Bank {
 
 impl Bank {
     fn waiting(&self) -> usize {
-        self.tellers.iter().filter(|it| it.is_waiting()).count()
+        self.tellers
+            .iter()
+            .filter(|teller| teller.is_waiting())
+            .count()
     }
 
     fn run_frame(&mut self, mut on_answer: impl FnMut(Answer, Micros)) -> Outcome {
@@ -155,7 +158,7 @@ impl Bank {
             for teller in self
                 .tellers
                 .iter_mut()
-                .filter(|it| goes_on && !it.is_waiting())
+                .filter(|teller| goes_on && !teller.is_waiting())
             {
                 teller.transfer();
                 started += 1;

@@ -88,7 +88,8 @@ fn simulated_values(text: &str) -> Option<Vec<Sample>> {
         after("p50 of the decision: ")?,
         after(" times one room, ")?,
     ];
-    let sample = |(it, value): (&Limit, f64)| Sample::new(it.subject, it.figure, it.unit, value);
+    let sample =
+        |(limit, value): (&Limit, f64)| Sample::new(limit.subject, limit.figure, limit.unit, value);
     Some(TARGETS[1..].iter().zip(values).map(sample).collect())
 }
 
@@ -111,7 +112,12 @@ mod tests {
             0.1: proposed 10, committed 1 (10.0000 %)\n\
             p50 of the decision: 1.25 times one room, 0.50 of two-phase";
         let values = simulated_values(text).unwrap();
-        assert!(values.iter().map(|it| it.value).eq([25.0, 1.25, 0.5]));
+        assert!(
+            values
+                .iter()
+                .map(|sample| sample.value)
+                .eq([25.0, 1.25, 0.5])
+        );
         assert_eq!(simulated_values("seed 1: coins were lost"), None);
     }
 }

@@ -51,16 +51,16 @@ struct HandError {
 
 /// Returns the figures of all hands, of those of the nearest players, and of each band.
 pub(super) fn samples(subject: &str, frames: &[ShownFrame]) -> Vec<Sample> {
-    let missing: usize = frames.iter().map(|it| it.missing).sum();
-    let shown: usize = frames.iter().map(|it| it.poses.len()).sum();
+    let missing: usize = frames.iter().map(|frame| frame.missing).sum();
+    let shown: usize = frames.iter().map(|frame| frame.poses.len()).sum();
     let percent = 100.0 * missing as f64 / (shown + missing) as f64;
     let mut samples = vec![Sample::new(subject, "not shown", "%", percent)];
     let errors: Vec<_> = frames.iter().flat_map(ShownFrame::errors).collect();
     samples.extend(summary(subject, errors.iter()));
-    let nearest = errors.iter().filter(|it| it.is_among_nearest);
+    let nearest = errors.iter().filter(|error| error.is_among_nearest);
     samples.extend(summary(&format!("{subject}: four nearest"), nearest));
     for (band, (_, name)) in BANDS.iter().enumerate() {
-        let within = errors.iter().filter(|it| it.band == band);
+        let within = errors.iter().filter(|error| error.band == band);
         samples.extend(summary(&format!("{subject}: {name}"), within));
     }
     samples
@@ -74,7 +74,7 @@ impl ShownFrame {
         let distances: Vec<_> = self
             .people
             .iter()
-            .map(|it| head(it).distance(eye))
+            .map(|person| head(person).distance(eye))
             .collect();
         // The viewer itself comes first.
         let last = NEAREST.min(distances.len() - 1);
@@ -82,7 +82,7 @@ impl ShownFrame {
             .clone()
             .select_nth_unstable_by(last, f64::total_cmp)
             .1;
-        let hands = self.poses.iter().filter(|it| it.tracker != HEAD);
+        let hands = self.poses.iter().filter(|pose| pose.tracker != HEAD);
         hands.map(move |pose| {
             let truth = |age_ms: f64| {
                 let at = self.at.shifted((age_ms * -1e3) as i64);
@@ -104,9 +104,9 @@ impl ShownFrame {
 }
 
 fn summary<'a>(subject: &str, errors: impl Iterator<Item = &'a HandError> + Clone) -> Vec<Sample> {
-    let accuracy: Accuracy = errors.clone().map(|it| it.deviation).collect();
-    let ages: Distribution = errors.clone().map(|it| it.deviation.age_ms).collect();
-    let unpredicted: Distribution = errors.map(|it| it.unpredicted_age_ms).collect();
+    let accuracy: Accuracy = errors.clone().map(|error| error.deviation).collect();
+    let ages: Distribution = errors.clone().map(|error| error.deviation.age_ms).collect();
+    let unpredicted: Distribution = errors.map(|error| error.unpredicted_age_ms).collect();
     if ages.count() == 0 {
         return Vec::new();
     }

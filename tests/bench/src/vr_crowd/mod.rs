@@ -96,8 +96,8 @@ fn ratios(world: &[Sample], seen: &[Sample]) -> [Sample; 3] {
         let value = |samples: &[Sample]| {
             let found = samples
                 .iter()
-                .find(|it| it.figure == figure && it.unit == unit);
-            found.map_or(f64::NAN, |it| it.value)
+                .find(|sample| sample.figure == figure && sample.unit == unit);
+            found.map_or(f64::NAN, |sample| sample.value)
         };
         Sample::new("world / seen nodes", name, "", value(world) / value(seen))
     })
@@ -176,19 +176,24 @@ impl Scenario {
             return Vec::new();
         }
         let median = |of: fn(Join) -> f64| {
-            Distribution::from_iter(records.iter().filter_map(|it| it.join.map(of))).median()
+            Distribution::from_iter(records.iter().filter_map(|record| record.join.map(of)))
+                .median()
         };
         let figures = [
-            ("join nodes", "", median(|it| it.nodes as f64)),
-            ("join bytes", "kB", median(|it| it.bytes as f64 / 1e3)),
-            ("join time", "ms", median(|it| it.time.as_secs_f64() * 1e3)),
+            ("join nodes", "", median(|join| join.nodes as f64)),
+            ("join bytes", "kB", median(|join| join.bytes as f64 / 1e3)),
+            (
+                "join time",
+                "ms",
+                median(|join| join.time.as_secs_f64() * 1e3),
+            ),
         ];
         Sample::list(self.name, &figures)
     }
 
     fn confirmations(self, records: &[PlayerRecord]) -> Vec<Sample> {
         let mut times = LatencyHistogram::default();
-        for time in records.iter().flat_map(|it| &it.confirmations) {
+        for time in records.iter().flat_map(|record| &record.confirmations) {
             times.record(*time);
         }
         if times.count() == 0 {
@@ -271,10 +276,10 @@ impl Scenario {
 fn await_players(stage: &mut dyn Stage, board: &Board, joining: usize) -> Outcome {
     for _ in 0..JOIN_TIME_MAX.0 / POLL.0 {
         let records = board.records();
-        if let Some(failure) = records.iter().find_map(|it| it.failure.as_ref()) {
+        if let Some(failure) = records.iter().find_map(|record| record.failure.as_ref()) {
             return Err(Failure::new(failure));
         }
-        if records.iter().filter(|it| !it.is_ready).count() <= joining {
+        if records.iter().filter(|record| !record.is_ready).count() <= joining {
             return Ok(());
         }
         drop(records);

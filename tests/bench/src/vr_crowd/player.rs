@@ -232,7 +232,7 @@ impl VrPlayer {
             }
         }
         let screen = self.screen.as_mut();
-        let frame = screen.and_then(|it| it.show(&self.people, self.person, session_now));
+        let frame = screen.and_then(|screen| screen.show(&self.people, self.person, session_now));
         if self.phase != Phase::Measure {
             return;
         }
@@ -350,7 +350,11 @@ impl Logic for VrPlayer {
         if now >= self.frame_at && matches!(event, Event::Woken) {
             self.run_frame(now, session_now);
         }
-        if let Some(voice) = self.voice.as_mut().filter(|it| it.deadline().is_some()) {
+        if let Some(voice) = self
+            .voice
+            .as_mut()
+            .filter(|voice| voice.deadline().is_some())
+        {
             voice.speak(now, self.people[self.person].home().as_vec3().into());
         }
         self.session.handle(now, event);
@@ -382,7 +386,7 @@ impl Logic for VrPlayer {
         let motion_at = self
             .motion
             .as_ref()
-            .map(|it| it.due_at().shifted(-self.clock.offset_us));
+            .map(|motion| motion.due_at().shifted(-self.clock.offset_us));
         let due_at = self.session_due_at?.min(motion_at.unwrap_or(self.frame_at));
         Some(speech_at.map_or(due_at, |at| at.min(due_at)))
     }

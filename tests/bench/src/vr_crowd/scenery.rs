@@ -35,12 +35,12 @@ impl Scenery {
         let columns = cells.isqrt();
         let place = |cell: usize| {
             let [x, z] = [cell % columns, cell / columns]
-                .map(|it| (it as f32 - columns as f32 / 2.0) * SPACING_M);
+                .map(|index| (index as f32 - columns as f32 / 2.0) * SPACING_M);
             (cell, [x, 0.0, z])
         };
         let is_seen = |(_, [x, _, z]): &(usize, [f32; 3])| {
             seen_from_m.is_none_or(|side_m| {
-                let [x, z] = [x, z].map(|it| (it.abs() - side_m / 2.0).max(0.0));
+                let [x, z] = [x, z].map(|coordinate| (coordinate.abs() - side_m / 2.0).max(0.0));
                 x.hypot(z) <= RADIUS_M
             })
         };

@@ -124,7 +124,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let [costs, errors] = [&COSTS[..], &ERRORS].map(|it| table(&select(samples.into(), it)));
+    let [costs, errors] =
+        [&COSTS[..], &ERRORS].map(|columns| table(&select(samples.into(), columns)));
     Ok(Chapter {
         title: "VR crowds",
         text: format!("{ABOUT}\n\n{costs}\n{errors}"),

@@ -132,7 +132,7 @@ impl Stage for RealStage {
         let players_cpu = || CpuTime::of_threads_named(process::id(), CLIENT_THREAD_NAME);
         let usage = ClusterUsage::of_all(&mut self.cluster)?;
         let (traffic, cpu, began_at) = (self.traffic()?, players_cpu()?, clock::now());
-        let idle_seconds = || idle_time().map_or(f64::NAN, |it| it.as_secs_f64());
+        let idle_seconds = || idle_time().map_or(f64::NAN, |idle| idle.as_secs_f64());
         let idle_before = idle_seconds();
         self.run(span);
         let idle = idle_seconds() - idle_before;
@@ -152,17 +152,24 @@ impl Stage for RealStage {
             (
                 "sent mean",
                 "IP kB/s",
-                mean(|it| it.ip_bytes_sent_per_s) / 1e3,
+                mean(|rates| rates.ip_bytes_sent_per_s) / 1e3,
             ),
-            ("sent mean", "packets/s", mean(|it| it.datagrams_sent_per_s)),
+            (
+                "sent mean",
+                "packets/s",
+                mean(|rates| rates.datagrams_sent_per_s),
+            ),
             (
                 "received mean",
                 "packets/s",
-                mean(|it| it.datagrams_received_per_s),
+                mean(|rates| rates.datagrams_received_per_s),
             ),
         ];
         Ok(Measured {
-            received: rates.iter().map(|it| it.ip_bytes_received_per_s).collect(),
+            received: rates
+                .iter()
+                .map(|rates| rates.ip_bytes_received_per_s)
+                .collect(),
             samples: Sample::list(subject, &figures),
         })
     }

@@ -83,7 +83,7 @@ fn traffic_adds_up(printed: &Printout) {
 fn memory_is_reported(printed: &Printout) {
     let megabytes = |who| ["memory before", "memory"].map(|when| printed.value(who, when));
     for who in ["the leader", "a follower", PLAYERS] {
-        assert!(megabytes(who).iter().all(|it| *it > 1.0), "{who}");
+        assert!(megabytes(who).iter().all(|size| *size > 1.0), "{who}");
     }
     let [before, after] = megabytes(PLAYERS);
     assert!(after > before, "{before} MB, then {after} MB");

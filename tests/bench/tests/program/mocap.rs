@@ -39,7 +39,7 @@ fn walk() -> String {
     let neck = chain("", &[("Neck", [0, 15, 0]), ("Head", [0, 10, 0])], "");
     let spine = chain(
         "",
-        &["Spine", "Spine1", "Spine2"].map(|it| (it, [0, 12, 0])),
+        &["Spine", "Spine1", "Spine2"].map(|name| (name, [0, 12, 0])),
         &(neck + &arms),
     );
     let mut text = format!(

@@ -15,9 +15,10 @@ fn measure(subcommand: &str, flags: &str) -> Printout {
 fn rooms_are_measured_while_a_server_is_killed() {
     let flags = "--only=play --servers=3 --playing=8 --kills=1 --seconds=2";
     let figures = measure("rooms", flags).figures.into_iter();
-    let pauses = figures.filter(|it| it.figure == "count" && it.subject.starts_with("pause"));
+    let pauses =
+        figures.filter(|sample| sample.figure == "count" && sample.subject.starts_with("pause"));
     // Each room is probed once before the kill and once with it.
-    assert_eq!(pauses.map(|it| it.value).sum::<f64>(), 16.0);
+    assert_eq!(pauses.map(|sample| sample.value).sum::<f64>(), 16.0);
 }
 
 #[test]

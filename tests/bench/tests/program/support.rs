@@ -29,8 +29,8 @@ impl Printout {
 
     pub(crate) fn find(&self, subject: &str, figure: &str) -> Option<f64> {
         let mut all = self.figures.iter();
-        let found = all.find(|it| it.subject == subject && it.figure == figure);
-        found.map(|it| it.value)
+        let found = all.find(|sample| sample.subject == subject && sample.figure == figure);
+        found.map(|sample| sample.value)
     }
 
     pub(crate) fn value(&self, subject: &str, figure: &str) -> f64 {

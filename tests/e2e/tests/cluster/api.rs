@@ -98,9 +98,12 @@ fn any_server_answers_for_the_whole_cluster() -> Outcome {
     assert_eq!(code, again);
     let code = code.as_str().unwrap();
     let room = format!("/v1/rooms/{code}");
-    api.until(1, &format!("POST {room}/move"), &json!({"to": [3]}), |it| {
-        it["servers"] == json!([3])
-    });
+    api.until(
+        1,
+        &format!("POST {room}/move"),
+        &json!({"to": [3]}),
+        |answer| answer["servers"] == json!([3]),
+    );
     let mut config = Bot::config(GAME.0, GAME.1, "Ann");
     config.room = RoomRequest::Code {
         code: code.parse().unwrap(),
@@ -109,32 +112,34 @@ fn any_server_answers_for_the_whole_cluster() -> Outcome {
     let _player = Bot::join(cluster.url(), config)?;
 
     // Server 1 has no replica of the room.
-    api.until(1, &format!("GET {room}"), &none, |it| {
-        it["leader"] == 3 && it["players"] == 1
+    api.until(1, &format!("GET {room}"), &none, |answer| {
+        answer["leader"] == 3 && answer["players"] == 1
     });
-    api.until(1, "GET /v1/players", &none, |it| {
-        it["players"][0]["server"] == 3 && it["players"][0]["room"] == code
+    api.until(1, "GET /v1/players", &none, |answer| {
+        answer["players"][0]["server"] == 3 && answer["players"][0]["room"] == code
     });
-    api.until(1, &format!("POST {room}/backup"), &none, |it| {
-        it["room"]["code"] == code
+    api.until(1, &format!("POST {room}/backup"), &none, |answer| {
+        answer["room"]["code"] == code
     });
     let ban = json!({"who": {"address": "192.0.2.1"}, "ban_s": 600});
-    api.until(1, "POST /v1/kick", &ban, |it| it["failures"] == json!([]));
-    api.until(2, "GET /v1/server", &none, |it| {
-        it["bans"][0]["who"] == "192.0.2.1"
+    api.until(1, "POST /v1/kick", &ban, |answer| {
+        answer["failures"] == json!([])
+    });
+    api.until(2, "GET /v1/server", &none, |answer| {
+        answer["bans"][0]["who"] == "192.0.2.1"
     });
 
     cluster.kill(2)?;
-    api.until(1, "GET /v1/servers", &none, |it| {
-        let servers = &it["servers"];
+    api.until(1, "GET /v1/servers", &none, |answer| {
+        let servers = &answer["servers"];
         servers[1]["error"].is_string() && servers[2]["status"]["server"]["served"] == 1
     });
-    api.until(1, "GET /v1/players", &none, |it| {
-        it["failures"][0]["server"] == 2
+    api.until(1, "GET /v1/players", &none, |answer| {
+        answer["failures"][0]["server"] == 2
     });
     cluster.run(2)?;
-    api.until(1, "GET /v1/players", &none, |it| {
-        it["failures"] == json!([])
+    api.until(1, "GET /v1/players", &none, |answer| {
+        answer["failures"] == json!([])
     });
     api.until(2, &format!("DELETE {room}"), &none, any);
     assert_eq!(api.call(2, &format!("GET {room}"), &none).0, 404);

@@ -128,11 +128,11 @@ fn seed(folder: &Path, options: &ClusterOptions) -> Outcome<PathBuf> {
     let file = folder.join("seed.backup");
     cluster.run_command(&["rooms", "backup", file.to_str().unwrap()])?;
     let mut backup = ServiceBackup::decode(fs::read(&file).unwrap().into()).unwrap();
-    backup.groups.sort_by_key(|it| it.group);
+    backup.groups.sort_by_key(|saved| saved.group);
     let mut rooms = backup
         .groups
         .iter_mut()
-        .filter(|it| it.group >= GroupId::FIRST_ROOM);
+        .filter(|saved| saved.group >= GroupId::FIRST_ROOM);
     let built = rooms.next().unwrap();
     rooms.for_each(|room| room.snapshot = built.snapshot.clone());
     fs::write(&file, backup.encode()).unwrap();
@@ -192,7 +192,7 @@ fn play_during(
                 let last = bot.proposals().last_confirmation();
                 latencies.extend(
                     last.filter(|_| last != known)
-                        .map(|it| it.latency.0 as f64 / 1e3),
+                        .map(|commit| commit.latency.0 as f64 / 1e3),
                 );
                 known = last;
             }

@@ -55,9 +55,11 @@ fn a_server_behind_the_compacted_log_reconciles_instead_of_downloading() -> Outc
     // A server compacts after at least 9 MiB, and keeps only the last 8 MiB of entries.
     let running = cluster.running();
     let is_compacted = |status: &ClusterStatus| {
-        running
-            .iter()
-            .all(|it| status.view_of(*it).is_some_and(|view| view.snapshot > 1))
+        running.iter().all(|server| {
+            status
+                .view_of(*server)
+                .is_some_and(|view| view.snapshot > 1)
+        })
     };
     for round in 0.. {
         if is_compacted(&cluster.status()?) {

@@ -305,7 +305,7 @@ impl Api {
         until("the API answers", || {
             Ok(self
                 .get(&format!("/v1/rooms/{room}/state"))
-                .map(|it| text = it)
+                .map(|state| text = state)
                 .is_ok())
         })?;
         let mut state: Json = serde_json::from_str(&text).unwrap();

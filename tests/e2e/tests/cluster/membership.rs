@@ -14,7 +14,10 @@ fn two_servers_join_take_a_room_and_leave_without_errors_for_players() -> Outcom
     add(&mut cluster, &[6, 7])?;
     workload.wait_for_more(WRITES)?;
     let status = cluster.status()?;
-    let bans = status.servers[6].answer.as_ref().map(|it| it.bans.len());
+    let bans = status.servers[6]
+        .answer
+        .as_ref()
+        .map(|answer| answer.bans.len());
     assert_eq!(bans, Some(1), "{status:?}");
     cluster.run_command(&["rooms", "move", room.trim_end(), "--to", "6,7,1"])?;
     assert_eq!(servers_of_room(&cluster)?, [1, 6, 7]);

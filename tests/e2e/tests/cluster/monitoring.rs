@@ -112,7 +112,9 @@ fn prometheus_finds_data_for_every_panel_and_alert() -> Outcome {
     let folder = folder::fresh("cluster-prometheus")?;
     let mut cluster = SyncedCluster::start(&folder, &with_api(&folder).servers(3))?;
     let workload = start_workload(&cluster)?;
-    let targets: Outcome<Vec<_>> = (1..=3).map(|it| api_address(&mut cluster, it)).collect();
+    let targets: Outcome<Vec<_>> = (1..=3)
+        .map(|server| api_address(&mut cluster, server))
+        .collect();
 
     let own = folder.join("prometheus");
     folder::copy_changed(&deploy("prometheus"), &own).unwrap();
@@ -190,7 +192,8 @@ fn dashboard_queries() -> Vec<String> {
 
 #[test]
 fn prometheus_fires_every_alert_in_its_unit_test() -> Outcome {
-    let [rules, cases] = ["alerts.yml", "alerts_test.yml"].map(|it| deploy("prometheus").join(it));
+    let [rules, cases] =
+        ["alerts.yml", "alerts_test.yml"].map(|name| deploy("prometheus").join(name));
     let [rules, tested] = [&rules, &cases].map(|file| fs::read_to_string(file).unwrap());
     for (_, alert) in rules
         .lines()

@@ -21,7 +21,7 @@ fn move_all(count: u16) -> Outcome {
             let command = ["cluster", verb, "--server", &server.to_string()];
             cluster
                 .run_command(&[command, addresses].concat())
-                .map_err(|it| it.to_string())
+                .map_err(|error| error.to_string())
         };
         cluster.stop(server)?;
         assert!(
@@ -40,8 +40,8 @@ fn move_all(count: u16) -> Outcome {
             let knows = |other| {
                 status
                     .view_of(other)
-                    .and_then(|it| it.peer(server))
-                    .is_some_and(|it| it.peer == peer)
+                    .and_then(|view| view.peer(server))
+                    .is_some_and(|known| known.peer == peer)
             };
             (1..=count)
                 .all(|other| other == server || knows(other))

@@ -44,9 +44,10 @@ fn a_recording_has_the_live_values_of_other_servers_and_survives_the_leader() ->
         ann.confirm(set(cup, PropertyId(0), Value::Int(score)))?;
         // The values of this round are at least this high.
         let mut height = 1_000_000 * score;
-        let is_new = |it: &Value| matches!(it, Value::Int(it) if it / 1_000_000 == score);
+        let is_new =
+            |value: &Value| matches!(value, Value::Int(value) if value / 1_000_000 == score);
         let deadline = Instant::now() + CLUSTER_COMMAND_TIME;
-        while !last_state(&file).values().any(|it| is_new(&it.value)) {
+        while !last_state(&file).values().any(|live| is_new(&live.value)) {
             assert!(Instant::now() < deadline, "{}", recorder.output());
             height += 1;
             ann.set_live(cup, PropertyId(1), Value::Int(height));

@@ -59,7 +59,7 @@ fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome
 
     let stored = fs::read_dir(&folder).and_then(|files| {
         files
-            .map(|it| Ok(it?.path()))
+            .map(|file| Ok(file?.path()))
             .collect::<Result<Vec<_>, _>>()
     });
     let [path] = &stored.map_err(Failure::of("the cache"))?[..] else {

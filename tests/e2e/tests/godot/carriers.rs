@@ -335,7 +335,7 @@ fn hand_ages(kind: Option<CarrierKind>) -> Outcome<BTreeMap<(usize, usize), f64>
         player.run(&format!("Engine.max_fps = {fps}; {SPAWN_HAND}"))?;
     }
     all.iter_mut()
-        .try_for_each(|it| it.until("hands().size() == 3"))?;
+        .try_for_each(|player| player.until("hands().size() == 3"))?;
     // The playout delay settles.
     thread::sleep(Duration::from_secs(5));
     all_run(
@@ -347,7 +347,12 @@ fn hand_ages(kind: Option<CarrierKind>) -> Outcome<BTreeMap<(usize, usize), f64>
     let mut ages = BTreeMap::new();
     for to in 1..=all.len() {
         let frames: Vec<f64> = all[to - 1].get("act('HandAges').frame_times")?;
-        if frames.iter().filter(|it| **it > 1.3 * FRAME_MSEC).count() > frames.len() / 50 {
+        if frames
+            .iter()
+            .filter(|msec| **msec > 1.3 * FRAME_MSEC)
+            .count()
+            > frames.len() / 50
+        {
             return Err(Failure::inconclusive("the players missed their frame rate"));
         }
         for from in (1..=all.len()).filter(|from| *from != to) {

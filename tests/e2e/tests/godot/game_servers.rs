@@ -243,7 +243,7 @@ fn another_server_replaces_the_game_server_of_a_killed_server() -> Outcome {
     let is_parent = |server: &u16| {
         cluster
             .process(*server)
-            .is_ok_and(|it| status.contains(&format!("PPid:\t{}\n", it.id())))
+            .is_ok_and(|process| status.contains(&format!("PPid:\t{}\n", process.id())))
     };
     let parent = (1..=3)
         .find(is_parent)

@@ -39,11 +39,14 @@ fn a_model_looks_the_same_with_any_names_axes_units_and_rest_pose() -> Outcome {
         ann.until(&format!("{LAST}.distance_to({FIRST}) < {limit}"))?;
     }
     let folder = std::env::var_os("SYNCED_NODE_MODELS");
-    for entry in folder.iter().flat_map(|it| std::fs::read_dir(it).unwrap()) {
+    for entry in folder
+        .iter()
+        .flat_map(|folder| std::fs::read_dir(folder).unwrap())
+    {
         let path = entry.unwrap().path().display().to_string();
         if [".glb", ".gltf", ".vrm", ".fbx"]
             .iter()
-            .any(|it| path.ends_with(it))
+            .any(|extension| path.ends_with(extension))
         {
             add(&mut ann, &format!("{PUPPET}.read({path:?})"))?;
             assert_reaches(&mut ann, &path)?;

@@ -138,7 +138,10 @@ player.add_child(world)",
         "/SyncedNode: this scene's settings for write_access and despawn_with_owner have no effect";
     // The host first gets some time to update the nodes.
     both[1].wait_for_log(warning)?;
-    assert_eq!(both.each_ref().map(|it| it.count_in_log(warning)), [0, 1]);
+    assert_eq!(
+        both.each_ref().map(|player| player.count_in_log(warning)),
+        [0, 1]
+    );
     session.end(both)
 }
 

@@ -31,7 +31,7 @@ fn every_page_belongs_to_exactly_one_of_three_manuals() -> Outcome {
         entries.extend(
             listed(&quotes::read(&index)?)
                 .iter()
-                .map(|it| docs.join(it)),
+                .map(|page| docs.join(page)),
         );
         entries.push(index);
     }
@@ -47,7 +47,9 @@ fn every_page_belongs_to_exactly_one_of_three_manuals() -> Outcome {
 #[test]
 fn the_tutorial_has_at_most_ten_pages_and_each_leads_to_the_next() -> Outcome {
     let index = quotes::read(format!("{DOCS}/making_a_game.md"))?;
-    let tutorial = index.split("\n## ").find(|it| it.starts_with("Tutorial"));
+    let tutorial = index
+        .split("\n## ")
+        .find(|section| section.starts_with("Tutorial"));
     let pages = listed(tutorial.unwrap_or_default());
     assert!((2..=TUTORIAL_PAGES_MAX).contains(&pages.len()), "{pages:?}");
     for (page, next) in pages.iter().zip(&pages[1..]) {

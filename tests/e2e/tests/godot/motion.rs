@@ -281,7 +281,7 @@ world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0
         // The clocks settle during the first second.
         let values = values[60..].to_vec();
         let changes = values.windows(3);
-        let changes = changes.map(|it| (it[2] - 2.0 * it[1] + it[0]).abs());
+        let changes = changes.map(|triple| (triple[2] - 2.0 * triple[1] + triple[0]).abs());
         // At 72 fps, using the frame's time would make two of every five steps uneven.
         let uneven = changes.filter(|change| *change > 0.2).count();
         assert!(uneven < values.len() / 5, "{name}: {values:?}");

@@ -125,13 +125,13 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
         "var it := spawner().spawn(\"res://things/carrier.tscn\", {label = \"new\"}); \
          player.set_meta(\"it\", it)",
     )?;
-    let it = "var it: Thing = player.get_meta(\"it\"); var deck := world.get_node(\"Deck\")";
+    let find = "var it: Thing = player.get_meta(\"it\"); var deck := world.get_node(\"Deck\")";
     ann.until("has_thing(\"Deck/Carrier_2_1\")")?;
-    ben.run(&format!("{it}; deck.remove_child(it)"))?;
+    ben.run(&format!("{find}; deck.remove_child(it)"))?;
     ann.until("not has_thing(\"Deck/Carrier_2_1\")")?;
     // The node that is spawned in the same frame gets a later id.
     ben.run(&format!(
-        "{it}; it.label = \"back\"; deck.add_child(it); \
+        "{find}; it.label = \"back\"; deck.add_child(it); \
          spawner().spawn(\"res://things/thing.tscn\", {{label = \"next\"}})"
     ))?;
     ann.until(
@@ -139,7 +139,7 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
     )?;
     // The node is added back before the server has responded.
     ben.run(&format!(
-        "{it}; deck.remove_child(it); await player.get_tree().process_frame; \
+        "{find}; deck.remove_child(it); await player.get_tree().process_frame; \
          await player.get_tree().process_frame; deck.add_child(it); it.label = \"again\"; \
          it.get_node(\"Holster\").color = Color.RED"
     ))?;

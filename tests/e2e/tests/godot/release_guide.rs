@@ -66,7 +66,7 @@ fn a_room_keeps_its_name_and_values_through_a_release_and_a_rollback() -> Outcom
         .collect();
     assert!(
         logs.lines()
-            .any(|line| ["WARN", &code, loss].iter().all(|it| line.contains(it)))
+            .any(|line| ["WARN", &code, loss].iter().all(|text| line.contains(text)))
     );
     ann.quit()?;
     cluster.end()

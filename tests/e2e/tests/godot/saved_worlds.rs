@@ -109,7 +109,8 @@ fn save_with_older_version(mut older: Player, file: &Path) -> Outcome {
 /// Returns the errors that the player has logged.
 fn assert_bad_files_are_refused(player: &mut Player, file: &Path) -> Outcome<[&'static str; 4]> {
     let text = fs::read_to_string(file).map_err(Failure::of("read the saved world"))?;
-    let [missing, cut, foreign] = ["missing", "cut", "foreign"].map(|it| file.with_extension(it));
+    let [missing, cut, foreign] =
+        ["missing", "cut", "foreign"].map(|extension| file.with_extension(extension));
     fs::write(&cut, &text[..text.len() / 2]).map_err(Failure::of("write a bad file"))?;
     fs::write(&foreign, text.replace("SyncedNode end", "Other end"))
         .map_err(Failure::of("write a bad file"))?;

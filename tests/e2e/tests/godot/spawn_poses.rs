@@ -39,13 +39,13 @@ fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcom
             ("global", "Vector3(3, 0, 0)"),
             ("of the clock", "Vector3(-5, 0, 0)"),
         ] {
-            let it = format!("one({label:?})");
+            let node = format!("one({label:?})");
             player.until(&format!(
-                "{it} != null and {it}.global_position.distance_to({start} + Vector3(1, 1, 0)) < \
-                 0.01"
+                "{node} != null and \
+                 {node}.global_position.distance_to({start} + Vector3(1, 1, 0)) < 0.01"
             ))?;
             player.until(&format!(
-                "{it}.start.is_equal_approx({start}) and {it}.pivot().distance_to({start} + \
+                "{node}.start.is_equal_approx({start}) and {node}.pivot().distance_to({start} + \
                  Vector3.UP) < 0.01"
             ))?;
         }

@@ -248,7 +248,7 @@ fn a_moderator_bans_the_host_of_a_room_who_cannot_kick_back() -> Outcome {
     let token = signed(&server.folder, &sign.replace("admin", "moderator"))?;
     let [mut ann, mut ben] = server.players()?;
     let [anns, bens] = [&server.token, &token]
-        .map(|it| format!("{{server_url = {:?}, token = {it:?}}}", server.url));
+        .map(|token| format!("{{server_url = {:?}, token = {token:?}}}", server.url));
     let code: String = ann.get(&format!("await SyncedSession.create_room({anns})"))?;
     ben.run(&format!("await SyncedSession.join_room({code:?}, {bens})"))?;
     ann.until("SyncedSession.is_host() and SyncedSession.get_players().size() == 2")?;

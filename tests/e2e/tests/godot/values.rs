@@ -102,20 +102,22 @@ fn wrongly_typed_and_infinite_values_do_not_reach_the_engine() -> Outcome {
         "add_synced(\"It\", scripted(Node3D.new(), \"extends Node3D\\nvar count: int\\nvar best: \
          float\\nvar anything = 0\"), {lists})"
     ))?;
-    let it = "world.get_node(\"It\")";
-    ben.until(&format!("{it}.position == Vector3.ONE"))?;
+    let node = "world.get_node(\"It\")";
+    ben.until(&format!("{node}.position == Vector3.ONE"))?;
     ann.run(&format!(
-        "var it := {it}; it.scale = Vector3.INF; it.visible = null; it.count = \"7\"; \
+        "var it := {node}; it.scale = Vector3.INF; it.visible = null; it.count = \"7\"; \
          it.position = \"far\"; await seconds(0.1); it.position = Vector3.INF; await seconds(0.5); \
          it.best = INF; it.anything = \"text\""
     ))?;
-    ben.until(&format!("{it}.best == INF and {it}.anything is String"))?;
+    ben.until(&format!("{node}.best == INF and {node}.anything is String"))?;
     assert!(ben.get::<bool>(&format!(
-        "{it}.scale == Vector3.ONE and {it}.visible and {it}.count == 1 and {it}.position == \
-         Vector3.ONE"
+        "{node}.scale == Vector3.ONE and {node}.visible and {node}.count == 1 and \
+         {node}.position == Vector3.ONE"
     ))?);
-    ann.run(&format!("{it}.position = Vector3.UP; {it}.count = 2.0"))?;
-    ben.until(&format!("{it}.position == Vector3.UP and {it}.count == 2"))?;
+    ann.run(&format!("{node}.position = Vector3.UP; {node}.count = 2.0"))?;
+    ben.until(&format!(
+        "{node}.position == Vector3.UP and {node}.count == 2"
+    ))?;
     ben.quit_expecting(&[
         "\"scale\" was not set, because it does not accept a number that is not finite",
         "\"visible\" was not set",

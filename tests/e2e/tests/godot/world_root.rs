@@ -62,7 +62,7 @@ world.watch(resting, [thing("Ball"), {SPAWNED}])"#
     for player in &mut both {
         let strayed: BTreeMap<String, f64> = player.get("world.strayed")?;
         assert!(
-            strayed.len() == 8 && strayed.values().all(|it| *it < 0.02),
+            strayed.len() == 8 && strayed.values().all(|distance| *distance < 0.02),
             "{strayed:?}"
         );
         assert_eq!(player.get::<Vec<u64>>(VERSIONS)?, versions);

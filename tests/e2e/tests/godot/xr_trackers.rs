@@ -171,7 +171,7 @@ fn moving_fingers_add_at_most_four_kilobytes_per_second() -> Outcome {
         let (began, before) = (Instant::now(), read());
         ann.run("await seconds(10)")?;
         let (seconds, after) = (began.elapsed().as_secs_f64(), read());
-        let rates = [0, 1].map(|it| (after[it] - before[it]) as f64 / seconds);
+        let rates = [0, 1].map(|index| (after[index] - before[index]) as f64 / seconds);
         let delay: i64 = ben.get(&format!(
             "{AVATARS}.get_avatar().synced.get_shown_time_usec() - \
              {AVATARS}.get_avatar({id}).synced.get_shown_time_usec()"
@@ -181,6 +181,6 @@ fn moving_fingers_add_at_most_four_kilobytes_per_second() -> Outcome {
     };
     let without = measure(&format!("{XR}.are_fingers_moving = true"))?;
     let with = measure(&format!("{XR}.track_hands()"))?;
-    assert!((0..2).all(|it| (1e3..=4e3).contains(&(with[it] - without[it]))));
+    assert!((0..2).all(|index| (1e3..=4e3).contains(&(with[index] - without[index]))));
     session.end([ben, ann])
 }

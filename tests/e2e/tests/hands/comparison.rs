@@ -47,7 +47,8 @@ fn compare(name: &str, link: NetworkConditions) -> Outcome<Measurement> {
             "the machine stalled the players, lowered their frame rate or skewed their clocks";
         return Err(Failure::inconclusive(reason));
     }
-    let [ours, theirs] = [measured.synced.errors, measured.built_in.errors].map(|it| it.accuracy);
+    let [ours, theirs] =
+        [measured.synced.errors, measured.built_in.errors].map(|errors| errors.accuracy);
     assert!(
         theirs.overshoot_mm < 1.0,
         "its hands do not follow the motion"

@@ -190,7 +190,7 @@ fn a_bare_hand_stands_in_for_its_controller_until_that_returns() -> Outcome {
         let before: [i64; 3] = ann.get(&counts)?;
         ann.until(&format!("Engine.get_process_frames() > {}", before[2] + 20))?;
         let after: [i64; 3] = ann.get(&counts)?;
-        let [ticks, taken, frames] = [0, 1, 2].map(|it| after[it] - before[it]);
+        let [ticks, taken, frames] = [0, 1, 2].map(|index| after[index] - before[index]);
         let expected = if is_active { ticks } else { frames };
         assert!(
             (taken - expected).abs() <= 2 + expected / 10,

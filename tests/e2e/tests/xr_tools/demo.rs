@@ -28,7 +28,7 @@ fn join(session: &GameSession, name: &str, main: &str, level: &str) -> Outcome<P
 
 fn quit(player: Player) -> Outcome {
     let mut printed = OWN_ERRORS.to_vec();
-    printed.retain(|it| player.count_in_log(it) > 0);
+    printed.retain(|text| player.count_in_log(text) > 0);
     // The headless renderer occasionally loses a texture that a thread loads.
     let lost_texture = ["Parameter \"t\" is null", "DummyTextureE' were leaked"];
     if player.count_in_log(lost_texture[0]) > 0 {
@@ -44,7 +44,9 @@ fn end<const N: usize>(session: GameSession, players: [Player; N]) -> Outcome {
 }
 
 fn all_see<'a>(players: impl IntoIterator<Item = &'a mut Player>, condition: &str) -> Outcome {
-    players.into_iter().try_for_each(|it| it.until(condition))
+    players
+        .into_iter()
+        .try_for_each(|player| player.until(condition))
 }
 
 #[test]

@@ -72,7 +72,7 @@ world.pickup.drop_object()
 world.set_meta("errors", errors + [world.pickable("Ball").linear_velocity.length()])"#,
     )?;
     let errors: Vec<f64> = ann.get(r#"world.get_meta("errors")"#)?;
-    assert!(errors.iter().all(|it| *it < 0.1), "{errors:?}");
+    assert!(errors.iter().all(|error| *error < 0.1), "{errors:?}");
     ben.until(r#"world.pickable("Ball").position.distance_to(Vector3(0, 1.5, 0.8)) < 0.5"#)?;
     room.close(vec![ann, ben])
 }

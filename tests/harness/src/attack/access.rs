@@ -166,7 +166,8 @@ pub(super) async fn forge_senders(attacker: &Attacker) -> Outcome<Ending> {
         ("voice", 15, vec![0; 10]),
     ] {
         let datagram = [vec![kind, sender], rest].concat();
-        Datagram::decode(&datagram).map_err(|it| Failure::new(format_args!("the {name}: {it}")))?;
+        Datagram::decode(&datagram)
+            .map_err(|error| Failure::new(format_args!("the {name}: {error}")))?;
         let (mut forger, _) = enter(attacker, "sender", by_code(code)).await?;
         forger.raw().datagram(&datagram)?;
         let ending = forger.raw().ending_or(CloseCode::Malformed).await?;
@@ -230,7 +231,7 @@ pub(super) async fn answer(attacker: &Attacker, hello: Hello) -> Outcome<Ending>
 fn common(endings: &[Ending]) -> Outcome<Ending> {
     let shared = endings
         .first()
-        .filter(|first| endings.iter().all(|it| it == *first));
+        .filter(|first| endings.iter().all(|ending| ending == *first));
     shared
         .cloned()
         .ok_or_else(|| Failure::new(format_args!("the endings differ: {endings:?}")))

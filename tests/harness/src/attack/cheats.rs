@@ -88,15 +88,15 @@ pub(super) async fn duplicate_an_item(attacker: &Attacker) -> Outcome<Ending> {
     let joined = Instant::now();
     let _successor = enter(attacker, "copy", by_code(here)).await?;
     let sword = spawn(&mut host, "Sword", |_| {}).await?;
-    let node = spawn(&mut host, "Ballast", |it| {
+    let node = spawn(&mut host, "Ballast", |spawn| {
         let lanes = [
             Lane::Confirmed,
             Lane::Confirmed,
             Lane::Confirmed,
             Lane::Live,
         ];
-        it.properties = lanes.map(|lane| property("p", lane, Value::Nil)).into();
-        it.owner = PlayerId::SERVER;
+        spawn.properties = lanes.map(|lane| property("p", lane, Value::Nil)).into();
+        spawn.owner = PlayerId::SERVER;
     })
     .await?;
     for index in 0..3 {
@@ -135,8 +135,8 @@ pub(super) async fn duplicate_an_item(attacker: &Attacker) -> Outcome<Ending> {
 pub(super) async fn probe_a_hidden_path(attacker: &Attacker) -> Outcome<Ending> {
     let (mut dealer, room) = enter(attacker, "probe", create()).await?;
     let (mut spy, _) = enter(attacker, "probe", by_code(room)).await?;
-    spawn(&mut dealer, "Wolf", |it| {
-        it.policy.visibility.is_public = false
+    spawn(&mut dealer, "Wolf", |spawn| {
+        spawn.policy.visibility.is_public = false
     })
     .await?;
     spawn(&mut spy, "Wolf", |_| {}).await?;
@@ -152,8 +152,8 @@ pub(super) async fn stow_away(attacker: &Attacker) -> Outcome<Ending> {
     let (mut stranger, _) = enter(attacker, "stow", by_code(here)).await?;
     let sword = spawn(&mut owner, "Sword", |_| {}).await?;
     for is_public in [false, true] {
-        let attach = |it: &mut Spawn| {
-            (it.parent, it.policy.visibility.is_public) = (under(sword), is_public)
+        let attach = |spawn: &mut Spawn| {
+            (spawn.parent, spawn.policy.visibility.is_public) = (under(sword), is_public)
         };
         spawn(&mut stranger, "Stowaway", attach).await?;
     }

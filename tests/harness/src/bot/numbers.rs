@@ -185,7 +185,9 @@ mod tests {
     fn missing_repeated_and_reordered_numbers_are_detected() {
         let counts_to_three = |seen: &[i64]| {
             let mut numbers = with_a_counter();
-            let is_accepted = seen.iter().all(|it| commit(&mut numbers, *it).is_ok());
+            let is_accepted = seen
+                .iter()
+                .all(|number| commit(&mut numbers, *number).is_ok());
             is_accepted && numbers.has_counted_to(NODE, 3)
         };
         assert!(counts_to_three(&[1, 2, 3]));

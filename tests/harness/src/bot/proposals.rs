@@ -130,13 +130,13 @@ impl Proposals {
     }
 
     fn remove(&mut self, seq: ClientSeq) -> Outcome<Pending> {
-        let index = self.pending.iter().position(|it| it.seq == seq);
+        let index = self.pending.iter().position(|pending| pending.seq == seq);
         let pending = index.and_then(|index| self.pending.remove(index));
         let pending = pending.ok_or_else(|| fault(seq, "was answered twice, or never made"))?;
         // A rejection does not wait for the log, so it can overtake earlier proposals.
         let is_ordered = pending.scope == Scope::OneRoom && self.tolerance != Tolerance::Rejections;
-        let mut earlier = self.pending.iter().take_while(|it| it.seq < seq);
-        if is_ordered && earlier.any(|it| it.scope == Scope::OneRoom) {
+        let mut earlier = self.pending.iter().take_while(|pending| pending.seq < seq);
+        if is_ordered && earlier.any(|pending| pending.scope == Scope::OneRoom) {
             return Err(fault(seq, "was answered before an earlier one"));
         }
         Ok(pending)

@@ -81,14 +81,21 @@ mod tests {
                 }
             }),
         };
-        let it = Errors::of(&(100..300).map(frame).collect::<Vec<_>>(), &truths);
+        let errors = Errors::of(&(100..300).map(frame).collect::<Vec<_>>(), &truths);
         let Accuracy {
             p99_mm,
             overshoot_mm,
             age_ms,
             ..
-        } = it.accuracy;
-        [p99_mm, overshoot_mm, age_ms, it.p99_deg, it.stutter_mm].map(f64::round)
+        } = errors.accuracy;
+        [
+            p99_mm,
+            overshoot_mm,
+            age_ms,
+            errors.p99_deg,
+            errors.stutter_mm,
+        ]
+        .map(f64::round)
     }
 
     #[test]

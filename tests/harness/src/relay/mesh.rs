@@ -74,7 +74,8 @@ impl Mesh {
             socket.set_read_timeout(Some(POLL))?;
             self.repeat(move || {
                 if let Ok((length, source)) = socket.recv_from(&mut buffer)
-                    && let Some((_, direction)) = routes.iter().find(|(it, _)| *it == source)
+                    && let Some((_, direction)) =
+                        routes.iter().find(|(address, _)| *address == source)
                 {
                     direction.push(&buffer[..length]);
                 }

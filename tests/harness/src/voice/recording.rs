@@ -32,14 +32,18 @@ impl Recording {
             let level = |frame: &[u8]| i16::from_le_bytes([frame[offset], frame[offset + 1]]);
             let milliseconds = bytes.chunks_exact(FRAME_BYTES * SAMPLE_RATE / 1_000);
             let levels: Vec<f64> = milliseconds
-                .map(|it| {
-                    it.chunks(FRAME_BYTES)
-                        .map(|it| f64::from(level(it)).abs())
+                .map(|millisecond| {
+                    millisecond
+                        .chunks(FRAME_BYTES)
+                        .map(|frame| f64::from(level(frame)).abs())
                         .sum()
                 })
                 .collect();
             // Smoothing removes the pitch, which would match at several delays.
-            levels.windows(20).map(|it| it.iter().sum()).collect()
+            levels
+                .windows(20)
+                .map(|window| window.iter().sum())
+                .collect()
         };
         Ok(Self {
             said: envelope(0),

@@ -98,7 +98,9 @@ impl Operation for Spawns {
 
     fn observe(&mut self, bot: usize, event: &SessionEvent) -> Outcome {
         match event {
-            SessionEvent::CommitEnd(end) => self.confirmed.extend(end.own.map(|it| self.node(it))),
+            SessionEvent::CommitEnd(end) => {
+                self.confirmed.extend(end.own.map(|seq| self.node(seq)))
+            }
             SessionEvent::OutcomeUnknown { seq } => drop(self.unknown.insert(self.node(*seq))),
             SessionEvent::Spawned(spawned) if bot != CREATOR => self.seen.push(spawned.spawn.node),
             _ => {}

@@ -71,7 +71,7 @@ impl Dealer {
         let is_missing = |id| world.node(id).is_none() && !world.is_despawned(id);
         let missing = LEVEL
             .iter()
-            .find(|it| is_missing(authored(&it.root)) && random.chance(0.5));
+            .find(|kind| is_missing(authored(&kind.root)) && random.chance(0.5));
         if let Some(rules) = missing {
             return Mutation::Spawn(declaration(rules)).into();
         }

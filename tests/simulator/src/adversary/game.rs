@@ -239,12 +239,12 @@ pub(super) fn declaration(rules: &NodeRules) -> Spawn {
 /// Returns `None` for a node that is in no scene, which an honest game ignores.
 pub(super) fn rules_of(world: &World, node: &Node) -> Option<&'static NodeRules> {
     match node.origin() {
-        Origin::Authored => LEVEL.iter().find(|it| authored(&it.root) == node.id()),
+        Origin::Authored => LEVEL.iter().find(|kind| authored(&kind.root) == node.id()),
         Origin::Scene { .. } => Kind::of(node)?.nodes().first(),
         Origin::PlayerData => None,
         Origin::Part => {
             let mut parts = Kind::of(world.node(node.home())?)?.nodes().iter().skip(1);
-            parts.find(|it| NodeId::derived(node.home(), &it.path) == node.id())
+            parts.find(|part| NodeId::derived(node.home(), &part.path) == node.id())
         }
     }
 }
@@ -335,8 +335,13 @@ fn private(mut node: NodeRules) -> NodeRules {
 }
 
 fn spawn_of(rules: &NodeRules, node: NodeId, origin: Origin, parent: ParentRef) -> Spawn {
-    let spec =
-        |it: &PropertyRules| property(&it.path, it.lane, it.value.clone().unwrap_or(Value::Nil));
+    let spec = |rules: &PropertyRules| {
+        property(
+            &rules.path,
+            rules.lane,
+            rules.value.clone().unwrap_or(Value::Nil),
+        )
+    };
     Spawn {
         node,
         origin,

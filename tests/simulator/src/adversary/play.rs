@@ -344,7 +344,9 @@ impl<'a> Play<'a> {
             if let (Some(room), FeedItem::Entry(index, bytes)) = (event.name.0, event.item) {
                 let entry = replica::decode(&bytes).map_err(insane)?;
                 let checked = self.referee.commit(room, index, &entry);
-                checked.map_err(|it| it.found_at(format_args!("room {room}, {index}")))?;
+                checked.map_err(|violation| {
+                    violation.found_at(format_args!("room {room}, {index}"))
+                })?;
                 report.entries += 1;
             }
         }

@@ -134,8 +134,9 @@ impl Referee {
                     }
                     if new.is_none() {
                         self.coins -= last_coins(old, &before).map_or(0, i128::from);
-                        self.items
-                            .retain(|it| number(old, SERIAL) != Some(*it) || exported.contains(it));
+                        self.items.retain(|serial| {
+                            number(old, SERIAL) != Some(*serial) || exported.contains(serial)
+                        });
                     }
                 }
                 (None, Some(new)) => {
@@ -203,7 +204,7 @@ impl Referee {
         } = statement;
         let is_within_shares = [work, relay, memory, queues, disk]
             .iter()
-            .all(|it| it.charged <= it.allowed);
+            .all(|share| share.charged <= share.allowed);
         let debt = self.debt(now, statement);
         ensure!(
             is_within_shares && debt <= DEBT_MAX,
@@ -266,7 +267,7 @@ impl Referee {
         );
         let total: i128 = coins.iter().copied().map(i128::from).sum();
         ensure!(
-            total == self.coins && coins.iter().all(|it| *it >= 0),
+            total == self.coins && coins.iter().all(|amount| *amount >= 0),
             Conservation,
             "the chests hold {coins:?} instead of {} coins",
             self.coins
@@ -312,7 +313,7 @@ impl Actor {
             Authorization,
             "{self:?} has written or moved {name}"
         );
-        let listed = |node: &Node| node.audience().map_or(0, |it| it.players.len());
+        let listed = |node: &Node| node.audience().map_or(0, |audience| audience.players.len());
         let is_governed = (old.owner(), old.visibility()) != (new.owner(), new.visibility())
             || listed(new) > listed(old);
         ensure!(
@@ -424,8 +425,8 @@ impl Actor {
         );
         if let Some(kind) = Kind::of(node) {
             let policy = kind.policy();
-            let own = world.nodes().filter(|it| {
-                it.origin() == node.origin() && it.id().spawner() == Some(self.player)
+            let own = world.nodes().filter(|other| {
+                other.origin() == node.origin() && other.id().spawner() == Some(self.player)
             });
             let is_within_limit =
                 is_arrival || !(1..own.count()).contains(&(policy.limit_per_player as usize));
@@ -561,7 +562,9 @@ fn hostile_work(change: &Change, world: &World) -> usize {
                 && let RoomRole::Home { parts, .. } = &intent.role =>
         {
             let operations = parts.iter().flat_map(|part| &part.operations);
-            let names = operations.flat_map(|it| it.path.split('/')).count();
+            let names = operations
+                .flat_map(|operation| operation.path.split('/'))
+                .count();
             (
                 intent.part.rights.player,
                 INTENT_WORK_MIN + NAME_WORK_MIN * names,
@@ -570,7 +573,7 @@ fn hostile_work(change: &Change, world: &World) -> usize {
         _ => return 0,
     };
     let rights = world.rights(player);
-    let is_hostile = rights.is_some_and(|it| has_role(&it.roles, ADVERSARY));
+    let is_hostile = rights.is_some_and(|rights| has_role(&rights.roles, ADVERSARY));
     if is_hostile { work } else { 0 }
 }
 
@@ -598,7 +601,7 @@ fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
         .iter()
         .flat_map(|part| &part.scenes)
         .flat_map(|scene| &scene.nodes);
-    let serials = nodes.filter_map(|it| number(world.node(it.spawn.node)?, SERIAL));
+    let serials = nodes.filter_map(|moved| number(world.node(moved.spawn.node)?, SERIAL));
     Some((actor, serials.collect()))
 }
 
@@ -608,7 +611,7 @@ fn last_coins(chest: &Node, before: &World) -> Option<i64> {
     let steps = before
         .intents()
         .open()
-        .flat_map(|it| &it.part.transaction.steps);
+        .flat_map(|intent| &intent.part.transaction.steps);
     Some(steps.fold(number(chest, COINS)?, |coins, step| match step {
         Mutation::SetProperties { node, properties }
             if *node == chest.id()
@@ -629,7 +632,7 @@ fn number(node: &Node, name: &str) -> Option<i64> {
     match node
         .properties()
         .first()
-        .filter(|it| it.path() == name)?
+        .filter(|property| property.path() == name)?
         .value()
     {
         Value::Int(number) => Some(*number),

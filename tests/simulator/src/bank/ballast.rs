@@ -44,7 +44,7 @@ pub(super) fn upkeep(world: &World) -> Option<Transaction> {
     };
     let is_empty = |id: &PropertyId| {
         node.property(*id)
-            .is_some_and(|it| *it.value() == Value::Nil)
+            .is_some_and(|property| *property.value() == Value::Nil)
     };
     match (0..LIVE.0).map(PropertyId).find(is_empty) {
         Some(empty) => {

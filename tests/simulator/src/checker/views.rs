@@ -164,7 +164,7 @@ fn difference(
         let mut pairs = expected
             .nodes()
             .chain(replica.nodes())
-            .map(|node| [replica, &expected].map(|it| it.node(node.id()).map(Node::entry)));
+            .map(|node| [replica, &expected].map(|world| world.node(node.id()).map(Node::entry)));
         pairs
             .find(|[has, should]| has != should)
             .map_or("the players differ".to_owned(), |[has, should]| {
@@ -190,7 +190,7 @@ fn should_be_in_range(world: &World, witness: &Witness, node: &Node) -> Option<b
     }
     let owns_part = world
         .nodes()
-        .any(|it| it.owner() == player && unit_of(world, it.id()) == Some(id));
+        .any(|part| part.owner() == player && unit_of(world, part.id()) == Some(id));
     match node.location() {
         _ if owns_part || world.host() == player => Some(true),
         _ if node.attachment().is_some() => None,

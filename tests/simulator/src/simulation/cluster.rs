@@ -300,7 +300,7 @@ impl Cluster {
             // A voter that has not stored its first copy of a room cannot vote there.
             let has_copy = |replica: &ReplicaId| {
                 let image = self.server(HostId(replica.server().0)).disk().group(group);
-                image.is_some_and(|it| !it.snapshot().members.voters.is_empty())
+                image.is_some_and(|image| !image.snapshot().members.voters.is_empty())
             };
             let intact: Vec<_> = intact.iter().copied().filter(has_copy).collect();
 

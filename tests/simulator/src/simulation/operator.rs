@@ -166,7 +166,7 @@ impl Operator {
         if !servers.is_empty() {
             return Some(AddServers(NewServers { servers }).into());
         }
-        let ids = members.addresses.iter().map(|it| it.peer.server.0);
+        let ids = members.addresses.iter().map(|member| member.peer.server.0);
         let servers: Vec<_> = ids.filter(|id| *id > self.size).collect();
         (!servers.is_empty()).then(|| RemoveServers(ServerIds { servers }).into())
     }

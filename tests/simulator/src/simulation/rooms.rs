@@ -74,7 +74,10 @@ impl Rooms {
     pub(super) fn rewind(&mut self, audit: Audit, reports: &[RoomReport]) {
         self.audit = audit;
         for room in &mut self.rooms {
-            if let Some(report) = reports.iter().find(|it| Some(it.group) == room.group) {
+            if let Some(report) = reports
+                .iter()
+                .find(|report| Some(report.group) == room.group)
+            {
                 (room.committed, room.is_rewound) = (report.kept, true);
                 room.compared.clear();
             }
@@ -234,7 +237,8 @@ impl Rooms {
             let start = room
                 .group
                 .and_then(|group| Some(disk.group(group)?.snapshot()));
-            if let Some(start) = start.filter(|it| it.index.0 >= room.committed.0 + INDEX_GAP) {
+            if let Some(start) = start.filter(|start| start.index.0 >= room.committed.0 + INDEX_GAP)
+            {
                 let world = read_snapshot(&start.parts)
                     .map_err(|error| Violation::new(Invariant::SaneStore, error.to_string()))?;
                 self.audit.restart(room.code, world)?;
@@ -324,7 +328,7 @@ impl Rooms {
             let group = self
                 .rooms
                 .iter()
-                .find(|it| it.code == room)
+                .find(|known| known.code == room)
                 .and_then(|room| room.group);
             self.audit
                 .observe(now, journey, group.unwrap_or_default(), &receipt)
@@ -334,7 +338,7 @@ impl Rooms {
                     if legs.iter().any(|leg| {
                         self.rooms
                             .iter()
-                            .any(|it| it.holds_wallets && it.code == leg.room)
+                            .any(|known| known.holds_wallets && known.code == leg.room)
                     }) {
                         report.count("orders with a wallet");
                     }

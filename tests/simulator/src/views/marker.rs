@@ -50,7 +50,7 @@ impl Marker {
             property: numbers
                 .next()??
                 .checked_sub(1)
-                .map(|it| PropertyId(it as u8)),
+                .map(|index| PropertyId(index as u8)),
             since: LogIndex(numbers.next()??),
         })
     }

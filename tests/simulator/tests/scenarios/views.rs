@@ -40,6 +40,9 @@ fn the_checker_finds_a_wrong_view_and_a_lost_call() {
     ] {
         let mut violations =
             (1..=50).filter_map(|seed| run_with("views", seed, 2, Some(bug)).violation);
-        assert!(violations.any(|it| it.invariant == invariant), "{bug}");
+        assert!(
+            violations.any(|violation| violation.invariant == invariant),
+            "{bug}"
+        );
     }
 }

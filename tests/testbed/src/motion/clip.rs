@@ -59,7 +59,7 @@ impl Clip {
         let (mut poses, steps) = (Vec::new(), f64::from(BRIDGE_STEPS));
         for (take, next) in takes.iter().zip(takes.iter().cycle().skip(1)) {
             let [before, last] = *take.last_chunk()?;
-            let slopes = [last.0 - before.0, next[1].0 - next[0].0].map(|it| it * steps);
+            let slopes = [last.0 - before.0, next[1].0 - next[0].0].map(|change| change * steps);
             let bridge = |step| between([last, next[0]], slopes, f64::from(step) / steps);
             poses.extend_from_slice(take);
             poses.extend((1..BRIDGE_STEPS).map(bridge));

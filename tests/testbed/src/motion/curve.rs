@@ -195,7 +195,7 @@ mod tests {
     fn every_curve_nearly_reaches_its_speed_bound_and_never_exceeds_it() {
         for curve in Curve::GENTLE.into_iter().chain(Curve::LIVELY) {
             let samples = curve.samples(START, START + Micros::from_secs(1), Micros(100));
-            let speeds = samples.iter().map(|it| it.linear_velocity.length());
+            let speeds = samples.iter().map(|sample| sample.linear_velocity.length());
             let share = speeds.fold(0.0, f32::max) / curve.speed_max();
             assert!((0.75..=1.0).contains(&share), "{curve:?}: {share}");
         }

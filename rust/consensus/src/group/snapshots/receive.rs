@@ -80,8 +80,12 @@ impl Group {
         offer: (ServerId, LogIndex),
         parts: Option<Vec<Bytes>>,
     ) {
-        let is_meant = |it: &&mut IncomingSnapshot| {
-            it.is_held() && (it.sender().server(), LogIndex(it.offer().position.index)) == offer
+        let is_meant = |incoming: &&mut IncomingSnapshot| {
+            incoming.is_held()
+                && (
+                    incoming.sender().server(),
+                    LogIndex(incoming.offer().position.index),
+                ) == offer
         };
         let Some(incoming) = self.incoming_snapshot.as_mut().filter(is_meant) else {
             return;
@@ -121,7 +125,11 @@ impl Group {
 
     /// Acknowledges the received chunks, and installs the snapshot once it is complete.
     fn advance_incoming_snapshot(&mut self, io: &mut GroupIo<'_>) {
-        let Some(incoming) = self.incoming_snapshot.as_ref().filter(|it| !it.is_held()) else {
+        let Some(incoming) = self
+            .incoming_snapshot
+            .as_ref()
+            .filter(|incoming| !incoming.is_held())
+        else {
             return;
         };
         let (from, position, received) = (

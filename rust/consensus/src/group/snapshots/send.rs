@@ -39,7 +39,7 @@ impl Group {
     pub(crate) fn offered_snapshot(&self, to: ServerId) -> Option<&Arc<LogSnapshot>> {
         let mut all = self.outgoing_snapshots.iter();
         all.rfind(|(replica, _)| replica.server() == to)
-            .map(|(_, it)| it.snapshot())
+            .map(|(_, outgoing)| outgoing.snapshot())
     }
 
     fn offer_snapshot(&self, io: &mut GroupIo<'_>, to: ReplicaId) {

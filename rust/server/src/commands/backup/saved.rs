@@ -99,7 +99,7 @@ impl<'a> Saved<'a> {
     pub(crate) fn restore(&self, new: &NewReplicas) -> Result<Recovery, Failure> {
         let restored =
             Recovery::of_backup(&self.backup, new).map_err(|error| unusable(self.path, &error))?;
-        for room in restored.rooms().iter().filter(|it| it.source.is_none()) {
+        for room in restored.rooms().iter().filter(|room| room.source.is_none()) {
             eprintln!(
                 "warning: room {} had no copy to save, so a restore leaves it empty",
                 room.name

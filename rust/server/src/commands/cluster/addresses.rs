@@ -195,7 +195,11 @@ mod tests {
     fn free_ports_are_all_different_and_not_ephemeral() {
         let list = assign(&["127.0.0.1".to_owned()], 5, 0).unwrap();
         assert_eq!(crate::config::checks::servers(&list.0), Ok(()));
-        for address in list.0.iter().flat_map(|it| [&it.players, &it.peer.address]) {
+        for address in list
+            .0
+            .iter()
+            .flat_map(|member| [&member.players, &member.peer.address])
+        {
             assert!(address.parse::<SocketAddr>().unwrap().port() < 32_768);
         }
     }

@@ -233,7 +233,7 @@ mod tests {
 
     #[test]
     fn shared_files_are_passed_to_each_child_server() {
-        let files = own_variables().filter(|it| it.ends_with("_FILE"));
+        let files = own_variables().filter(|name| name.ends_with("_FILE"));
         let mut files: Vec<_> = files.collect();
         files.sort_unstable();
         assert_eq!(

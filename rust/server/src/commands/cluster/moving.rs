@@ -44,11 +44,11 @@ pub(super) fn move_server(options: &MoveServer) -> Result<(), Failure> {
     let operator = folder.admin_client()?;
     check_running(&folder, &operator, &new)?;
     let is_recorded = |_: &[u16]| {
-        let members =
-            ServiceClient::connect(&operator).and_then(|mut it| it.ask_any(&ListMembers {}));
-        members.unwrap_or_default().iter().any(|it| {
-            it.peer_address.as_ref() == Some(&new.peer.address)
-                && it.players_address.as_ref() == Some(&new.players)
+        let members = ServiceClient::connect(&operator)
+            .and_then(|mut client| client.ask_any(&ListMembers {}));
+        members.unwrap_or_default().iter().any(|member| {
+            member.peer_address.as_ref() == Some(&new.peer.address)
+                && member.players_address.as_ref() == Some(&new.players)
         })
     };
     let servers = vec![new.clone().into()];
@@ -66,7 +66,7 @@ fn update_folder(
     new: &MemberAddress,
 ) -> Result<(), Failure> {
     let mut servers = folder.file().servers.clone();
-    for member in servers.0.iter_mut().filter(|it| *it == old) {
+    for member in servers.0.iter_mut().filter(|member| *member == old) {
         member.clone_from(new);
     }
     checks::entries(&servers.0).map_err(Failure::configuration)?;

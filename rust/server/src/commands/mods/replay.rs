@@ -200,7 +200,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
                 let path = world
                     .node(*node)
                     .and_then(|node| node.property(*property))
-                    .map_or("?", |it| it.path());
+                    .map_or("?", |property| property.path());
                 let comma = if index > 0 { ", " } else { "" };
                 let _ = write!(text, "{comma}{}.{path} = {value:?}", name(*node));
             }

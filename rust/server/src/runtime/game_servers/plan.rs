@@ -109,13 +109,13 @@ impl Plan {
         let mut actions = Vec::new();
         self.slots.retain(|room, slot| {
             // A new room can have the code of a closed one, but not its key.
-            let demand = demands
-                .get(room)
-                .filter(|it| (it.ticket, &it.game) == (slot.demand.ticket, &slot.demand.game));
+            let demand = demands.get(room).filter(|demand| {
+                (demand.ticket, &demand.game) == (slot.demand.ticket, &slot.demand.game)
+            });
             match slot.phase {
                 Phase::Due(_) => {
-                    return demand.is_some_and(|it| {
-                        it.is_missing || slot.failures == 1 || slot.failures > 1 && it.leads
+                    return demand.is_some_and(|demand| {
+                        demand.is_missing || slot.failures == 1 || slot.failures > 1 && demand.leads
                     });
                 }
                 Phase::Starting | Phase::Running if demand.is_none() => {
@@ -277,7 +277,10 @@ mod tests {
                 });
             }
             let actions = update(&mut plan, ZERO, &rooms);
-            assert_eq!(actions.iter().filter(|it| **it == Start).count(), expected);
+            assert_eq!(
+                actions.iter().filter(|action| **action == Start).count(),
+                expected
+            );
         }
     }
 

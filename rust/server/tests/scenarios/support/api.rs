@@ -27,7 +27,7 @@ impl Api {
     /// Reads the lines of a server that was started with `--dashboard`.
     pub fn of(server: &mut SyncedServer) -> Self {
         let [url, dashboard] =
-            ["api ", "dashboard "].map(|it| server.process().printed(it).unwrap());
+            ["api ", "dashboard "].map(|prefix| server.process().printed(prefix).unwrap());
         let token = dashboard
             .strip_prefix(&format!("{url}/#token="))
             .unwrap()

@@ -21,7 +21,7 @@ pub fn check(description: &Value, schema: &Value, value: &Value) -> Result<(), S
     if let Some(options) = schema["oneOf"].as_array() {
         let errors: Vec<_> = options
             .iter()
-            .filter_map(|it| check(description, it, value).err())
+            .filter_map(|option| check(description, option, value).err())
             .collect();
         return (errors.len() + 1 == options.len())
             .then_some(())

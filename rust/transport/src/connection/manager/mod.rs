@@ -280,7 +280,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     pub(crate) fn abort_one_to(&mut self, ip: IpAddr) -> Option<I> {
         let leads_there = |id: &I| {
             self.quic(*id)
-                .is_some_and(|it| it.remote_address().ip() == ip)
+                .is_some_and(|connection| connection.remote_address().ip() == ip)
         };
         let id = self.served.keys().copied().find(leads_there)?;
         self.abort(id, CloseCode::TooSlow).then_some(id)

@@ -64,7 +64,8 @@ impl Tunnels {
     /// Returns the client behind an address that quinn reports.
     pub(crate) fn client(&self, remote: SocketAddr) -> IpAddr {
         let open = self.open();
-        open.get(&remote.ip()).map_or(remote.ip(), |it| it.client)
+        open.get(&remote.ip())
+            .map_or(remote.ip(), |tunnel| tunnel.client)
     }
 
     /// Keeps the tunnel of an established connection open, if `remote` is one. Packets alone prove

@@ -122,7 +122,7 @@ impl<L: Logic> PlayerConnection<L> {
         while let Some(length) = self
             .unread
             .first_chunk()
-            .map(|it| u32::from_le_bytes(*it) as usize)
+            .map(|prefix| u32::from_le_bytes(*prefix) as usize)
             && self.unread.len() >= PREFIX_BYTES + length
         {
             self.unread.advance(PREFIX_BYTES);

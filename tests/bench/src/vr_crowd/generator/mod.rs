@@ -52,7 +52,7 @@ impl<L: Logic + Send + 'static> Generator<L> {
         let server = SocketAddr::from((Ipv4Addr::LOCALHOST, address.hosts()[0].port()));
         let client = ClientEndpoint::new(ClientEndpointConfig::new(address));
         let config = client
-            .and_then(|it| it.quic_config(server.ip()))
+            .and_then(|client| client.quic_config(server.ip()))
             .map_err(Failure::new)?;
         let (commands, received) = mpsc::channel();
         let thread = thread::Builder::new()
@@ -79,7 +79,10 @@ impl<L: Logic + Send + 'static> Generator<L> {
     }
 
     fn failure(&mut self) -> Failure {
-        let failure = self.thread.take().and_then(|it| it.join().ok()?.err());
+        let failure = self
+            .thread
+            .take()
+            .and_then(|thread| thread.join().ok()?.err());
         failure.unwrap_or_else(|| Failure::new("the load generator has stopped"))
     }
 }
@@ -93,15 +96,15 @@ fn run<L: Logic>(
     loop {
         sockets
             .iter_mut()
-            .try_for_each(|it| it.run_timers(&mut packet))?;
+            .try_for_each(|socket| socket.run_timers(&mut packet))?;
         sockets
             .iter_mut()
-            .try_for_each(|it| it.receive(&mut packet))?;
-        let due_at = sockets.iter().flat_map(|it| &it.due_at).min();
+            .try_for_each(|socket| socket.receive(&mut packet))?;
+        let due_at = sockets.iter().flat_map(|socket| &socket.due_at).min();
         let sleep = due_at.map_or(SLEEP_MAX, |at| at.saturating_duration_since(Instant::now()));
         match commands.recv_timeout(sleep.clamp(SLEEP_MIN, SLEEP_MAX)) {
             Ok(Command::Add(player)) => {
-                let open = sockets.pop_if(|it| it.players.len() < PLAYERS_PER_SOCKET);
+                let open = sockets.pop_if(|socket| socket.players.len() < PLAYERS_PER_SOCKET);
                 let mut socket = open
                     .map_or_else(|| SharedSocket::open(server), Ok)
                     .map_err(Failure::new)?;
@@ -109,7 +112,7 @@ fn run<L: Logic>(
                 sockets.push(socket);
             }
             Ok(Command::Report(sender)) => {
-                let players = sockets.iter().flat_map(|it| &it.players);
+                let players = sockets.iter().flat_map(|socket| &socket.players);
                 sender
                     .send(players.map(PlayerConnection::traffic).collect())
                     .map_err(Failure::new)?;

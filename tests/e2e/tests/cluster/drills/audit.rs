@@ -72,17 +72,17 @@ impl Audit<'_> {
                     .iter()
                     .map(|&(room, _)| (room, self.after[room].pages[self.page].runs(home, line)))
                     .collect();
-                let most = runs.iter().map(|it| it.1).max().unwrap();
+                let most = runs.iter().map(|runs| runs.1).max().unwrap();
                 let lost_in: BTreeSet<_> = runs
                     .iter()
-                    .filter(|it| it.1 < most)
-                    .map(|it| it.0)
+                    .filter(|runs| runs.1 < most)
+                    .map(|runs| runs.0)
                     .collect();
                 let is_right = match payment.answer {
                     _ if !lost_in.is_empty() => named
                         .iter()
-                        .position(|it| *it == lost_in)
-                        .map(|it| named.remove(it))
+                        .position(|rooms| *rooms == lost_in)
+                        .map(|index| named.remove(index))
                         .is_some(),
                     Answer::Confirmed(receipt) => {
                         most == 1 || (most == 0 && loss.covers(home, receipt))

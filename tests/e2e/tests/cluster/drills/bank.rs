@@ -43,7 +43,7 @@ impl Bank {
     pub(super) fn open(test: &str, pages: usize, program: PathBuf) -> Outcome<Self> {
         // The seed repeats the choices of a run, but not its timing.
         let seed =
-            env::var("SYNCED_NODE_SEED").map_or(clock::unix_now().0, |it| it.parse().unwrap());
+            env::var("SYNCED_NODE_SEED").map_or(clock::unix_now().0, |seed| seed.parse().unwrap());
         println!("SYNCED_NODE_SEED={seed}");
         let folder = folder::fresh(test)?;
         let mut bank = Self {

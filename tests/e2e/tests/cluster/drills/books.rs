@@ -72,7 +72,7 @@ impl Book {
                 find(account_name(page, clerk))?
                     .properties()
                     .iter()
-                    .map(|it| number(it.value()))
+                    .map(|property| number(property.value()))
                     .collect()
             };
             let accounts = (0..ROOMS.len()).map(account).collect::<Option<_>>()?;

@@ -104,8 +104,14 @@ impl Clerk {
         let is_confirmed = |answer| matches!(answer, Answer::Confirmed(_));
         let Records { appends, payments } = &self.records;
         [
-            appends.iter().filter(|it| is_confirmed(it.answer)).count(),
-            payments.iter().filter(|it| is_confirmed(it.answer)).count(),
+            appends
+                .iter()
+                .filter(|append| is_confirmed(append.answer))
+                .count(),
+            payments
+                .iter()
+                .filter(|payment| is_confirmed(payment.answer))
+                .count(),
         ]
     }
 
@@ -140,8 +146,11 @@ impl Clerk {
             Instant::now() + Duration::from_millis(self.random.below(30 + lines as u64 / 4));
         let may_pay = payments
             .last()
-            .is_none_or(|it| it.answer != Answer::Pending);
-        if appends.last().is_none_or(|it| it.answer != Answer::Pending) {
+            .is_none_or(|payment| payment.answer != Answer::Pending);
+        if appends
+            .last()
+            .is_none_or(|append| append.answer != Answer::Pending)
+        {
             self.append();
         }
         if may_pay {
@@ -254,13 +263,18 @@ impl Clerk {
     }
 
     fn answer(&mut self, seq: ClientSeq, answer: Answer) {
-        match self.records.appends.last_mut().filter(|it| it.seq == seq) {
+        match self
+            .records
+            .appends
+            .last_mut()
+            .filter(|append| append.seq == seq)
+        {
             Some(append) => append.answer = answer,
             None => {
                 self.records
                     .payments
                     .last_mut()
-                    .filter(|it| it.seq == seq)
+                    .filter(|payment| payment.seq == seq)
                     .unwrap()
                     .answer = answer
             }

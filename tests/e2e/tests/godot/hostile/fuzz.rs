@@ -29,7 +29,7 @@ const MESSAGES_PER_BATCH: usize = 60;
 fn arbitrary_messages_cannot_load_files_run_code_or_crash_the_game() -> Outcome {
     let sessions = env::var(SESSIONS_VARIABLE)
         .ok()
-        .and_then(|it| it.parse().ok());
+        .and_then(|count| count.parse().ok());
     let mut victim = Victim::start("hostile-fuzz")?;
     let memory = victim.peak_memory()?;
     let (mut commits, mut nodes) = (0, 0);

@@ -146,7 +146,7 @@ fn a_world_of_100_000_nodes_fits_and_can_be_repaired_but_a_second_one_ends_the_s
     };
     assert_eq!(siege.send_world(SMALL_NODES, changed)?, "");
     siege.assert_within_bound("a fifth repaired")?;
-    let fault = siege.send_world(SMALL_NODES, |it| small_node(SMALL_NODES + it))?;
+    let fault = siege.send_world(SMALL_NODES, |index| small_node(SMALL_NODES + index))?;
     siege.assert_within_bound("all replaced")?;
     assert_eq!(fault, "out_of_memory");
 
@@ -165,7 +165,7 @@ fn a_world_of_100_000_nodes_fits_and_can_be_repaired_but_a_second_one_ends_the_s
 #[test]
 fn worlds_of_the_values_that_expand_most_stay_within_the_bound() -> Outcome {
     let pair = Value::Dictionary(vec![(Value::Nil, Value::Nil)]);
-    let references = (1..=1_700).map(|it| Value::Node(NodeId(it << 40)));
+    let references = (1..=1_700).map(|index| Value::Node(NodeId(index << 40)));
     for (name, items) in [
         ("nulls", vec![Value::Nil; 5_500]),
         ("dictionaries", vec![pair; 600]),
@@ -177,12 +177,15 @@ fn worlds_of_the_values_that_expand_most_stay_within_the_bound() -> Outcome {
         let count = MAX_WORLD_MEMORY_BYTES / thing(0, &value).memory_bytes() - 1;
         let mut siege = Siege::begin(name)?;
         // The players of two addresses can fill this much of an honest server's world.
-        assert_eq!(siege.send_world(count * 3 / 4, |it| thing(it, &value))?, "");
+        assert_eq!(
+            siege.send_world(count * 3 / 4, |index| thing(index, &value))?,
+            ""
+        );
         let shown = "world.get_child(-1).value.size()";
         assert_eq!(siege.victim.player.get::<usize>(shown)?, length);
-        siege.send_world(count, |it| thing(it, &value))?;
+        siege.send_world(count, |index| thing(index, &value))?;
         siege.send_live_values()?;
-        let fault = siege.send_world(count, |it| thing(count + it, &value))?;
+        let fault = siege.send_world(count, |index| thing(count + index, &value))?;
         siege.assert_within_bound(name)?;
         assert_eq!(fault, "out_of_memory");
     }

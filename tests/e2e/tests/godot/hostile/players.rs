@@ -49,7 +49,7 @@ fn send_foreign_hands(session: GameSession) -> Outcome {
     assert_eq!(victim.get::<Vec<String>>("Purse.breaches")?, [""; 0]);
     let texts = ["outside.tscn", "tower.tscn", "glove.tscn"];
     assert_eq!(
-        texts.map(|it| victim.count_in_log(it) > 0),
+        texts.map(|text| victim.count_in_log(text) > 0),
         [false, false, true]
     );
     assert_eq!(victim.count_in_log("an unlisted scene"), 1);

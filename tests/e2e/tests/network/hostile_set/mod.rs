@@ -83,7 +83,7 @@ fn every_attack_of_one_address_leaves_other_rooms_their_latency_and_memory() -> 
     let (memory, stalls) = (resident_bytes(&target)?, Stalls::watch(FRAME));
     // The attacker's rooms come first, so that they are still full during the other attacks.
     let (mut attacks, mut all) = (Vec::from_iter(ATTACKS), Vec::new());
-    attacks.sort_by_key(|it| !IN_OWN_ROOMS.contains(&it.name));
+    attacks.sort_by_key(|attack| !IN_OWN_ROOMS.contains(&attack.name));
     for kind in attacks {
         let run = |attacker: &Attacker| {
             let ended = if IN_OWN_ROOMS.contains(&kind.name) {
@@ -95,7 +95,7 @@ fn every_attack_of_one_address_leaves_other_rooms_their_latency_and_memory() -> 
         };
         thread::sleep(PAUSE);
         let mut frames = crowd.latencies_during(|| attack(&target, &folder, run))?;
-        let late = frames.iter().filter(|it| **it > 2 * usual).count();
+        let late = frames.iter().filter(|time| **time > 2 * usual).count();
         println!("; {late} of {} writes were late", frames.len());
         all.append(&mut frames);
     }
@@ -128,7 +128,8 @@ fn check_delay(here: u64, usual: u64, longest_stall: Option<Duration>) -> Outcom
 }
 
 fn in_default_room(attacker: &Attacker) {
-    let is_wanted = |it: &&Attack| it.name != OMITTED && !IN_OWN_ROOMS.contains(&it.name);
+    let is_wanted =
+        |attack: &&Attack| attack.name != OMITTED && !IN_OWN_ROOMS.contains(&attack.name);
     for attack in ATTACKS.iter().filter(is_wanted) {
         println!("{}", attack.sustain(attacker));
     }

@@ -39,7 +39,9 @@ pub(super) fn transfer(load: &Load) -> Outcome {
         thread::sleep(FRAME * PAUSE_FRAMES);
     }
     audit_accounts(load, &tellers)?;
-    tellers.into_iter().try_for_each(|it| it.leave().map(drop))
+    tellers
+        .into_iter()
+        .try_for_each(|teller| teller.leave().map(drop))
 }
 
 fn await_answers(load: &Load, tellers: &mut [Teller]) -> Outcome {
@@ -65,7 +67,7 @@ fn audit_accounts(load: &Load, tellers: &[Teller]) -> Outcome {
     ROOMS.into_iter().try_for_each(|(room, coins)| {
         let accounts = (0..).zip(tellers);
         let accounts =
-            accounts.map(|(account, it)| (account_name(account), it.committed() * coins));
+            accounts.map(|(account, teller)| (account_name(account), teller.committed() * coins));
         audit(load, &persistent(room, 0), &accounts.collect::<Vec<_>>())
     })
 }

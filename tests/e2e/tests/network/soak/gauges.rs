@@ -122,7 +122,7 @@ fn trends(subjects: &[(&str, &[Reading])]) -> (String, Outcome) {
             let [before, after] = [2, 5].map(|sixth| {
                 let part = &readings[readings.len() * sixth / 6..readings.len() * (sixth + 1) / 6];
                 part.iter()
-                    .map(|it| it[index])
+                    .map(|reading| reading[index])
                     .collect::<Distribution>()
                     .median()
             });

@@ -171,7 +171,7 @@ impl Soak {
     fn watch(&mut self) -> Outcome {
         thread::sleep(POLL);
         self.cluster.all_run()?;
-        for worker in self.workers.extract_if(.., |it| it.is_finished()) {
+        for worker in self.workers.extract_if(.., |worker| worker.is_finished()) {
             worker
                 .join()
                 .map_err(|_| Failure::new("a worker panicked"))??;

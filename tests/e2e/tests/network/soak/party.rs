@@ -56,7 +56,7 @@ pub(super) fn stay_in_the_default_room(load: &Load) -> Outcome {
     room.audit(load)?;
     players
         .into_iter()
-        .try_for_each(|it| it.bot.leave().map(drop))
+        .try_for_each(|player| player.bot.leave().map(drop))
 }
 
 pub(super) fn open_rooms(load: &Load) -> Outcome {
@@ -116,7 +116,7 @@ impl Room {
         self.audit(load)?;
         players
             .into_iter()
-            .try_for_each(|it| it.bot.leave().map(drop))
+            .try_for_each(|player| player.bot.leave().map(drop))
     }
 
     fn audit(&self, load: &Load) -> Outcome {
@@ -175,7 +175,10 @@ impl Room {
             run_frame(left.as_secs() as usize % PLAYERS)?;
             thread::sleep(FRAME);
         }
-        self.settle(load, players.iter_mut().map(|it| &mut it.bot).collect())
+        self.settle(
+            load,
+            players.iter_mut().map(|player| &mut player.bot).collect(),
+        )
     }
 
     /// Waits until all writes are confirmed, and everyone has seen them.

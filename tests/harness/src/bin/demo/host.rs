@@ -224,7 +224,10 @@ impl DemoServer {
                 let failover = Failover {
                     killed: kill.server,
                     leads_now,
-                    gap: history.as_ref().ok().and_then(|it| it.gap_at(kill.at)),
+                    gap: history
+                        .as_ref()
+                        .ok()
+                        .and_then(|history| history.gap_at(kill.at)),
                     history,
                     servers,
                 };

@@ -161,12 +161,15 @@ fn check_table_tennis(played: &DemoResult) -> PromiseCheck {
     let seen: Vec<_> = played
         .players
         .iter()
-        .map(|it| &it.report.tennis_points)
+        .map(|player| &player.report.tennis_points)
         .collect();
-    let total =
-        |points: &[usize]| [0, 1].map(|side| points.iter().filter(|it| **it == side).count());
+    let total = |points: &[usize]| {
+        [0, 1].map(|side| points.iter().filter(|scorer| **scorer == side).count())
+    };
     PromiseCheck {
-        holds: seen.iter().all(|it| *it == seen[0] && total(it) == score),
+        holds: seen
+            .iter()
+            .all(|points| *points == seen[0] && total(points) == score),
         text: format!(
             "table tennis stands at {} : {} after {} returns, and each player awarded the points \
              to the same sides: {seen:?}",

@@ -163,8 +163,8 @@ impl<'a> Requests<'a> {
     pub(super) fn filling(&mut self) -> Vec<Transaction> {
         let node = self.scene(Kind::Crate);
         let lacks_padding = |id: &PropertyId| {
-            let value = self.view.node(node).and_then(|it| it.property(*id));
-            value.is_some_and(|it| matches!(it.value(), Value::Int(_)))
+            let value = self.view.node(node).and_then(|node| node.property(*id));
+            value.is_some_and(|property| matches!(property.value(), Value::Int(_)))
         };
         let padding = (0..LIVE.0).map(PropertyId).filter(lacks_padding);
         let padding =
@@ -400,7 +400,7 @@ impl<'a> Requests<'a> {
             _ => spawn
                 .properties
                 .iter_mut()
-                .for_each(|it| it.value = self.number()),
+                .for_each(|property| property.value = self.number()),
         }
     }
 
@@ -420,10 +420,11 @@ impl<'a> Requests<'a> {
     }
 
     fn transfer(&self, node: NodeId) -> Mutation {
-        let scenes = self
-            .view
-            .nodes()
-            .filter(|it| self.view.lineage(it.id()).any(|above| above.id() == node));
+        let scenes = self.view.nodes().filter(|scene| {
+            self.view
+                .lineage(scene.id())
+                .any(|above| above.id() == node)
+        });
         let parts = scenes.flat_map(|scene| {
             let parts = Kind::of(scene).map_or(&[][..], Kind::nodes).iter().skip(1);
             parts.map(|part| PartPath {
@@ -508,7 +509,12 @@ impl<'a> Requests<'a> {
             .nodes()
             .filter(|node| Kind::of(node) == Some(kind))
             .collect();
-        scenes.sort_by_key(|it| (it.owner() != self.me(), it.owner() != PlayerId::SERVER));
+        scenes.sort_by_key(|scene| {
+            (
+                scene.owner() != self.me(),
+                scene.owner() != PlayerId::SERVER,
+            )
+        });
         scenes
             .into_iter()
             .find(|_| self.random.chance(0.8))

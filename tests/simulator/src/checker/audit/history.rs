@@ -29,10 +29,10 @@ impl History {
 
     /// Returns the first index at which a log has another entry than the committed one.
     pub(super) fn first_difference(&self, log: &[RaftEntry]) -> Option<LogIndex> {
-        let differs = |it: &&RaftEntry| {
+        let differs = |logged: &&RaftEntry| {
             self.entries
-                .get(&it.index)
-                .is_some_and(|known| known != *it)
+                .get(&logged.index)
+                .is_some_and(|known| known != *logged)
         };
         log.iter().find(differs).map(|entry| entry.index)
     }
@@ -55,7 +55,7 @@ impl History {
         let normal = self
             .entries
             .values()
-            .filter(|it| it.kind == EntryKind::Normal);
+            .filter(|entry| entry.kind == EntryKind::Normal);
         normal.filter_map(|raft| Some((raft, replica::decode(&raft.data).ok()?)))
     }
 }

@@ -418,7 +418,7 @@ impl Audit {
                 let stored = self
                     .rooms
                     .values()
-                    .find_map(|it| it.world().node(record))
+                    .find_map(|room| room.world().node(record))
                     .map_or(0, number);
                 (!mirror.is_loaded_mirror() || number(mirror) != stored)
                     .then(|| format!("{id} in room {room} does not see its {stored} coins"))

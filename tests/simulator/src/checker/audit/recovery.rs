@@ -39,8 +39,11 @@ impl Audit {
         accepts: impl Fn(&RaftEntry, HlcTimestamp) -> bool,
     ) -> LogIndex {
         let history = self.histories.as_ref().and_then(|all| all.get(&room));
-        let last =
-            history.and_then(|it| it.changes().rfind(|(raft, entry)| accepts(raft, entry.hlc)));
+        let last = history.and_then(|history| {
+            history
+                .changes()
+                .rfind(|(raft, entry)| accepts(raft, entry.hlc))
+        });
         last.map_or(LogIndex::ZERO, |(raft, _)| raft.index)
     }
 
@@ -70,7 +73,7 @@ impl Audit {
         }
         for (room, earlier) in rooms.iter().zip(earlier) {
             self.finish(now, room)
-                .map_err(|it| it.found_at(format_args!("{:?}", room.report)))?;
+                .map_err(|violation| violation.found_at(format_args!("{:?}", room.report)))?;
             self.rooms
                 .entry(room.code)
                 .or_default()
@@ -124,7 +127,7 @@ impl Audit {
         let known = self.world(*code).map_or(LogIndex::ZERO, World::log_index);
         for entry in entries
             .iter()
-            .filter(|it| known < it.index && it.index <= report.kept)
+            .filter(|entry| known < entry.index && entry.index <= report.kept)
         {
             self.commit(now, *code, report.group, entry)?;
         }
@@ -165,16 +168,16 @@ impl Audit {
         for (&id, order) in self
             .orders
             .iter_mut()
-            .filter(|(_, it)| it.has_run_anywhere())
+            .filter(|(_, order)| order.has_run_anywhere())
         {
             for (leg, run_at) in order.legs.iter_mut().filter(|(_, at)| at.is_none()) {
                 let mut open = self.rooms[&leg.room].world().intents().open();
                 if open.any(|intent| order_of(&intent.part.transaction) == Some(id)) {
                     continue;
                 }
-                let is_reported = partial.iter().any(|it| {
-                    Some(it.id) == order.transaction
-                        && it.lost_in.iter().any(|room| room.0 == Some(leg.room))
+                let is_reported = partial.iter().any(|reported| {
+                    Some(reported.id) == order.transaction
+                        && reported.lost_in.iter().any(|room| room.0 == Some(leg.room))
                 });
                 ensure!(
                     is_reported || partial.len() >= SHARED_COMMITS_MAX,
@@ -187,7 +190,7 @@ impl Audit {
             }
         }
         ensure!(
-            partial.iter().all(|it| found.contains(&it.id)),
+            partial.iter().all(|reported| found.contains(&reported.id)),
             Conservation,
             "a whole transaction is among {partial:?}"
         );

@@ -132,13 +132,17 @@ impl<'a> Stage<'a> {
             !lost.contains(&host) && self.cluster.server(host).replica() == voter
         };
         let keeps_majority = |host: &HostId| {
-            let consensus = self.cluster.server(*host).logic().map(|it| it.consensus());
+            let consensus = self
+                .cluster
+                .server(*host)
+                .logic()
+                .map(|logic| logic.consensus());
             [GroupId::DEFAULT_ROOM, GroupId::DIRECTORY]
                 .into_iter()
                 .all(|group| {
                     consensus
-                        .and_then(|it| it.members(group))
-                        .is_some_and(|it| it.has_majority(is_left))
+                        .and_then(|consensus| consensus.members(group))
+                        .is_some_and(|members| members.has_majority(is_left))
                 })
         };
         let keeps_copy = |(_, members): (_, &Members)| members.voters.iter().copied().any(is_left);
@@ -226,14 +230,14 @@ impl<'a> Stage<'a> {
                     .cluster
                     .servers()
                     .iter()
-                    .filter_map(|it| it.disk().group(report.group));
-                images.any(|it| {
-                    entry.index <= it.snapshot().index || it.entry(entry.index) == Some(entry)
+                    .filter_map(|server| server.disk().group(report.group));
+                images.any(|image| {
+                    entry.index <= image.snapshot().index || image.entry(entry.index) == Some(entry)
                 })
             };
-            let source = report.source.and_then(|it| {
+            let source = report.source.and_then(|server| {
                 self.cluster
-                    .server(HostId(it.0))
+                    .server(HostId(server.0))
                     .disk()
                     .load(report.group)
                     .ok()
@@ -241,7 +245,7 @@ impl<'a> Stage<'a> {
             rooms.push(Recovered {
                 code,
                 report,
-                entries: source.map(|it| it.entries).unwrap_or_default(),
+                entries: source.map(|stored| stored.entries).unwrap_or_default(),
                 available: audit.last_change(code, is_stored),
             });
             for (name, has_happened) in [

@@ -78,7 +78,11 @@ fn rebuild(
         return output::print("The interrupted recovery is now complete. Start all servers.\n");
     }
     let survey = Survey::of(folder)?;
-    if flags.dry_run && survey.here().any(|it| is_recovery_interrupted(&it.data)) {
+    if flags.dry_run
+        && survey
+            .here()
+            .any(|local| is_recovery_interrupted(&local.data))
+    {
         return output::print("A recovery was interrupted. Repeat it without --dry-run.\n");
     }
     check(&survey)?;
@@ -146,7 +150,7 @@ fn plan(folder: &ClusterFolder, survey: &Survey, incarnation: u32) -> Result<Rec
         members: initial_members(&servers, incarnation),
         stored: survey
             .here()
-            .map(|it| ReplicaId::new(it.server, incarnation))
+            .map(|local| ReplicaId::new(local.server, incarnation))
             .collect(),
     };
     let remains = survey.salvages().map(remains);

@@ -15,7 +15,7 @@ pub(super) fn server_line((server, found): &(ServerId, FolderState)) -> String {
             let rooms = salvage
                 .groups
                 .iter()
-                .filter(|it| it.group != GroupId::DIRECTORY)
+                .filter(|salvaged| salvaged.group != GroupId::DIRECTORY)
                 .count();
             match salvage.standing {
                 Ok(_) => format!("has {rooms} rooms, with all of its writes"),
