@@ -19,8 +19,8 @@ const VALUE_TRAITS: [&str; 4] = ["Copy", "PartialEq", "Serialize", "Deserialize"
 /// Stateful structs that group parts. A field of theirs may be open if it is a part.
 const GROUPS: [&str; 3] = ["Connection", "PlayerPort", "SessionState"];
 
-/// Types of `server_core` whose methods must all be in the file that defines the type.
-const SINGLE_FILE_TYPES: [&str; 2] = ["Server", "Room"];
+/// The type of `server_core` whose methods must all be in the file that defines it.
+const SINGLE_FILE_TYPE: &str = "Server";
 
 /// Returns each `impl` block for a type of this crate, with the block's module and the type.
 fn impls(krate: &Crate) -> Vec<(&[String], Definition, &ItemImpl)> {
@@ -126,7 +126,7 @@ fn exposed_state(krate: &Crate) -> Vec<String> {
 }
 
 /// Returns the inherent `impl` blocks of stateful structs that are outside the struct's module and
-/// its submodules. [`SINGLE_FILE_TYPES`] may not use submodules either.
+/// its submodules. [`SINGLE_FILE_TYPE`] may not use submodules either.
 fn scattered_methods(krate: &Crate) -> BTreeSet<String> {
     let stateful = stateful_structs(krate);
     let mut found = BTreeSet::new();
@@ -137,9 +137,7 @@ fn scattered_methods(krate: &Crate) -> BTreeSet<String> {
             continue;
         };
         let file = &krate.modules[module].file;
-        let is_allowed = if home.starts_with("rust/server_core/")
-            && SINGLE_FILE_TYPES.contains(&name.as_str())
-        {
+        let is_allowed = if home.starts_with("rust/server_core/") && name == SINGLE_FILE_TYPE {
             file == home
         } else {
             module.starts_with(home_module)
@@ -220,12 +218,12 @@ fn methods_in_a_sibling_module_are_reported() {
 }
 
 #[test]
-fn methods_of_room_in_a_submodule_are_reported() {
+fn methods_of_server_in_a_submodule_are_reported() {
     let krate = Crate::example(&[
-        ("rust/server_core/mod.rs", "mod log; struct Room;"),
+        ("rust/server_core/mod.rs", "mod log; struct Server;"),
         (
             "rust/server_core/log.rs",
-            "impl super::Room { fn add(&mut self) {} }",
+            "impl super::Server { fn add(&mut self) {} }",
         ),
     ]);
     assert_eq!(scattered_methods(&krate).len(), 1);
