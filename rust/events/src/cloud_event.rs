@@ -196,17 +196,14 @@ impl EventWriter {
         for (node, path) in removed {
             if self.view.node(node).is_none() {
                 touched.nodes.insert(node);
-                push(
-                    out,
-                    NodeChange {
-                        operation: Operation::Despawn,
-                        node: Hex(node.0),
-                        path,
-                    },
-                );
+                out.extend(raw(NodeChange {
+                    operation: Operation::Despawn,
+                    node: Hex(node.0),
+                    path,
+                }));
             }
         }
-        self.describe(change, out);
+        out.extend(self.describe(change));
         match *change {
             ViewChange::Reparent { node, .. } => touched.nodes.extend(self.subtrees(&[node])),
             ViewChange::Set { .. }
@@ -222,7 +219,7 @@ impl EventWriter {
     }
 
     /// Describes a change that has been applied, except for the nodes that it has removed.
-    fn describe(&self, change: &ViewChange, out: &mut Vec<Box<RawValue>>) -> Option<()> {
+    fn describe(&self, change: &ViewChange) -> Option<Box<RawValue>> {
         let view = &self.view;
         let node = change.node().and_then(|node| view.node(node));
         let player = |id| Some(json::player(view.player(id)?.entry(id)));
@@ -247,14 +244,14 @@ impl EventWriter {
                 parent: json::parent(parent),
             },
             ViewChange::Owner { owner, .. } => Operation::Owner { owner: owner.0 },
-            ViewChange::Enter(_) => return tag(out, "spawn", json::node(view, node?)),
-            ViewChange::Reshape(_) => return tag(out, "reshape", json::node(view, node?)),
-            ViewChange::Player(entry) => return tag(out, "player_joined", player(entry.player)?),
+            ViewChange::Enter(_) => return tag("spawn", json::node(view, node?)),
+            ViewChange::Reshape(_) => return tag("reshape", json::node(view, node?)),
+            ViewChange::Player(entry) => return tag("player_joined", player(entry.player)?),
             ViewChange::Team(id, _) | ViewChange::Muted(id, _) => {
-                return tag(out, "player_changed", player(*id)?);
+                return tag("player_changed", player(*id)?);
             }
-            ViewChange::PlayerLeft(id) => return tag(out, "player_left", PlayerRef { id: id.0 }),
-            ViewChange::Host(id) => return tag(out, "host", PlayerRef { id: id.0 }),
+            ViewChange::PlayerLeft(id) => return tag("player_left", PlayerRef { id: id.0 }),
+            ViewChange::Host(id) => return tag("host", PlayerRef { id: id.0 }),
             ViewChange::Despawn(_)
             | ViewChange::EndScene(_)
             | ViewChange::Whereabouts(..)
@@ -268,14 +265,11 @@ impl EventWriter {
             | ViewChange::Edit { .. } => return None,
         };
         let id = node?.id();
-        push(
-            out,
-            NodeChange {
-                operation,
-                node: Hex(id.0),
-                path: json::path(view, id),
-            },
-        )
+        raw(NodeChange {
+            operation,
+            node: Hex(id.0),
+            path: json::path(view, id),
+        })
     }
 
     /// Returns these nodes and their descendants, each once and after its parent.
@@ -322,11 +316,10 @@ impl EventWriter {
     }
 }
 
-fn tag(out: &mut Vec<Box<RawValue>>, op: &'static str, body: impl Serialize) -> Option<()> {
-    push(out, Tagged { op, body })
+fn tag(op: &'static str, body: impl Serialize) -> Option<Box<RawValue>> {
+    raw(Tagged { op, body })
 }
 
-fn push(out: &mut Vec<Box<RawValue>>, change: impl Serialize) -> Option<()> {
-    out.push(to_raw_value(&change).ok()?);
-    Some(())
+fn raw(change: impl Serialize) -> Option<Box<RawValue>> {
+    to_raw_value(&change).ok()
 }

@@ -80,7 +80,11 @@ impl History {
         self.count += 1;
         history.items.push_back(item);
         self.order.push_back(room);
-        while self.bytes > self.bytes_max && self.evict().is_some() {}
+        while self.bytes > self.bytes_max
+            && let Some(oldest) = self.order.pop_front()
+        {
+            self.evict(oldest);
+        }
     }
 
     /// Returns the rooms that have had a log entry, in the order of their creation.
@@ -97,10 +101,14 @@ impl History {
         self.rooms.get(&id)
     }
 
-    fn evict(&mut self) -> Option<()> {
-        let id = self.order.pop_front()?;
-        let room = self.rooms.get_mut(&id)?;
-        let item = room.items.pop_front()?;
+    /// Drops a room's oldest item.
+    fn evict(&mut self, id: GroupId) {
+        let Some(room) = self.rooms.get_mut(&id) else {
+            return;
+        };
+        let Some(item) = room.items.pop_front() else {
+            return;
+        };
         room.start += 1;
         self.bytes -= item.bytes();
         match item {
@@ -111,7 +119,6 @@ impl History {
             }
             FeedItem::Unloaded { .. } | FeedItem::Leads(_) | FeedItem::Live(..) => {}
         }
-        Some(())
     }
 }
 

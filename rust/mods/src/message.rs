@@ -66,6 +66,45 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
     )
 }
 
+/// Returns the kind, the node, the new owner and the parent of a mutation that mods see.
+fn header(mutation: &Mutation, player: PlayerId) -> Option<(Kind, NodeId, PlayerId, NodeId)> {
+    let nobody = PlayerId::SERVER;
+    Some(match mutation {
+        Mutation::Spawn(spawn) => (Kind::Spawn, spawn.node, spawn.owner, spawn.parent.anchor),
+        Mutation::Despawn { node } => (Kind::Despawn, *node, nobody, NodeId::ROOT),
+        Mutation::Reparent { node, parent } => (Kind::Reparent, *node, nobody, parent.anchor),
+        Mutation::SetProperties { node, .. } => (Kind::SetProperties, *node, nobody, NodeId::ROOT),
+        Mutation::TransferOwnership { node, to } => {
+            (Kind::TransferOwnership, *node, *to, NodeId::ROOT)
+        }
+        Mutation::Attach {
+            node, attachment, ..
+        } => (
+            Kind::TransferOwnership,
+            *node,
+            player,
+            attachment.mount.holder.anchor,
+        ),
+        Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
+        Mutation::Simulate { .. }
+        | Mutation::Locate { .. }
+        | Mutation::Detach { .. }
+        | Mutation::SetVisibility { .. }
+        | Mutation::SetTeam { .. }
+        | Mutation::SetWhereabouts(_)
+        | Mutation::SetMuted { .. }
+        | Mutation::Kick { .. }
+        | Mutation::Unban { .. }
+        | Mutation::EndRound(_)
+        | Mutation::EndScene { .. }
+        | Mutation::Reshape(_)
+        | Mutation::Add(_)
+        | Mutation::InRoom(_) => {
+            return None;
+        }
+    })
+}
+
 impl Message {
     /// Writes a mutation. `earlier` holds the preceding steps of its transaction. Returns `None` if
     /// it does not fit.
@@ -76,43 +115,7 @@ impl Message {
         earlier: &[Mutation],
         mutation: &Mutation,
     ) -> Option<Self> {
-        let nobody = PlayerId::SERVER;
-        let (kind, node, new_owner, parent) = match mutation {
-            Mutation::Spawn(spawn) => (Kind::Spawn, spawn.node, spawn.owner, spawn.parent.anchor),
-            Mutation::Despawn { node } => (Kind::Despawn, *node, nobody, NodeId::ROOT),
-            Mutation::Reparent { node, parent } => (Kind::Reparent, *node, nobody, parent.anchor),
-            Mutation::SetProperties { node, .. } => {
-                (Kind::SetProperties, *node, nobody, NodeId::ROOT)
-            }
-            Mutation::TransferOwnership { node, to } => {
-                (Kind::TransferOwnership, *node, *to, NodeId::ROOT)
-            }
-            Mutation::Attach {
-                node, attachment, ..
-            } => (
-                Kind::TransferOwnership,
-                *node,
-                player,
-                attachment.mount.holder.anchor,
-            ),
-            Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
-            Mutation::Simulate { .. }
-            | Mutation::Locate { .. }
-            | Mutation::Detach { .. }
-            | Mutation::SetVisibility { .. }
-            | Mutation::SetTeam { .. }
-            | Mutation::SetWhereabouts(_)
-            | Mutation::SetMuted { .. }
-            | Mutation::Kick { .. }
-            | Mutation::Unban { .. }
-            | Mutation::EndRound(_)
-            | Mutation::EndScene { .. }
-            | Mutation::Reshape(_)
-            | Mutation::Add(_)
-            | Mutation::InRoom(_) => {
-                return None;
-            }
-        };
+        let (kind, node, new_owner, parent) = header(mutation, player)?;
         let spawned = match mutation {
             Mutation::Spawn(spawn) => Some(spawn),
             _ => spawned_earlier(earlier, node),

@@ -107,9 +107,8 @@ impl FeedPublisher {
     /// Sends an item of [`Server::poll_feed`] to the room's subscribers, and drops those that have
     /// fallen too far behind.
     pub fn publish(&mut self, event: &FeedEvent) {
-        self.subscribers.retain(|subscriber| {
-            subscriber.room != event.room || subscriber.send(&event.item).is_some()
-        });
+        self.subscribers
+            .retain(|subscriber| subscriber.room != event.room || subscriber.send(&event.item));
     }
 
     fn subscribe(
@@ -156,14 +155,15 @@ impl FeedPublisher {
 }
 
 impl Subscriber {
-    fn send(&self, item: &FeedItem) -> Option<()> {
+    /// Returns `false` if the subscriber has left or fallen too far behind.
+    fn send(&self, item: &FeedItem) -> bool {
         if matches!(item, FeedItem::Live(..)) && !self.interest.wants_live {
-            return Some(());
+            return true;
         }
-        let bytes = u32::try_from(item.bytes()).ok()?;
-        let permit = Arc::clone(&self.memory)
-            .try_acquire_many_owned(bytes)
-            .ok()?;
-        self.items.send((item.clone(), permit)).ok()
+        let Ok(bytes) = u32::try_from(item.bytes()) else {
+            return false;
+        };
+        let permit = Arc::clone(&self.memory).try_acquire_many_owned(bytes);
+        permit.is_ok_and(|permit| self.items.send((item.clone(), permit)).is_ok())
     }
 }

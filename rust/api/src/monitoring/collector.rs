@@ -53,6 +53,7 @@ impl<R: Fn() -> (Arc<Sample>, Vitals) + Send + Sync + 'static> Collector for Ser
         players(out, stats)?;
         rooms(out, stats)?;
         health(out, &stats.health)?;
+        proposals(out, stats)?;
         lanes(out, stats)?;
         latencies(out, &sample)?;
         network(out, &self.players.counters(), &self.peers.counters())?;
@@ -217,7 +218,7 @@ fn health(out: &mut Encoder<'_>, health: &HealthSummary) -> fmt::Result {
     )
 }
 
-fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
+fn proposals(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
     let counters = &stats.counters;
     out.counter(
         "synced_commits",
@@ -251,7 +252,11 @@ fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
         "synced_room_transactions_open",
         "Unfinished transactions between rooms, counted in each room that this server leads.",
         stats.open_transactions,
-    )?;
+    )
+}
+
+fn lanes(out: &mut Encoder<'_>, stats: &ServerStats) -> fmt::Result {
+    let counters = &stats.counters;
     out.counter(
         "synced_live_blocks_relayed",
         "Blocks of live datagrams that were relayed.",
@@ -430,6 +435,10 @@ fn cluster(out: &mut Encoder<'_>, stats: &ClusterStats) -> fmt::Result {
         "Times that this server lost the default room without a transfer.",
         stats.leaderships_lost,
     )?;
+    peers(out, stats)
+}
+
+fn peers(out: &mut Encoder<'_>, stats: &ClusterStats) -> fmt::Result {
     out.counter(
         "synced_peer_malformed_messages",
         "Messages from other servers that could not be decoded.",

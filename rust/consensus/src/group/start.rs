@@ -56,14 +56,7 @@ impl Group {
             entries,
             ..
         } = with_initial_index(stored, own);
-        let entries = entries.into_iter().map(entry_into).collect();
-        let log = RaftLog::new(
-            Arc::clone(&snapshot),
-            entries,
-            engine_hard_state(hard_state, &snapshot),
-        );
-        let logger = slog::Logger::root(slog::Discard, slog::o!());
-        let engine = RawNode::new(&engine_config(io.config, &snapshot), log, &logger)
+        let engine = start_engine(io.config, &snapshot, hard_state, entries)
             .map_err(|error| ConsensusError::Stored(id, error.to_string()))?;
         let mut group = Self {
             id,
@@ -191,6 +184,22 @@ fn check_entry(entry: &RaftEntry, last: (LogIndex, Term)) -> Result<(), String> 
             .map_err(|error| format!("invalid membership change at {}: {error}", entry.index))?;
     }
     Ok(())
+}
+
+fn start_engine(
+    config: &RaftConfig,
+    snapshot: &Arc<LogSnapshot>,
+    hard_state: HardState,
+    entries: Vec<RaftEntry>,
+) -> raft::Result<RawNode<RaftLog>> {
+    let entries = entries.into_iter().map(entry_into).collect();
+    let log = RaftLog::new(
+        Arc::clone(snapshot),
+        entries,
+        engine_hard_state(hard_state, snapshot),
+    );
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    RawNode::new(&engine_config(config, snapshot), log, &logger)
 }
 
 fn engine_hard_state(stored: HardState, snapshot: &LogSnapshot) -> eraftpb::HardState {

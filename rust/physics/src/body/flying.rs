@@ -30,33 +30,34 @@ enum Intake {
 }
 
 impl Body {
-    /// Paces a body that this player simulates. Returns `None` if it is not in flight.
-    pub(super) fn lead_flight(
-        &mut self,
-        flight: Option<Box<Flying>>,
-        step: &mut Step<'_>,
-    ) -> Option<()> {
+    /// Paces a body that this player simulates, if it is in flight.
+    pub(super) fn lead_flight(&mut self, flight: Option<Box<Flying>>, step: &mut Step<'_>) {
         if !self.can_fly(step) {
-            return None;
+            return;
         }
-        let local = self.sensed.state.filter(|state| speed(state) >= FAST_M_S)?;
+        let Some(local) = self.sensed.state.filter(|state| speed(state) >= FAST_M_S) else {
+            return;
+        };
         // A stroke happens in the present. A bounce off a wall keeps the time that the body has.
         let is_touched = step.contacts.has_collision_with(Party::Me);
         let is_struck = |flying: &Flying| {
             (is_touched && step.contacts.has_impact())
                 || (step.contacts.has_stroke() && flying.filter.is_aimed_at())
         };
-        let mut flying = match flight.filter(|flying| !is_struck(flying)) {
-            Some(flying) => self.observe(flying, step),
+        let flight = match flight.filter(|flying| !is_struck(flying)) {
+            Some(flying) => Some(self.observe(flying, step)),
             None if !step.surroundings.allows_flights() || step.surroundings.has_escort(&local) => {
-                return None;
+                None
             }
             None => begin(
                 self.prospect(step),
                 step.tick.me,
                 &step.engine.state_for_step(),
                 step,
-            )?,
+            ),
+        };
+        let Some(mut flying) = flight else {
+            return;
         };
         if is_touched {
             flying.filter.keep_pace();
@@ -65,30 +66,39 @@ impl Body {
         self.apply_deflection(&mut flying, step);
         let change = flying
             .filter
-            .step(0.0, &step.surroundings.around(step.engine))?;
-        self.continue_flight(flying, &local, change, step)
+            .step(0.0, &step.surroundings.around(step.engine));
+        if let Some(change) = change {
+            self.continue_flight(flying, &local, change, step);
+        }
     }
 
-    /// Paces and corrects a body that another player moves. Returns `None` if the body has to
+    /// Paces and corrects a body that another player moves. Returns `false` if the body has to
     /// follow its stream directly.
-    pub(super) fn follow_flight(&mut self, step: &mut Step<'_>) -> Option<()> {
+    pub(super) fn follow_flight(&mut self, step: &mut Step<'_>) -> bool {
         let mut flight = self.motion.take_flight();
         if !self.can_fly(step) {
-            return None;
+            return false;
         }
         restore_collisions(flight.as_deref_mut(), step);
-        let (intake, mut flying) = match flight {
+        let fed = match flight {
             Some(flying) => {
                 let mut flying = self.observe(flying, step);
                 self.apply_deflection(&mut flying, step);
-                (self.take_next(&mut flying, step)?, flying)
+                self.take_next(&mut flying, step)
+                    .map(|intake| (intake, flying))
             }
-            None => self.begin_from_stream(step)?,
+            None => self.begin_from_stream(step),
+        };
+        let Some((intake, mut flying)) = fed else {
+            return false;
         };
         let delay_s = step.tick.age_s(step.shown_at);
-        let change = flying
+        let Some(change) = flying
             .filter
-            .step(delay_s, &step.surroundings.around(step.engine))?;
+            .step(delay_s, &step.surroundings.around(step.engine))
+        else {
+            return false;
+        };
         let local = match intake {
             Intake::Nothing => self.state(step.engine),
             Intake::State(stamp, remote) => {
@@ -198,14 +208,18 @@ impl Body {
             .join(self.mover.sender(), remote, step.tick.age_s(stamp), &space);
     }
 
+    /// Returns `false` if the body's state has no flight.
     fn continue_flight(
         &mut self,
         flying: Box<Flying>,
         local: &BodyState,
         change: FlightStep,
         step: &mut Step<'_>,
-    ) -> Option<()> {
-        *self.motion.flight_mut()? = Some(flying);
+    ) -> bool {
+        let Some(flight) = self.motion.flight_mut() else {
+            return false;
+        };
+        *flight = Some(flying);
         let offset = BodyOffset::between(local, &change.state);
         if change.is_jump {
             self.jump = Some(offset);
@@ -216,7 +230,7 @@ impl Body {
         self.sensed.state = Some(change.state);
         self.correction.clear();
         self.correction.moved();
-        Some(())
+        true
     }
 }
 

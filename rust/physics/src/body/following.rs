@@ -19,7 +19,7 @@ impl Body {
     /// Applies the stream. Returns `false` if the body rests, and there is nothing to apply.
     pub(super) fn follow(&mut self, step: &mut Step<'_>) -> bool {
         self.detect_ride(step);
-        if self.ride_lead_s.is_none() && self.follow_flight(step).is_some() {
+        if self.ride_lead_s.is_none() && self.follow_flight(step) {
             return true;
         }
         let time_scale = step.tick.simulated.as_secs_f64() / step.tick.length.as_secs_f64();

@@ -134,6 +134,12 @@ impl Meetings {
                 planned.push((other.player, meeting));
             }
         }
+        self.find_objects(bodies);
+        planned
+    }
+
+    /// Looks for the bodies of each meeting on their announced courses.
+    fn find_objects(&mut self, bodies: &[Projectile]) {
         for Entry {
             leader,
             meeting,
@@ -157,7 +163,6 @@ impl Meetings {
                 .zip(find(1))
                 .map(|(one, other)| [one.object, other.object]);
         }
-        planned
     }
 
     pub(crate) fn of(&self, id: NodeId) -> Option<Appointment> {

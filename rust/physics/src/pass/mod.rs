@@ -24,7 +24,7 @@ use synced_protocol::{
 pub use self::notices::receive_notice;
 use self::{anchors::Anchors, parties::Parties};
 use crate::{
-    body::{BodyEvent, Need},
+    body::{Body, BodyEvent, Need},
     contacts::{Contact, Contacts, PushContext},
     correction::BodyOffset,
     engine::{AreaEntry, ObjectId, speed},
@@ -47,7 +47,7 @@ pub struct Deferred {
     /// Propose the poses of these bodies, and answer with [`BodyEvent::OwnPoseConfirmed`] or
     /// [`BodyEvent::RestRefused`].
     pub rested: Vec<NodeId>,
-    /// Call [`Body::place`](crate::Body::place) for these bodies, and carry out its result.
+    /// Call [`Body::place`] for these bodies, and carry out its result.
     pub misplaced: Vec<NodeId>,
     /// Place these bodies too, and tell the developer that their state was implausible.
     pub invalid: Vec<NodeId>,
@@ -99,6 +99,29 @@ struct Outbox {
     notices: Vec<(NodeId, PlayerId, Value)>,
     onsets: Vec<(NodeId, Onset)>,
     deflections: Vec<TouchNotice>,
+}
+
+impl Outbox {
+    /// Queues the jump and the need that a body's step has left.
+    fn collect(
+        &mut self,
+        id: NodeId,
+        body: &mut Body,
+        need: Option<Need>,
+        is_behind: bool,
+        deferred: &mut Deferred,
+    ) {
+        deferred
+            .jumps
+            .extend(body.take_jump().map(|offset| (id, offset)));
+        match need {
+            Some(Need::Stream(state)) => self.states.add(body.priority().grow(&state), id, state),
+            Some(Need::ConfirmRest) if is_behind => body.handle(BodyEvent::RestRefused),
+            Some(Need::ConfirmRest) => deferred.rested.push(id),
+            Some(Need::Placement) => deferred.misplaced.push(id),
+            Some(Need::Simulator) | None => {}
+        }
+    }
 }
 
 impl PhysicsPass {
@@ -306,19 +329,16 @@ impl PhysicsPass {
         index: usize,
         is_behind: bool,
         deferred: &mut Deferred,
-    ) -> Option<()> {
+    ) {
         let SensedBody { id, mover, .. } = self.sensed[index];
         let outlook = self.look_ahead(scene, tick, index);
         let shown_at = self.shown_at(scene, mover.sender(), tick.now);
-        let BodyMut {
-            body,
-            engine,
-            ownership,
-        } = scene.body(id)?;
-        let (contacts, outbox) = (
-            Contacts(&self.contacts[self.sensed[index].contacts.clone()]),
-            &mut self.outbox,
-        );
+        let Some(shared) = scene.body(id) else {
+            return;
+        };
+        let (body, engine, ownership) = (shared.body, shared.engine, shared.ownership);
+        let contacts = Contacts(&self.contacts[self.sensed[index].contacts.clone()]);
+        let outbox = &mut self.outbox;
         let step = &mut Step {
             tick,
             engine,
@@ -328,9 +348,8 @@ impl PhysicsPass {
             shown_at,
             outlook,
         };
-        outbox
-            .deflections
-            .extend(body.take_deflection(id, step).filter(|_| !is_behind));
+        let deflection = body.take_deflection(id, step);
+        outbox.deflections.extend(deflection.filter(|_| !is_behind));
 
         let touch = body
             .claim_by_touch(step, &mut self.interaction)
@@ -360,17 +379,8 @@ impl PhysicsPass {
         if let Some((former, motion)) = body.take_notice(step.engine) {
             outbox.notices.push((id, former, motion));
         }
-        deferred
-            .jumps
-            .extend(body.take_jump().map(|offset| (id, offset)));
         outbox.followed += usize::from(mover.sender() != PlayerId::SERVER && body.is_awake());
-        match need {
-            Some(Need::Stream(state)) => outbox.states.add(body.priority().grow(&state), id, state),
-            Some(Need::ConfirmRest) if is_behind => body.handle(BodyEvent::RestRefused),
-            Some(Need::ConfirmRest) => deferred.rested.push(id),
-            Some(Need::Placement) => deferred.misplaced.push(id),
-            Some(Need::Simulator) | None => {}
-        }
+        outbox.collect(id, body, need, is_behind, deferred);
 
         let lacks_mover = need == Some(Need::Simulator)
             || ownership.is_interrupted()
@@ -378,8 +388,9 @@ impl PhysicsPass {
         if claim.is_none() && lacks_mover {
             claim = takeovers::claim(scene, tick, id, need, &mut deferred.misplaced);
         }
-        outbox.claims.push((claim.filter(|_| !is_behind)?, id));
-        Some(())
+        if !is_behind {
+            outbox.claims.extend(claim.map(|claim| (claim, id)));
+        }
     }
 
     fn shown_at(&mut self, scene: &impl Scene, sender: PlayerId, now: Micros) -> Micros {

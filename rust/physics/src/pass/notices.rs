@@ -68,28 +68,34 @@ pub fn receive_notice(
 ) {
     if channel == ContactMessage::CHANNEL {
         arbitration::messages::receive(scene, from, bytes, scene.session_time(now));
-    } else {
-        follow_notice(scene, from, bytes, now);
+    } else if bytes.len() <= NOTICE_BYTES_MAX
+        && let Ok(notice) = control::decode(bytes)
+    {
+        follow_notice(scene, from, &notice, now);
     }
 }
 
-fn follow_notice(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now: Micros) -> Option<()> {
-    let notice: TouchNotice =
-        control::decode(Some(bytes).filter(|bytes| bytes.len() <= NOTICE_BYTES_MAX)?).ok()?;
+fn follow_notice(scene: &mut impl Scene, from: PlayerId, notice: &TouchNotice, now: Micros) {
     let (motion, position) = match notice.motion {
         Value::Body(state) if state.is_plausible() => {
             (BodyMotion::Simulated(state), state.position.into())
         }
         Value::Vector3(position) => (BodyMotion::Held, position.into()),
-        _ => return None,
+        _ => return,
     };
-    let (me, policy) = (scene.me(), scene.policy(notice.node)?);
+    let Some(policy) = scene.policy(notice.node) else {
+        return;
+    };
+    let me = scene.me();
     let is_recent = scene.session_time(now).0.abs_diff(notice.at.0) < NOTICE_AGE_MAX.0;
-    let BodyMut {
+    let Some(BodyMut {
         body,
         engine,
         ownership,
-    } = scene.body(notice.node)?;
+    }) = scene.body(notice.node)
+    else {
+        return;
+    };
     let is_next = match ownership.announcer() {
         Some(announcer) => announcer == from,
         None => ownership.mover(me).player(me) == notice.former && notice.former != from,
@@ -97,12 +103,12 @@ fn follow_notice(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now: Micr
     let is_open = (ownership.owner() == PlayerId::SERVER || policy.transfer == Transfer::Always)
         && matches!(policy.write, Access::Owner | Access::Anyone);
     let is_plausible = is_recent && is_next && is_open && engine.is_alive();
-    (is_plausible && body.accept_notice(from, position, now, engine, ownership)).then(|| {
+    if is_plausible && body.accept_notice(from, position, now, engine, ownership) {
         body.handle(BodyEvent::Received {
             sender: from,
             stamp: notice.at,
             motion,
         });
         body.handle(BodyEvent::CaughtAt(position));
-    })
+    }
 }

@@ -3,9 +3,10 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use synced_api::{ApiServer, Feed};
+use synced_server_core::Server;
 use synced_transport::{
-    ClusterEndpoint, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerEndpointConfig,
-    ServerIdentity, Waker, http::HttpSender,
+    ClusterEndpoint, Fingerprint, PeerEndpointConfig, ServerAddress, ServerEndpoint,
+    ServerEndpointConfig, ServerIdentity, Waker, http::HttpSender,
 };
 use tokio::runtime;
 
@@ -28,7 +29,7 @@ use super::{
 };
 use crate::{
     auth,
-    config::{Certificate, Config},
+    config::{Certificate, Config, settings::Settings},
     exit::Failure,
     output,
 };
@@ -65,12 +66,7 @@ fn start(
     has_dashboard: bool,
 ) -> Result<(Supervisor, ApiServer, Option<Export>), Failure> {
     let (http, handed_over) = ApiServer::channel();
-    let public = match &config.certificate {
-        Certificate::Own => None,
-        Certificate::Given(chain, key) => {
-            Some(WatchedCertificate::public(chain.clone(), key.clone())?)
-        }
-    };
+    let public = public_certificate(&config.certificate)?;
     let served = public.as_ref().map(WatchedCertificate::served);
     let endpoint = bind(&config, deployment, served, http)?;
     let watched = public.into_iter().chain(deployment.watch_certificate());
@@ -80,25 +76,11 @@ fn start(
     let (export, exported) = Export::start(&config.settings.export, &api.monitor)?.unzip();
     let api_lines = api::announcement(&api, has_dashboard);
     let (settings, players) = (&config.settings, endpoint.players());
-    let (local, peer_addr, fingerprint) = (
-        players.local_addr(),
-        endpoint.peer_addr(),
-        players.fingerprint(),
-    );
+    let (local, fingerprint) = (players.local_addr(), players.fingerprint());
+    let peer_addr = endpoint.peer_addr();
     let invitation = deployment.invitation(players)?;
     let announcer = announcement::start(settings, local, fingerprint)?;
-    // Players compare the code only on a local network. Elsewhere, they have the invite URL.
-    if announcer.is_some() {
-        tracing::info!(
-            "the verification code is {}",
-            fingerprint.verification_code()
-        );
-    } else {
-        tracing::debug!(
-            "the verification code is {}",
-            fingerprint.verification_code()
-        );
-    }
+    log_verification_code(fingerprint, announcer.is_some());
     let url = game_server_url(&config, players, &invitation);
     let invitation = invitation.with_tcp(settings.tcp.route(local, players.tcp_addr()));
     tracing::info!("{}", reachability(local, players.tcp_addr()));
@@ -110,23 +92,9 @@ fn start(
         disk,
         secret,
     } = deployment.open(config.server)?;
-    let is_guarded = settings.token_rules().is_some() || settings.scene_rules_file.is_some();
-    if settings.host_rights && is_guarded && !has_game_servers {
-        tracing::info!(
-            "the player with the host role may do what is reserved for the server; if \
-             players are not trusted, set host_rights = false"
-        );
-    }
+    log_host_rights(settings, has_game_servers);
     auth::require_tokens(settings.token_rules(), &secret, local, &mut server)?;
-    let mut mods = Vec::new();
-    for game in settings.games()? {
-        mods.push(ModFiles::start(
-            &game,
-            settings.mod_key_file.as_ref(),
-            &mut server,
-        )?);
-        scene_rules::follow(&game, local, &mut server)?;
-    }
+    let mods = load_rules(settings, local, &mut server)?;
     let peer_stats = config.cluster.is_some().then(|| endpoint.peer_stats());
     let stats = settings.stats_file.as_ref();
     let store_dir = settings.world_dir.as_ref().unwrap_or(&settings.data_dir);
@@ -157,6 +125,53 @@ fn start(
     let game_servers = GameServers::start(settings, url, control.clone())?;
     let supervisor = Supervisor::new(handle, control, waker, files, game_servers, announcer);
     Ok((supervisor, api, export))
+}
+
+fn public_certificate(certificate: &Certificate) -> Result<Option<WatchedCertificate>, Failure> {
+    Ok(match certificate {
+        Certificate::Own => None,
+        Certificate::Given(chain, key) => {
+            Some(WatchedCertificate::public(chain.clone(), key.clone())?)
+        }
+    })
+}
+
+/// Players compare the code only on a local network. Elsewhere, they have the invite URL.
+fn log_verification_code(fingerprint: Fingerprint, is_announced: bool) {
+    let code = fingerprint.verification_code();
+    if is_announced {
+        tracing::info!("the verification code is {code}");
+    } else {
+        tracing::debug!("the verification code is {code}");
+    }
+}
+
+fn log_host_rights(settings: &Settings, has_game_servers: bool) {
+    let is_guarded = settings.token_rules().is_some() || settings.scene_rules_file.is_some();
+    if settings.host_rights && is_guarded && !has_game_servers {
+        tracing::info!(
+            "the player with the host role may do what is reserved for the server; if \
+             players are not trusted, set host_rights = false"
+        );
+    }
+}
+
+/// Gives the server the mod and the scene rules of each game.
+fn load_rules(
+    settings: &Settings,
+    local: SocketAddr,
+    server: &mut Server,
+) -> Result<Vec<ModFiles>, Failure> {
+    let mut mods = Vec::new();
+    for game in settings.games()? {
+        mods.push(ModFiles::start(
+            &game,
+            settings.mod_key_file.as_ref(),
+            server,
+        )?);
+        scene_rules::follow(&game, local, server)?;
+    }
+    Ok(mods)
 }
 
 /// Describes who can connect to the server, and which ports must be open for that.

@@ -74,16 +74,13 @@ impl Hands {
     }
 
     /// Grabs, joins, stores or drops a thing in a level.
-    pub(super) fn act(
-        &mut self,
-        world: &World,
-        me: PlayerId,
-        level: &str,
-        random: &mut Random,
-    ) -> Option<()> {
+    pub(super) fn act(&mut self, world: &World, me: PlayerId, level: &str, random: &mut Random) {
         let here = world.nodes().filter(|node| place_of(node) == Some(level));
         let here = Vec::from_iter(here.map(Node::id).take(THINGS_IN_REACH));
-        let state = &mut self.things.get_mut(random.choose(&here)?)?.state;
+        let Some(Thing { state, .. }) = random.choose(&here).and_then(|id| self.things.get_mut(id))
+        else {
+            return;
+        };
         let (holder, kind) = match random.below(10) {
             0..=3 => (under(NodeId::ROOT), HolderKind::Hand),
             4 => (
@@ -95,12 +92,15 @@ impl Hands {
                 random.pick(&[HolderKind::Socket, HolderKind::Node]),
             ),
             _ => {
-                if state.shown()?.mount.is_hand() {
+                let Some(shown) = state.shown() else {
+                    return;
+                };
+                if shown.mount.is_hand() {
                     state.let_go(true);
                 } else {
                     state.take_off(true);
                 }
-                return Some(());
+                return;
             }
         };
         let is_hand = kind == HolderKind::Hand;
@@ -113,7 +113,6 @@ impl Hands {
             true,
             true,
         );
-        Some(())
     }
 
     /// Takes what the player holds out of a level. That must precede the report of its departure.

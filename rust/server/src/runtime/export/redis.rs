@@ -164,15 +164,7 @@ impl Sink for RedisSink {
             }
             commands.cmd("SET").arg((&cursor_key, cursor.to_string()));
             if batch.snapshot.is_some() || cursor.is_closed {
-                let nodes: Vec<String> = cmd("SMEMBERS")
-                    .arg(format!("{key}:nodes"))
-                    .query(connection)?;
-                for id in nodes {
-                    commands.cmd("DEL").arg(format!("{key}:node:{id}"));
-                }
-                commands
-                    .cmd("DEL")
-                    .arg((format!("{key}:nodes"), format!("{key}:players")));
+                delete_state(connection, &mut commands, key)?;
             }
             if cursor.is_closed {
                 commands.cmd("SREM").arg((&rooms_key, room.to_string()));
@@ -202,6 +194,24 @@ impl Sink for RedisSink {
             Ok(replies.is_some())
         })
     }
+}
+
+/// Adds the commands that delete a room's stored nodes and players.
+fn delete_state(
+    connection: &mut Connection,
+    commands: &mut Pipeline,
+    key: &str,
+) -> Result<(), SinkError> {
+    let nodes: Vec<String> = cmd("SMEMBERS")
+        .arg(format!("{key}:nodes"))
+        .query(connection)?;
+    for id in nodes {
+        commands.cmd("DEL").arg(format!("{key}:node:{id}"));
+    }
+    commands
+        .cmd("DEL")
+        .arg((format!("{key}:nodes"), format!("{key}:players")));
+    Ok(())
 }
 
 fn store_players(commands: &mut Pipeline, key: &str, world: &World) -> Result<(), SinkError> {

@@ -129,6 +129,12 @@ impl Plan {
             }
             true
         });
+        self.start_due(now, &mut actions);
+        actions
+    }
+
+    /// Starts the game servers that are due, as far as the limits allow.
+    fn start_due(&mut self, now: Micros, actions: &mut Vec<(GameServerDemand, Action)>) {
         let running = self
             .slots
             .values()
@@ -160,7 +166,6 @@ impl Plan {
                 actions.push((slot.demand.clone(), Action::ReportLimit));
             }
         }
-        actions
     }
 
     pub(super) fn on_heartbeat(&mut self, now: Micros, room: Room) {

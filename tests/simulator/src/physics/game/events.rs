@@ -44,7 +44,7 @@ impl Game {
         }
     }
 
-    fn apply(&mut self, event: SessionEvent) -> Option<()> {
+    fn apply(&mut self, event: SessionEvent) {
         match event {
             SessionEvent::Joined(joined) => {
                 (self.me, self.joined_at) = (joined.player, Some(joined.log_index))
@@ -66,14 +66,16 @@ impl Game {
                     .or_insert(DelaySlew::new(delay))
                     .aim(now, delay);
             }
-            SessionEvent::Spawned(node) => self.add(&node)?,
+            SessionEvent::Spawned(node) => self.add(&node),
             SessionEvent::Despawned { node } => {
                 self.paddles.remove(&node);
                 self.balls.remove(&node);
             }
-            SessionEvent::PropertySet { node, value, .. } => self.set_confirmed(node, &value)?,
+            SessionEvent::PropertySet { node, value, .. } => self.set_confirmed(node, &value),
             SessionEvent::OwnerChanged { node, to, .. } => {
-                let ball = self.balls.get_mut(&node)?;
+                let Some(ball) = self.balls.get_mut(&node) else {
+                    return;
+                };
                 ball.ownership.set_owner(to);
 
                 if ball.ownership.mover(self.me) != Mover::Me {
@@ -81,29 +83,32 @@ impl Game {
                 }
             }
             SessionEvent::AttachmentChanged(node, held) => {
-                self.confirm_holder(node, held.as_deref())?
+                self.confirm_holder(node, held.as_deref())
             }
             SessionEvent::SimulatorChanged { node, to } => {
                 let to = self.as_read(to);
                 self.activity.record_activity(to.player, self.now);
-                self.balls.get_mut(&node)?.ownership.set_simulator(to);
+                if let Some(ball) = self.balls.get_mut(&node) {
+                    ball.ownership.set_simulator(to);
+                }
             }
             SessionEvent::LiveValue {
                 node, stamp, value, ..
-            } => self.set_live(node, stamp, value)?,
+            } => self.set_live(node, stamp, value),
             SessionEvent::Called(call) if call.method == Verdict::METHOD => {
                 self.confirm_verdict(&call)
             }
-            SessionEvent::Called(call) => self.confirm_contacts(&call)?,
+            SessionEvent::Called(call) => self.confirm_contacts(&call),
             SessionEvent::CommitEnd(end) => {
                 self.log_index = end.log_index;
                 self.records.commit_ended(end.log_index);
-                self.resolve(end.own?);
+                if let Some(seq) = end.own {
+                    self.resolve(seq);
+                }
             }
-            SessionEvent::Rejected { seq, .. } => self.undo(seq)?,
+            SessionEvent::Rejected { seq, .. } => self.undo(seq),
             _ => {}
         }
-        Some(())
     }
 
     fn as_read(&self, simulator: Simulator) -> Simulator {
@@ -113,13 +118,16 @@ impl Game {
         }
     }
 
-    fn add(&mut self, node: &SpawnedNode) -> Option<()> {
+    fn add(&mut self, node: &SpawnedNode) {
         let simulator = self.as_read(node.simulator);
-        let (id, property) = (node.spawn.node, node.spawn.properties.first()?);
-        let (position, ownership) = (
-            position_in(&property.value)?,
-            NodeOwnership::new(node.spawn.owner, simulator),
-        );
+        let Some(property) = node.spawn.properties.first() else {
+            return;
+        };
+        let Some(position) = position_in(&property.value) else {
+            return;
+        };
+        let id = node.spawn.node;
+        let ownership = NodeOwnership::new(node.spawn.owner, simulator);
         if property.lane == Lane::Live {
             let stream = ValueStream::new(Meaning::default());
             self.paddles.insert(
@@ -131,7 +139,7 @@ impl Game {
                     stream,
                 },
             );
-            return Some(());
+            return;
         }
         let (mut body, sphere) = (
             Body::new(BALL, Mode::Asleep),
@@ -152,15 +160,17 @@ impl Game {
                 jump: Default::default(),
             },
         );
-        self.confirm_holder(id, node.attachment.as_deref())
+        self.confirm_holder(id, node.attachment.as_deref());
     }
 
-    fn set_confirmed(&mut self, id: NodeId, value: &Value) -> Option<()> {
+    fn set_confirmed(&mut self, id: NodeId, value: &Value) {
         let now = self.session_time(self.now);
-        let ball = self.balls.get_mut(&id)?;
-        ball.confirmed = position_in(value)?;
+        let (Some(ball), Some(position)) = (self.balls.get_mut(&id), position_in(value)) else {
+            return;
+        };
+        ball.confirmed = position;
         if ball.holding.role.is_suspended {
-            return None;
+            return;
         }
         let is_own = self
             .pending
@@ -175,23 +185,25 @@ impl Game {
         } else if !ball.body.is_thrown(now) {
             ball.body.handle(BodyEvent::Confirmed);
         }
-        Some(())
     }
 
-    fn set_live(&mut self, id: NodeId, stamp: Micros, value: Value) -> Option<()> {
+    fn set_live(&mut self, id: NodeId, stamp: Micros, value: Value) {
         if let Some(paddle) = self.paddles.get_mut(&id) {
             paddle.stream.push(stamp, value);
-            return Some(());
+            return;
         }
-        let ball = self
+        let Some(ball) = self
             .balls
             .get_mut(&id)
-            .filter(|ball| !ball.ownership.is_held_by(self.me))?;
+            .filter(|ball| !ball.ownership.is_held_by(self.me))
+        else {
+            return;
+        };
         let Value::Body(state) = value else {
-            return None;
+            return;
         };
         if !ball.holding.state.streamed(stamp) || ball.ownership.announcer().is_some() {
-            return None;
+            return;
         }
         let motion = BodyMotion::Simulated(state);
         let sender = ball.ownership.sender();
@@ -201,18 +213,22 @@ impl Game {
             motion,
         });
         self.activity.record_activity(sender, self.now);
-        Some(())
     }
 
-    fn confirm_contacts(&mut self, call: &MethodCall) -> Option<()> {
-        let ownership = self.balls.get(&call.node)?.ownership;
+    fn confirm_contacts(&mut self, call: &MethodCall) {
+        let Some(&Ball { ownership, .. }) = self.balls.get(&call.node) else {
+            return;
+        };
         let sender = match self.bug {
             Some(InjectedBug::PredictedReporter) => ownership.mover(self.me).player(self.me),
             _ => ownership.sender(),
         };
-        let report = self
+        let Some(report) = self
             .records
-            .admit(call, self.me, sender, self.players.iter().copied())?;
+            .admit(call, self.me, sender, self.players.iter().copied())
+        else {
+            return;
+        };
         for contact in &report.contacts {
             if self
                 .records
@@ -228,7 +244,6 @@ impl Game {
                 });
             }
         }
-        Some(())
     }
 
     fn resolve(&mut self, seq: ClientSeq) -> Option<Pending> {
@@ -239,17 +254,22 @@ impl Game {
         self.pending.remove(&seq)
     }
 
-    fn undo(&mut self, seq: ClientSeq) -> Option<()> {
-        match self.resolve(seq)? {
-            Pending::Pose(id) => self.balls.get_mut(&id)?.body.handle(BodyEvent::RestRefused),
-            Pending::Grab(id) => {
-                let ball = self.balls.get_mut(&id)?;
+    fn undo(&mut self, seq: ClientSeq) {
+        match self.resolve(seq) {
+            Some(Pending::Pose(id)) => {
+                if let Some(ball) = self.balls.get_mut(&id) {
+                    ball.body.handle(BodyEvent::RestRefused);
+                }
+            }
+            Some(Pending::Grab(id)) => {
+                let Some(ball) = self.balls.get_mut(&id) else {
+                    return;
+                };
                 self.channel.forget_live(id);
                 ball.body
                     .let_go(ball.ownership.mover(self.me), &mut ball.sphere);
             }
-            Pending::CatchUp => {}
+            Some(Pending::CatchUp) | None => {}
         }
-        Some(())
     }
 }

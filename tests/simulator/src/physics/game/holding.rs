@@ -22,7 +22,7 @@ impl Game {
             .find_map(|(id, ball)| ball.holding.state.is_borrowed().and(Some(*id)))
     }
 
-    pub(in crate::physics) fn grab(&mut self, id: NodeId) -> Option<()> {
+    pub(in crate::physics) fn grab(&mut self, id: NodeId) {
         let (since, hand) = (
             self.session_time(self.now),
             builders::under(NodeId::spawned(self.me, 1)),
@@ -32,13 +32,16 @@ impl Game {
             since,
             ..Mount::new(hand, HolderKind::Hand, self.me)
         };
-        self.balls
-            .get_mut(&id)?
-            .holding
+        let Some(ball) = self.balls.get_mut(&id) else {
+            return;
+        };
+        ball.holding
             .state
             .attach(Attachment::new(mount), false, true);
         self.update_holder(id);
-        let ball = self.balls.get_mut(&id)?;
+        let Some(ball) = self.balls.get_mut(&id) else {
+            return;
+        };
         ball.body.handle(BodyEvent::Requested);
         let claim = SimulationClaim::Grab {
             time: ball.ownership.touch_time(since, self.log_index),
@@ -49,30 +52,34 @@ impl Game {
                 nodes: vec![id],
                 claim,
             }),
-        )
+        );
     }
 
-    pub(in crate::physics) fn throw(&mut self, velocity: Vec3) -> Option<()> {
-        let id = self.held()?;
-        self.balls.get_mut(&id)?.holding.state.let_go(true);
+    pub(in crate::physics) fn throw(&mut self, velocity: Vec3) {
+        let Some(id) = self.held() else {
+            return;
+        };
+        let Some(ball) = self.balls.get_mut(&id) else {
+            return;
+        };
+        ball.holding.state.let_go(true);
         self.update_holder(id);
-        let ball = self.balls.get_mut(&id)?;
+        let Some(ball) = self.balls.get_mut(&id) else {
+            return;
+        };
         if ball.holding.state.shown().is_none() {
             ball.sphere.set_velocity(velocity);
         }
-        self.send_request(id, None)
+        self.send_request(id, None);
     }
 
-    pub(super) fn confirm_holder(
-        &mut self,
-        id: NodeId,
-        attachment: Option<&Attachment>,
-    ) -> Option<()> {
+    pub(super) fn confirm_holder(&mut self, id: NodeId, attachment: Option<&Attachment>) {
         let at = self.session_time(self.now) - Micros(self.round_trip.0 / 2);
-        let holding = &mut self.balls.get_mut(&id)?.holding;
+        let Some(Ball { holding, .. }) = self.balls.get_mut(&id) else {
+            return;
+        };
         holding.confirmed = attachment.map(|held| held.mount.player);
         holding.state.confirm(attachment.cloned(), at);
-        Some(())
     }
 
     /// Applies the changes that are due, and moves the held balls to their hands.
@@ -83,7 +90,7 @@ impl Game {
         }
     }
 
-    fn update_holder(&mut self, id: NodeId) -> Option<()> {
+    fn update_holder(&mut self, id: NodeId) {
         let (me, now) = (self.me, self.session_time(self.now));
         let in_hand = |held: &Attachment| {
             Some(
@@ -91,7 +98,9 @@ impl Game {
                     * held.mount.offset.into(),
             )
         };
-        let ball = self.balls.get_mut(&id)?;
+        let Some(ball) = self.balls.get_mut(&id) else {
+            return;
+        };
         let state = &mut ball.holding.state;
         let is_flying = state.upcoming().is_some_and(|held| {
             in_hand(held).is_some_and(|pose| {
@@ -116,14 +125,19 @@ impl Game {
         if ball.holding.role.is_seated {
             ball.body.handle(BodyEvent::Seated);
         }
-        ball.sphere
-            .move_to(ball.holding.blend.apply(target?, self.now).position);
-        Some(())
+        if let Some(target) = target {
+            ball.sphere
+                .move_to(ball.holding.blend.apply(target, self.now).position);
+        }
     }
 
-    fn send_request(&mut self, id: NodeId, claim: Option<Mutation>) -> Option<()> {
-        let ball = self.balls.get_mut(&id)?;
-        let mut outgoing = ball.holding.state.outgoing(id, self.me)?;
+    fn send_request(&mut self, id: NodeId, claim: Option<Mutation>) {
+        let Some(ball) = self.balls.get_mut(&id) else {
+            return;
+        };
+        let Some(mut outgoing) = ball.holding.state.outgoing(id, self.me) else {
+            return;
+        };
         outgoing.transaction.steps.extend(claim);
         let seq = self.channel.propose(outgoing.transaction);
         ball.holding.state.sent(seq);
@@ -134,7 +148,6 @@ impl Game {
         if outgoing.releases {
             self.channel.propose(builders::give(id, PlayerId::SERVER));
         }
-        Some(())
     }
 }
 
