@@ -211,7 +211,10 @@ fn check_description(
     properties: &[RoomProperty],
 ) -> Result<(), InvalidOption> {
     let bytes: usize = properties.iter().map(RoomProperty::bytes).sum();
-    let is_not_finite = |property: &RoomProperty| matches!(property.value, RoomValue::Float(number) if !number.is_finite());
+    let is_not_finite = |property: &RoomProperty| match property.value {
+        RoomValue::Float(number) => !number.is_finite(),
+        _ => false,
+    };
     if name.len() > MAX_ROOM_NAME_BYTES {
         Err(InvalidOption::Name)
     } else if region.len() > MAX_REGION_BYTES {

@@ -244,14 +244,7 @@ impl Downstream {
                 let lateness = lateness(&value, before + Micros(uncovered), stamp, at);
                 // The first datagram of a connection is late because of the interruption.
                 if let Some(lateness) = lateness.filter(|_| !is_thinned && !is_first) {
-                    match self
-                        .latenesses
-                        .iter_mut()
-                        .rfind(|(other, _)| *other == player)
-                    {
-                        Some((_, greatest)) => *greatest = lateness.max(*greatest),
-                        None => self.latenesses.push((player, lateness)),
-                    }
+                    keep_greatest(&mut self.latenesses, player, lateness);
                 }
                 newest = newest.max((!is_thinned).then_some(stamp));
                 if !emit(live_value(key, stamp, value)) {
@@ -266,6 +259,12 @@ impl Downstream {
             meter.propagation.record(datagram.sent_at.since(newest));
             meter.relay.record(at.since(datagram.sent_at));
         }
+        self.adapt_delays(at, emit);
+        result
+    }
+
+    /// Adapts each sender's playout delay to the greatest lateness of its values in a datagram.
+    fn adapt_delays(&mut self, at: Micros, mut emit: impl FnMut(SessionEvent) -> bool) {
         for (player, lateness) in self.latenesses.drain(..) {
             if let Some(delay) =
                 remote(&mut self.remotes, player, self.config).value_arrived(at, lateness)
@@ -273,7 +272,6 @@ impl Downstream {
                 emit(SessionEvent::PlayoutDelay { player, delay });
             }
         }
-        result
     }
 
     /// Answers the server's refresh at the local time `now`.
@@ -576,6 +574,13 @@ fn advance(stamps: &mut BTreeMap<Key, Micros>, key: Key, stamp: Micros) -> Optio
             first.insert(stamp);
             Some(Micros::ZERO)
         }
+    }
+}
+
+fn keep_greatest(latenesses: &mut Vec<(PlayerId, Micros)>, player: PlayerId, lateness: Micros) {
+    match latenesses.iter_mut().rfind(|(other, _)| *other == player) {
+        Some((_, greatest)) => *greatest = lateness.max(*greatest),
+        None => latenesses.push((player, lateness)),
     }
 }
 

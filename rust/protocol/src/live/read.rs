@@ -103,17 +103,7 @@ impl<'a> Datagram<'a> {
     pub fn decode(bytes: &'a [u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let kind = reader.u8()?;
-        let limit = if matches!(kind, KIND_UP | KIND_POSITIONS | KIND_MESSAGES) {
-            MAX_UP_DATAGRAM_BYTES
-        } else {
-            MAX_DATAGRAM_BYTES
-        };
-        if bytes.len() > limit {
-            return Err(DecodeError::TooLong {
-                what: "datagram",
-                limit,
-            });
-        }
+        Self::check_length(kind, bytes)?;
         let datagram = match kind {
             KIND_UP => return LiveDatagram::take(&mut reader).map(Self::Up),
             KIND_DOWN => {
@@ -173,6 +163,21 @@ impl<'a> Datagram<'a> {
         };
         reader.finish()?;
         Ok(datagram)
+    }
+
+    fn check_length(kind: u8, bytes: &[u8]) -> Result<(), DecodeError> {
+        let limit = if matches!(kind, KIND_UP | KIND_POSITIONS | KIND_MESSAGES) {
+            MAX_UP_DATAGRAM_BYTES
+        } else {
+            MAX_DATAGRAM_BYTES
+        };
+        if bytes.len() > limit {
+            return Err(DecodeError::TooLong {
+                what: "datagram",
+                limit,
+            });
+        }
+        Ok(())
     }
 }
 

@@ -167,17 +167,7 @@ impl Collector {
             .pending
             .drain(..self.pending.len().min(BATCH_ROOMS))
             .collect();
-        let request = GetCopies {
-            cut,
-            groups: batch.iter().map(|wanted| wanted.room.group).collect(),
-        };
-        let (mut answers, mut silent) = (Vec::new(), Vec::new());
-        for server in servers.ids() {
-            match servers.ask(server, request.clone()) {
-                Ok(copies) => answers.push(copies),
-                Err(_) => silent.push(server),
-            }
-        }
+        let (answers, silent) = ask_for_copies(&batch, cut, servers);
         // In reverse, so that the rooms which return to the front keep their order.
         for (position, mut pending) in batch.into_iter().enumerate().rev() {
             let copies: Vec<_> = answers.iter().filter_map(|all| all.get(position)).collect();
@@ -247,6 +237,26 @@ impl Collector {
         self.groups.push(stored);
         Ok(())
     }
+}
+
+/// Returns each server's reports in the order of `batch`, and the servers that did not answer.
+fn ask_for_copies(
+    batch: &[Pending],
+    cut: Micros,
+    servers: &mut impl Servers,
+) -> (Vec<Vec<CopyReport>>, Vec<ServerId>) {
+    let request = GetCopies {
+        cut,
+        groups: batch.iter().map(|wanted| wanted.room.group).collect(),
+    };
+    let (mut answers, mut silent) = (Vec::new(), Vec::new());
+    for server in servers.ids() {
+        match servers.ask(server, request.clone()) {
+            Ok(copies) => answers.push(copies),
+            Err(_) => silent.push(server),
+        }
+    }
+    (answers, silent)
 }
 
 fn judge<'a>(copies: &[&'a CopyReport]) -> Verdict<'a> {

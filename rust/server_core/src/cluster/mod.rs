@@ -730,24 +730,7 @@ impl Cluster {
         bytes: &'a Bytes,
     ) -> Result<Option<PeerMessage<'a>>, ReplicaError> {
         if bytes.first() != Some(&PEER_ENVELOPE_VERSION) {
-            let (room, datagram) = match &bytes[..] {
-                [ROOM_PREFIX, rest @ ..] => split_room(rest)?,
-                all => (GroupId::DEFAULT_ROOM, all),
-            };
-            let message = match Datagram::decode(datagram).map_err(ReplicaError::Broken)? {
-                Datagram::Down { player, hlc, live } => self
-                    .observe(now, from, hlc)
-                    .then_some(RoomMessage::Relayed { player, hlc, live }),
-                Datagram::Messages(packets) => Some(RoomMessage::Messages(packets)),
-                Datagram::RelayedSpeech(speech) => Some(RoomMessage::Speech(speech)),
-                Datagram::Demand(demand) => Some(RoomMessage::Demand(demand)),
-                Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
-                Datagram::Values(values) => self
-                    .observe(now, from, HlcTimestamp::from_physical(values.sent_at))
-                    .then_some(RoomMessage::Values(values)),
-                _ => return Err(ReplicaError::Broken(DecodeError::BadMessage)),
-            };
-            return Ok(message.map(|message| PeerMessage::Room(room, message)));
+            return self.read_relayed(now, from, bytes);
         }
         let envelope = envelope::decode(bytes).map_err(ReplicaError::Broken)?;
         self.formats.adopt(envelope.format)?;
@@ -802,6 +785,33 @@ impl Cluster {
             EnvelopeKind::Consensus => self.consensus.receive(now, from, body),
         };
         handled.map(|()| None).map_err(ReplicaError::Broken)
+    }
+
+    /// Reads a relayed datagram, which has no envelope.
+    fn read_relayed<'a>(
+        &mut self,
+        now: Micros,
+        from: ServerId,
+        bytes: &'a [u8],
+    ) -> Result<Option<PeerMessage<'a>>, ReplicaError> {
+        let (room, datagram) = match bytes {
+            [ROOM_PREFIX, rest @ ..] => split_room(rest)?,
+            all => (GroupId::DEFAULT_ROOM, all),
+        };
+        let message = match Datagram::decode(datagram).map_err(ReplicaError::Broken)? {
+            Datagram::Down { player, hlc, live } => self
+                .observe(now, from, hlc)
+                .then_some(RoomMessage::Relayed { player, hlc, live }),
+            Datagram::Messages(packets) => Some(RoomMessage::Messages(packets)),
+            Datagram::RelayedSpeech(speech) => Some(RoomMessage::Speech(speech)),
+            Datagram::Demand(demand) => Some(RoomMessage::Demand(demand)),
+            Datagram::Positions(report) => Some(RoomMessage::Positions(report)),
+            Datagram::Values(values) => self
+                .observe(now, from, HlcTimestamp::from_physical(values.sent_at))
+                .then_some(RoomMessage::Values(values)),
+            _ => return Err(ReplicaError::Broken(DecodeError::BadMessage)),
+        };
+        Ok(message.map(|message| PeerMessage::Room(room, message)))
     }
 
     /// Advances the hybrid logical clock. Returns `false` if the timestamp is too far ahead.

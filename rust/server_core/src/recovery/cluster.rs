@@ -162,22 +162,7 @@ impl Recovery {
             all => all.iter().find_map(|(_, log)| read_directory(log).ok()),
         };
         let directory = directory.ok_or(RecoveryError::NoDirectory)?;
-        let (mut sources, mut settlement) = (Sources::new(), Settlement::default());
-        for room in directory.rooms_from(GroupId::DEFAULT_ROOM) {
-            if let Some((source, world)) = copies_of(room.id).iter().find_map(Source::read) {
-                settlement.set(room.id, &world);
-                sources.insert(room.id, source);
-            }
-        }
-        for (id, split) in settlement.partial(&directory) {
-            let is_recent = |room| sources[room].recent_parts.contains_key(&id);
-            // Some of these rooms may already have been set back for an earlier transaction.
-            if split.kept_in.iter().any(is_recent)
-                && let Some(undone) = undo(id, sources.clone(), settlement.clone(), &directory)
-            {
-                (sources, settlement) = undone;
-            }
-        }
+        let (sources, settlement) = choose_sources(&directory, &copies);
         let stamp = sources
             .values()
             .map(|source| source.stamp)
@@ -419,6 +404,31 @@ fn copies_by_group<'a>(remains: &[Remains<'a>]) -> BTreeMap<GroupId, Copies<'a>>
         logs.sort_by_key(|(_, log)| (Reverse(log.last()), log.snapshot.index));
     }
     copies
+}
+
+/// Chooses the copy from which each room continues, and undoes recent partial transactions.
+fn choose_sources<'a>(
+    directory: &DirectoryState,
+    copies: &BTreeMap<GroupId, Copies<'a>>,
+) -> (Sources<'a>, Settlement) {
+    let (mut sources, mut settlement) = (Sources::new(), Settlement::default());
+    for room in directory.rooms_from(GroupId::DEFAULT_ROOM) {
+        let mut copies = copies.get(&room.id).into_iter().flatten();
+        if let Some((source, world)) = copies.find_map(Source::read) {
+            settlement.set(room.id, &world);
+            sources.insert(room.id, source);
+        }
+    }
+    for (id, split) in settlement.partial(directory) {
+        let is_recent = |room| sources[room].recent_parts.contains_key(&id);
+        // Some of these rooms may already have been set back for an earlier transaction.
+        if split.kept_in.iter().any(is_recent)
+            && let Some(undone) = undo(id, sources.clone(), settlement.clone(), directory)
+        {
+            (sources, settlement) = undone;
+        }
+    }
+    (sources, settlement)
 }
 
 /// Shortens the logs until no room has run a partial transaction. An undone entry can be the intent

@@ -228,27 +228,35 @@ impl Upkeep {
             || io.cluster.is_leader()
                 && self.has_reached(empty_since + io.config.rooms.close_after, io)
         {
-            if let Some(until) = room.seal(io) {
-                if has_expired && !std::mem::replace(&mut self.is_expiry_logged, true) {
-                    tracing::info!(
-                        "closing the room, which has had no visit for rooms.expire_after"
-                    );
-                }
-                directory::submit(
-                    io.now,
-                    DirectoryChange::Close {
-                        room: record.id,
-                        until,
-                        only_if_empty: true,
-                    },
-                    io.cluster,
-                );
-                self.retry(io);
-            } else {
-                self.check_by(io.now + SEAL_DELAY);
-            }
+            self.close(room, record, has_expired, io);
         }
         Residence::Loaded
+    }
+
+    /// Asks the directory to close an empty room, once no other room depends on it.
+    fn close(
+        &mut self,
+        room: &mut Room,
+        record: &RoomRecord,
+        has_expired: bool,
+        io: &mut RoomIo<'_>,
+    ) {
+        let Some(until) = room.seal(io) else {
+            return self.check_by(io.now + SEAL_DELAY);
+        };
+        if has_expired && !std::mem::replace(&mut self.is_expiry_logged, true) {
+            tracing::info!("closing the room, which has had no visit for rooms.expire_after");
+        }
+        directory::submit(
+            io.now,
+            DirectoryChange::Close {
+                room: record.id,
+                until,
+                only_if_empty: true,
+            },
+            io.cluster,
+        );
+        self.retry(io);
     }
 
     /// Returns whether a time has come. If not, a check is scheduled for it.

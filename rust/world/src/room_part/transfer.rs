@@ -84,17 +84,22 @@ pub fn export_scenes(
     let (scenes, _): (Result<Vec<ExportedScene>, Rejection>, _) =
         world.try_part(rights, &earlier, usize::MAX, export_all)?;
     let scenes = scenes?;
-    // The player could read in another room what this one withholds.
+    check_sight(world, rights.player, &scenes)?;
+    Ok(scenes)
+}
+
+/// The player could read in another room what this one withholds.
+fn check_sight(world: &World, player: PlayerId, scenes: &[ExportedScene]) -> Result<(), Rejection> {
     let is_withheld = |exported: &ExportedNode| {
         world.node(exported.spawn.node).is_some()
-            && world.sight(rights.player, exported.spawn.node) != Sight::Full
+            && world.sight(player, exported.spawn.node) != Sight::Full
     };
     match (0..)
-        .zip(&scenes)
+        .zip(scenes)
         .find(|(_, scene)| scene.nodes.iter().any(is_withheld))
     {
         Some((index, _)) => Err(Rejection::Room(RoomFault::NotTransferable(index))),
-        None => Ok(scenes),
+        None => Ok(()),
     }
 }
 

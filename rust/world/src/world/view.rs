@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use synced_protocol::{
+    edit::Edit,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_ROLES, MAX_TOUCHED_NODES},
     message::{JoinKeyHash, NetworkHash, NodeEntry, PlayerEntry},
@@ -145,10 +146,7 @@ impl World {
                 return self.enter(entry, LiveData::KeptIfSameShape, effects);
             }
             ViewChange::Despawn(node) if matches!(known, Some(None)) => {
-                if node.is_derived() && !node.is_part() {
-                    self.tree.check_capacity()?;
-                    self.tree.add_tombstone(node.into(), NetworkHash::UNKNOWN);
-                }
+                self.despawn_unseen(node)?
             }
             _ if matches!(known, Some(None)) => {}
             ViewChange::Set {
@@ -169,20 +167,7 @@ impl World {
                 property,
                 base,
                 ref edit,
-            } => {
-                let slot = known.flatten().and_then(|node| node.property(property));
-                let slot = slot.filter(|slot| slot.version() == base);
-                let value = slot.and_then(|slot| edit.apply(slot.value()).ok());
-                let value = value.ok_or(Rejection::PropertyMissing { node, property })?;
-                self.run_change(
-                    &ViewChange::Set {
-                        node,
-                        property,
-                        value,
-                    },
-                    effects,
-                )?;
-            }
+            } => self.run_edit(node, property, base, edit, effects)?,
             ViewChange::Call {
                 node,
                 ref method,
@@ -194,26 +179,10 @@ impl World {
             }
             ViewChange::Leave(node) => self.remove_subtree(node, Removal::Unseen, effects)?,
             ViewChange::Despawn(node) => self.remove_subtree(node, Removal::Despawned, effects)?,
-            ViewChange::EndScene(ref nodes) => {
-                for &node in nodes {
-                    if node == NodeId::ROOT {
-                        self.tree.clear_tombstones()?;
-                    }
-                    self.tree.clear_tombstone(node);
-                    self.remove_subtree(node, Removal::Unseen, effects)?;
-                }
-            }
+            ViewChange::EndScene(ref nodes) => self.forget_scene(nodes, effects)?,
             ViewChange::Reparent {
                 node, ref parent, ..
-            } if self.lacks(parent) => self.remove_subtree(node, Removal::Unseen, effects)?,
-            ViewChange::Reparent {
-                node, ref parent, ..
-            } => {
-                check_name(&parent.path)?;
-                self.tree.check_parent(node, parent.anchor)?;
-                self.tree.reparent(node, parent.clone())?;
-                effects.push(Effect::Reparented { node });
-            }
+            } => self.put_parent(node, parent, effects)?,
             ViewChange::Reshape(ref entry) => self.enter(entry, LiveData::Void, effects)?,
             ViewChange::Owner {
                 node,
@@ -243,21 +212,15 @@ impl World {
             }
             ViewChange::Player(ref entry) => self.put_player(entry, effects)?,
             ViewChange::Team(player, team) => {
-                self.player(player)
-                    .ok_or(Rejection::PlayerMissing(player))?;
-                self.change_player(player, |known| known.team = team);
+                self.update_player(player, |known| known.team = team)?;
                 effects.push(Effect::TeamChanged { player });
             }
             ViewChange::Muted(player, is_muted) => {
-                self.player(player)
-                    .ok_or(Rejection::PlayerMissing(player))?;
-                self.change_player(player, |known| known.is_muted = is_muted);
+                self.update_player(player, |known| known.is_muted = is_muted)?;
                 effects.push(Effect::MutedChanged { player });
             }
             ViewChange::Whereabouts(player, ref to) => {
-                self.player(player)
-                    .ok_or(Rejection::PlayerMissing(player))?;
-                self.change_player(player, |known| known.whereabouts = Some(to.clone()));
+                self.update_player(player, |known| known.whereabouts = Some(to.clone()))?;
                 effects.push(Effect::WhereaboutsChanged { player });
             }
             ViewChange::Level(level, entry) => self.put_level(level, entry, effects)?,
@@ -267,15 +230,95 @@ impl World {
                 self.check_player(to)?;
                 self.set_host(to, effects);
             }
-            ViewChange::PlayerLeft(player) => {
-                let known = self
-                    .players
-                    .remove(&player)
-                    .ok_or(Rejection::PlayerMissing(player))?;
-                self.players_digest = self.players_digest.wrapping_sub(known.hash(player));
-                effects.push(Effect::PlayerLeft { player });
-            }
+            ViewChange::PlayerLeft(player) => self.forget_player(player, effects)?,
         }
+        Ok(())
+    }
+
+    fn despawn_unseen(&mut self, node: NodeId) -> Result<(), Rejection> {
+        if node.is_derived() && !node.is_part() {
+            self.tree.check_capacity()?;
+            self.tree.add_tombstone(node.into(), NetworkHash::UNKNOWN);
+        }
+        Ok(())
+    }
+
+    fn run_edit(
+        &mut self,
+        node: NodeId,
+        property: PropertyId,
+        base: LogIndex,
+        edit: &Edit,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let slot = self.node(node).and_then(|node| node.property(property));
+        let slot = slot.filter(|slot| slot.version() == base);
+        let value = slot.and_then(|slot| edit.apply(slot.value()).ok());
+        let value = value.ok_or(Rejection::PropertyMissing { node, property })?;
+        self.run_change(
+            &ViewChange::Set {
+                node,
+                property,
+                value,
+            },
+            effects,
+        )
+    }
+
+    fn forget_scene(
+        &mut self,
+        nodes: &[NodeId],
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        for &node in nodes {
+            if node == NodeId::ROOT {
+                self.tree.clear_tombstones()?;
+            }
+            self.tree.clear_tombstone(node);
+            self.remove_subtree(node, Removal::Unseen, effects)?;
+        }
+        Ok(())
+    }
+
+    /// A node leaves the view if its new parent is not in it.
+    fn put_parent(
+        &mut self,
+        node: NodeId,
+        parent: &ParentRef,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        if self.lacks(parent) {
+            return self.remove_subtree(node, Removal::Unseen, effects);
+        }
+        check_name(&parent.path)?;
+        self.tree.check_parent(node, parent.anchor)?;
+        self.tree.reparent(node, parent.clone())?;
+        effects.push(Effect::Reparented { node });
+        Ok(())
+    }
+
+    fn update_player(
+        &mut self,
+        player: PlayerId,
+        change: impl FnOnce(&mut Player),
+    ) -> Result<(), Rejection> {
+        self.player(player)
+            .ok_or(Rejection::PlayerMissing(player))?;
+        self.change_player(player, change);
+        Ok(())
+    }
+
+    fn forget_player(
+        &mut self,
+        player: PlayerId,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let known = self
+            .players
+            .remove(&player)
+            .ok_or(Rejection::PlayerMissing(player))?;
+        self.players_digest = self.players_digest.wrapping_sub(known.hash(player));
+        effects.push(Effect::PlayerLeft { player });
         Ok(())
     }
 

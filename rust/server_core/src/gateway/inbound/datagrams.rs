@@ -1,6 +1,7 @@
 //! Checks the datagrams of clients and charges them to their quotas.
 
 use synced_protocol::{
+    id::PlayerId,
     link::{CloseCode, ConnectionId},
     live::Datagram,
     messaging::{self, Packet},
@@ -12,6 +13,7 @@ use crate::{
     config::NETWORK_MESSAGES,
     gateway::{
         Gateway,
+        connection::Connection,
         event::{ClientDatagram, ConnectionState},
         ledger::{Traffic, price},
     },
@@ -82,43 +84,17 @@ impl Gateway<'_> {
                 self.port.counters.count_throttled();
                 return Ok(None);
             }
-            datagram @ (Datagram::Up(_)
-            | Datagram::Positions(_)
-            | Datagram::Speech(_)
-            | Datagram::Values(_)
-            | Datagram::Check(_)
-            | Datagram::Ack(_)) => datagram,
+            datagram if is_stream(&datagram) => datagram,
             _ => return Err(CloseCode::Malformed),
         };
         let ConnectionState::Joined(player) = client.state() else {
             return Ok(None);
         };
-        let accepted = match datagram {
-            Datagram::Up(live) => {
-                client.loss.on_trackers(now, live.sequence);
-                ClientDatagram::Live { player, live }
-            }
-            Datagram::Values(values) => {
-                client.loss.on_values(now, values.sequence);
-                ClientDatagram::Values(player, values)
-            }
-            // Acknowledgements and answers are caused by the values of others, so they use no
-            // quota.
-            Datagram::Check(check) if check.is_answer() => {
-                return Ok(Some(ClientDatagram::Check(player, check)));
-            }
-            Datagram::Ack(ack) => return Ok(Some(ClientDatagram::Ack(ack))),
-            Datagram::Check(check) => ClientDatagram::Check(player, check),
-            Datagram::Speech(speech) => {
-                client.loss.on_speech(now, &speech.frame);
-                ClientDatagram::Speech(speech)
-            }
-            Datagram::Positions(report) if report.player == player => {
-                ClientDatagram::Positions(report)
-            }
-            _ => return Ok(None),
+        let Some(accepted) = accept_stream(now, client, player, datagram) else {
+            return Ok(None);
         };
-        if !self.take_quota(now, id, network, Traffic::Streams, bytes.len()) {
+        let is_free = is_reply(&accepted);
+        if !is_free && !self.take_quota(now, id, network, Traffic::Streams, bytes.len()) {
             self.port.counters.count_throttled();
             return Ok(None);
         }
@@ -150,5 +126,55 @@ impl Gateway<'_> {
             self.port.counters.count_throttled();
         }
         is_taken
+    }
+}
+
+/// Whether a datagram belongs to the live data that a player may send.
+const fn is_stream(datagram: &Datagram<'_>) -> bool {
+    matches!(
+        datagram,
+        Datagram::Up(_)
+            | Datagram::Positions(_)
+            | Datagram::Speech(_)
+            | Datagram::Values(_)
+            | Datagram::Check(_)
+            | Datagram::Ack(_)
+    )
+}
+
+/// Counts a joined player's datagram toward its loss, and returns it unless it is to be ignored.
+fn accept_stream<'a>(
+    now: Micros,
+    client: &mut Connection,
+    player: PlayerId,
+    datagram: Datagram<'a>,
+) -> Option<ClientDatagram<'a>> {
+    let accepted = match datagram {
+        Datagram::Up(live) => {
+            client.loss.on_trackers(now, live.sequence);
+            ClientDatagram::Live { player, live }
+        }
+        Datagram::Values(values) => {
+            client.loss.on_values(now, values.sequence);
+            ClientDatagram::Values(player, values)
+        }
+        Datagram::Ack(ack) => ClientDatagram::Ack(ack),
+        Datagram::Check(check) => ClientDatagram::Check(player, check),
+        Datagram::Speech(speech) => {
+            client.loss.on_speech(now, &speech.frame);
+            ClientDatagram::Speech(speech)
+        }
+        Datagram::Positions(report) if report.player == player => ClientDatagram::Positions(report),
+        _ => return None,
+    };
+    Some(accepted)
+}
+
+/// Acknowledgements and answers are caused by the values of others, so they use no quota.
+fn is_reply(datagram: &ClientDatagram<'_>) -> bool {
+    match datagram {
+        ClientDatagram::Ack(_) => true,
+        ClientDatagram::Check(_, check) => check.is_answer(),
+        _ => false,
     }
 }

@@ -81,18 +81,7 @@ impl Gateway<'_> {
         }
         match (client.state(), message) {
             (Joined(player), ClientMessage::Propose { seq, transaction }) => {
-                let content = match self.admit(now, id, player, seq, &transaction, &frame)? {
-                    Admitted::Pass => Ok((transaction, frame)),
-                    Admitted::Wait => return Ok(None),
-                    Admitted::Refuse(reason) => Err(reason),
-                };
-                let proposal = Proposal {
-                    connection: id,
-                    player,
-                    seq,
-                    content,
-                };
-                Ok(Some(ClientEvent::Proposal(proposal)))
+                self.read_proposal(now, id, player, seq, transaction, frame)
             }
             (Watching, ClientMessage::Watch { room }) => {
                 client.limits.charge_query(now)?;
@@ -103,20 +92,8 @@ impl Gateway<'_> {
                 client.on_request(now, id, player, report, frame.len())
             }
             (Departed(_), _) => Ok(None),
-            // The client has just been redirected. It will resend these messages on its next
-            // connection.
-            (
-                Watching,
-                ClientMessage::Propose { .. }
-                | ClientMessage::Interest { .. }
-                | ClientMessage::Away(_)
-                | ClientMessage::Release(_)
-                | ClientMessage::Observe(_)
-                | ClientMessage::Voice(_)
-                | ClientMessage::Report(_)
-                | ClientMessage::Sketch(_)
-                | ClientMessage::Repair { .. },
-            ) => Ok(None),
+            // The client has just been redirected.
+            (Watching, message) if is_resent(&message) => Ok(None),
             (_, ClientMessage::Leave) => Ok(Some(ClientEvent::Leave(id))),
             (state, ClientMessage::Hello(hello)) if client.has_watched() => {
                 client.limits.charge_query(now)?;
@@ -131,6 +108,29 @@ impl Gateway<'_> {
             (Joined(player), message) => client.on_request(now, id, player, message, frame.len()),
             _ => Err(CloseCode::Malformed),
         }
+    }
+
+    fn read_proposal(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        player: PlayerId,
+        seq: ClientSeq,
+        transaction: Transaction,
+        frame: Bytes,
+    ) -> Result<Option<ClientEvent>, CloseCode> {
+        let content = match self.admit(now, id, player, seq, &transaction, &frame)? {
+            Admitted::Pass => Ok((transaction, frame)),
+            Admitted::Wait => return Ok(None),
+            Admitted::Refuse(reason) => Err(reason),
+        };
+        let proposal = Proposal {
+            connection: id,
+            player,
+            seq,
+            content,
+        };
+        Ok(Some(ClientEvent::Proposal(proposal)))
     }
 
     fn read_first_frame(
@@ -260,6 +260,22 @@ impl Gateway<'_> {
             }
         }
     }
+}
+
+/// Whether a client sends a message again on its next connection.
+const fn is_resent(message: &ClientMessage) -> bool {
+    matches!(
+        message,
+        ClientMessage::Propose { .. }
+            | ClientMessage::Interest { .. }
+            | ClientMessage::Away(_)
+            | ClientMessage::Release(_)
+            | ClientMessage::Observe(_)
+            | ClientMessage::Voice(_)
+            | ClientMessage::Report(_)
+            | ClientMessage::Sketch(_)
+            | ClientMessage::Repair { .. }
+    )
 }
 
 #[cfg(test)]

@@ -529,22 +529,7 @@ impl LeaderState {
             return Ok(());
         }
         if !transaction.is_between_rooms() {
-            // A sum is valid only if no queued change precedes it.
-            if transaction.has_additions() && !context.log.speculate(context.world, context.io) {
-                if may_wait {
-                    return Err(None);
-                }
-                self.refuse(from, player, seq, Rejection::TooMany, context);
-                return Ok(());
-            }
-            match blocker(player, transaction, context) {
-                blocker @ Some(_) if waits_for(blocker, may_wait) => return Err(blocker),
-                Some(blocker) => {
-                    self.refuse(from, player, seq, Rejection::Locked(blocker.node), context)
-                }
-                None => self.admit(from, player, seq, std::mem::take(transaction), context),
-            }
-            return Ok(());
+            return self.attempt_in_room(from, player, seq, transaction, may_wait, context);
         }
         let begun =
             proposal::intent_for(player, seq, transaction, self.waiting.contested(), context)
@@ -581,6 +566,34 @@ impl LeaderState {
             append_record(Record::Refuse { player, seq, abort }, context);
         }
         self.mark_appended(player, seq);
+        Ok(())
+    }
+
+    /// Attempts a proposal that concerns only this room.
+    fn attempt_in_room(
+        &mut self,
+        from: ServerId,
+        player: PlayerId,
+        seq: ClientSeq,
+        transaction: &mut Transaction,
+        may_wait: bool,
+        context: &mut LeaderContext<'_, '_>,
+    ) -> Result<(), Option<Blocker>> {
+        // A sum is valid only if no queued change precedes it.
+        if transaction.has_additions() && !context.log.speculate(context.world, context.io) {
+            if may_wait {
+                return Err(None);
+            }
+            self.refuse(from, player, seq, Rejection::TooMany, context);
+            return Ok(());
+        }
+        match blocker(player, transaction, context) {
+            blocker @ Some(_) if waits_for(blocker, may_wait) => return Err(blocker),
+            Some(blocker) => {
+                self.refuse(from, player, seq, Rejection::Locked(blocker.node), context)
+            }
+            None => self.admit(from, player, seq, std::mem::take(transaction), context),
+        }
         Ok(())
     }
 

@@ -323,6 +323,19 @@ impl LeaderState {
             }
             None => {}
         }
+        self.add_player(from, client, applicant, context);
+    }
+
+    /// Adds a player if there is a seat. `client` has the identity that the applicant has claimed,
+    /// even if the new player does not get it.
+    fn add_player(
+        &mut self,
+        from: ServerId,
+        client: Client,
+        applicant: Applicant,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let key_hash = client.key_hash;
         let seats_left = self.seats_left(client.identity, context).checked_sub(1);
         let has_seat = client.is_game_server()
             || seats_left

@@ -188,40 +188,14 @@ impl LiveLane {
                 .propagation
                 .record(session_time.since(datagram.sent_at));
         }
-        let (latest, mut is_ahead) = (session_time + io.config.clock_offset_max, false);
-        let mut invalid = None;
-        let site = sender.map_or(NetworkHash::UNKNOWN, |(id, _)| {
-            io.gateway.network(id).site()
-        });
-        let payer = Requester::site_of(site);
-        let (free_bytes, mut grown_bytes) = (io.gateway.ledger().free_memory(payer), 0);
-        let mut recorded = io.is_recorded_live().then(Vec::new);
+        let mut intake = ValueIntake::new(sender.map(|(id, _)| id), session_time, io);
         let has_history = io.config.takes_reports();
-        let admit = |ValueName {
-                         node,
-                         property,
-                         player,
-                     },
-                     stamp,
-                     value: Value| {
-            if is_local && stamp > latest {
-                is_ahead = true;
-                return false;
-            }
-            let Some(streamed) = world
-                .node(node)
-                .filter(|node| world.may_stream_value(player, node, property))
+        let admit = |name: ValueName, stamp, value: Value| {
+            let Some(streamed) = intake.check(name, stamp, &value, world, &mut self.rejections)
             else {
-                self.rejections.authority += u64::from(is_local);
                 return false;
             };
-            if let Err(violation) = check_value(world, node, property, &value) {
-                if is_local {
-                    violation.count(&mut self.rejections);
-                    invalid = Some((player, node, violation));
-                }
-                return false;
-            }
+            let (node, property) = (name.node, name.property);
             self.blocks_relayed += u64::from(is_local);
             let is_superseded = self.values.is_superseded((node, property), stamp);
             let entry = LiveEntry {
@@ -230,19 +204,16 @@ impl LiveLane {
                 stamp,
                 value,
             };
-            if let Some(recorded) = recorded.as_mut().filter(|_| !is_superseded) {
+            if let Some(recorded) = intake.recorded.as_mut().filter(|_| !is_superseded) {
                 recorded.push(LiveData::Value(Box::new(entry.clone())));
             }
             if has_history && !is_superseded {
-                let poses = Poses::new(player, world, &self.values);
+                let poses = Poses::new(name.player, world, &self.values);
                 self.history.on_value(now, streamed, &entry, poses);
             }
             if is_local {
-                self.values.insert_from(entry, site, |bytes| {
-                    let fits = (grown_bytes + bytes) as u64 <= free_bytes;
-                    grown_bytes += usize::from(fits) * bytes;
-                    fits
-                })
+                self.values
+                    .insert_from(entry, intake.site, |bytes| intake.grow(bytes))
             } else {
                 self.values.insert_replicated(entry)
             }
@@ -257,17 +228,26 @@ impl LiveLane {
         let result = self
             .push
             .on_datagram(sender, datagram, recipients, io, admit);
-        self.datagrams_ahead += u64::from(is_ahead);
-        io.gateway
-            .ledger()
-            .hold(now, io.cluster.id(), payer, Holding::of_memory(grown_bytes));
-        for value in recorded.into_iter().flatten() {
+        self.finish_values(intake, io);
+        result
+    }
+
+    /// Charges, records and logs what the values of a datagram have caused.
+    fn finish_values(&mut self, intake: ValueIntake, io: &mut RoomIo<'_>) {
+        let (now, payer) = (io.now, Requester::site_of(intake.site));
+        self.datagrams_ahead += u64::from(intake.is_ahead);
+        io.gateway.ledger().hold(
+            now,
+            io.cluster.id(),
+            payer,
+            Holding::of_memory(intake.grown_bytes),
+        );
+        for value in intake.recorded.into_iter().flatten() {
             report_live(io, value);
         }
-        if let Some((player, node, violation)) = invalid {
+        if let Some((player, node, violation)) = intake.invalid {
             self.log_violation(now, player, node, violation);
         }
-        result
     }
 
     pub(super) fn on_check(
@@ -726,6 +706,81 @@ impl LiveLane {
         stats.counters.blocks_refused += authority + speed + angular_speed + area + age + samples;
         stats.counters.blocks_relayed += self.blocks_relayed;
         stats.counters.datagrams_ahead += self.datagrams_ahead;
+    }
+}
+
+/// The limits for the values of one datagram, and what those values have caused so far.
+struct ValueIntake {
+    /// Whether the sender is a player of this server.
+    is_local: bool,
+    /// The latest stamp that such a player may use, in session time.
+    latest: Micros,
+    /// The site that pays for the memory of the values.
+    site: NetworkHash,
+    free_bytes: u64,
+    grown_bytes: usize,
+    is_ahead: bool,
+    invalid: Option<(PlayerId, NodeId, InputViolation)>,
+    /// `None` unless the room's live data is recorded.
+    recorded: Option<Vec<LiveData>>,
+}
+
+impl ValueIntake {
+    fn new(sender: Option<ConnectionId>, session_time: Micros, io: &mut RoomIo<'_>) -> Self {
+        let site = sender.map_or(NetworkHash::UNKNOWN, |id| io.gateway.network(id).site());
+        Self {
+            is_local: sender.is_some(),
+            latest: session_time + io.config.clock_offset_max,
+            site,
+            free_bytes: io.gateway.ledger().free_memory(Requester::site_of(site)),
+            grown_bytes: 0,
+            is_ahead: false,
+            invalid: None,
+            recorded: io.is_recorded_live().then(Vec::new),
+        }
+    }
+
+    /// Returns the node of a valid value.
+    #[inline]
+    fn check<'a>(
+        &mut self,
+        name: ValueName,
+        stamp: Micros,
+        value: &Value,
+        world: &'a World,
+        rejections: &mut BlockRejections,
+    ) -> Option<&'a Node> {
+        let ValueName {
+            node,
+            property,
+            player,
+        } = name;
+        if self.is_local && stamp > self.latest {
+            self.is_ahead = true;
+            return None;
+        }
+        let Some(streamed) = world
+            .node(node)
+            .filter(|node| world.may_stream_value(player, node, property))
+        else {
+            rejections.authority += u64::from(self.is_local);
+            return None;
+        };
+        if let Err(violation) = check_value(world, node, property, value) {
+            if self.is_local {
+                violation.count(rejections);
+                self.invalid = Some((player, node, violation));
+            }
+            return None;
+        }
+        Some(streamed)
+    }
+
+    /// Takes memory for a value, and returns whether the site had enough.
+    fn grow(&mut self, bytes: usize) -> bool {
+        let fits = (self.grown_bytes + bytes) as u64 <= self.free_bytes;
+        self.grown_bytes += usize::from(fits) * bytes;
+        fits
     }
 }
 

@@ -221,16 +221,7 @@ impl Players {
     ) -> Option<Grant> {
         let key = game_server_key_of(hello);
         if key.is_some() || known.and_then(Player::identity) == Some(PlayerIdentity::GAME_SERVER) {
-            let detail = if key.is_some_and(|key| self.sessions.read_token(key).is_none()) {
-                "the game server's ticket is not for this room, or is from before a restart"
-            } else if io.game_server_mode().is_none() {
-                "a game server tried to join, but the setting game_server is not set"
-            } else {
-                return Some(Grant::default());
-            };
-            io.gateway
-                .refuse(io.now, id, Refusal::Token(TokenFault::Invalid), detail);
-            return None;
+            return self.admit_game_server(id, key, io);
         }
         // This precedes the token's check, so that a player who has missed its kick learns of it.
         let session = ClientMarks {
@@ -241,39 +232,9 @@ impl Players {
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
+        let grant = self.verify_token(id, hello, known, world, io)?;
         let session_time = io.cluster.session_time(io.now);
         let admission = known.and_then(Player::admission);
-        let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
-            Some("the time for resuming the session has passed")
-        } else if known.is_some() && admission.is_none() {
-            // A server that requires no tokens ignores the reason.
-            Some("the player joined before the server required tokens")
-        } else {
-            // The account may have rejoined as a new player, which this stale client must not
-            // replace.
-            (known.is_none() && self.has_left(hello, world)).then_some("the player has left")
-        };
-        let grant = if known.is_some() && expiry.is_none() {
-            Grant::default()
-        } else {
-            match io
-                .gateway
-                .port_mut()
-                .admission
-                .verify(&hello.token.0, expiry)
-            {
-                TokenVerdict::Valid(grant) => *grant,
-                TokenVerdict::Refused { fault, detail } => {
-                    io.gateway
-                        .refuse(io.now, id, Refusal::Token(fault), &detail);
-                    return None;
-                }
-                TokenVerdict::Undecided => {
-                    io.gateway.retry_hello(io.now, id, hello.clone());
-                    return None;
-                }
-            }
-        };
         let account = grant
             .admission
             .or(admission)
@@ -316,6 +277,67 @@ impl Players {
             return None;
         }
         Some(grant)
+    }
+
+    fn admit_game_server(
+        &self,
+        id: ConnectionId,
+        key: Option<ResumeToken>,
+        io: &mut RoomIo<'_>,
+    ) -> Option<Grant> {
+        let detail = if key.is_some_and(|key| self.sessions.read_token(key).is_none()) {
+            "the game server's ticket is not for this room, or is from before a restart"
+        } else if io.game_server_mode().is_none() {
+            "a game server tried to join, but the setting game_server is not set"
+        } else {
+            return Some(Grant::default());
+        };
+        io.gateway
+            .refuse(io.now, id, Refusal::Token(TokenFault::Invalid), detail);
+        None
+    }
+
+    /// Returns `None` if the client was refused, or if its hello will be retried.
+    fn verify_token(
+        &self,
+        id: ConnectionId,
+        hello: &Hello,
+        known: Option<&Player>,
+        world: &World,
+        io: &mut RoomIo<'_>,
+    ) -> Option<Grant> {
+        let session_time = io.cluster.session_time(io.now);
+        let admission = known.and_then(Player::admission);
+        let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
+            Some("the time for resuming the session has passed")
+        } else if known.is_some() && admission.is_none() {
+            // A server that requires no tokens ignores the reason.
+            Some("the player joined before the server required tokens")
+        } else {
+            // The account may have rejoined as a new player, which this stale client must not
+            // replace.
+            (known.is_none() && self.has_left(hello, world)).then_some("the player has left")
+        };
+        if known.is_some() && expiry.is_none() {
+            return Some(Grant::default());
+        }
+        match io
+            .gateway
+            .port_mut()
+            .admission
+            .verify(&hello.token.0, expiry)
+        {
+            TokenVerdict::Valid(grant) => Some(*grant),
+            TokenVerdict::Refused { fault, detail } => {
+                io.gateway
+                    .refuse(io.now, id, Refusal::Token(fault), &detail);
+                None
+            }
+            TokenVerdict::Undecided => {
+                io.gateway.retry_hello(io.now, id, hello.clone());
+                None
+            }
+        }
     }
 
     fn has_left(&self, hello: &Hello, world: &World) -> bool {
@@ -396,9 +418,7 @@ impl Players {
             // Load tests run on the server's own machine.
             && network != NetworkHash::UNKNOWN
             // A player who changes rooms has already left the previous one.
-            && !(world.intents())
-                .expected_players(io.cluster.session_time(io.now))
-                .any(|expected| Some(expected.identity) == identity)
+&& !is_expected(identity, world, io)
         {
             io.gateway.refuse(io.now, id, Refusal::Overloaded, "");
             return None;
@@ -419,16 +439,28 @@ impl Players {
             network,
             seen: hello.seen,
         };
+        Some(self.await_join(id, key_hash, request, grant.subject, io))
+    }
+
+    /// Keeps a request to join until it is committed, and returns the event that sends it.
+    fn await_join(
+        &mut self,
+        id: ConnectionId,
+        key_hash: JoinKeyHash,
+        request: LeaderRequest,
+        subject: String,
+        io: &mut RoomIo<'_>,
+    ) -> PlayerEvent {
         io.gateway
             .set_state(id, ConnectionState::AwaitingJoin(key_hash));
         let join = JoinRequest {
             request: request.clone(),
-            subject: grant.subject,
+            subject,
             connection: Some(id),
             is_leaving: false,
         };
         self.sessions.begin_join(key_hash, join);
-        Some(PlayerEvent::Request(request))
+        PlayerEvent::Request(request)
     }
 
     /// Refuses a client because the leader has no free player slot for it.
@@ -787,6 +819,14 @@ impl Players {
         stats.counters.players_resumed += self.resumed;
         stats.counters.players_left += self.left;
     }
+}
+
+/// Whether a transaction between rooms has reserved a seat for an identity.
+fn is_expected(identity: Option<PlayerIdentity>, world: &World, io: &RoomIo<'_>) -> bool {
+    world
+        .intents()
+        .expected_players(io.cluster.session_time(io.now))
+        .any(|expected| Some(expected.identity) == identity)
 }
 
 /// Returns the key with which a client claims to be the game server. [`Players::admit`] checks it.

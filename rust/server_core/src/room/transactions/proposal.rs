@@ -33,20 +33,8 @@ pub(in crate::room) fn intent_for(
     contested: &Contested,
     context: &mut LeaderContext<'_, '_>,
 ) -> Result<Intent, Obstacle<Abort>> {
-    if !context.log.speculate(context.world, context.io) {
-        return Err(Obstacle::Wait(None));
-    }
+    check_turn(player, context)?;
     let world = context.latest();
-    if let Some(previous) = world
-        .intents()
-        .open()
-        .find(|intent| intent.part.rights.player == player)
-    {
-        return Err(Obstacle::Wait(Some(Blocker {
-            node: NodeId::ROOT,
-            holder: Some(previous.id),
-        })));
-    }
     let (known, rights) = world
         .player(player)
         .cloned()
@@ -59,55 +47,20 @@ pub(in crate::room) fn intent_for(
     let (mut transaction, parts) = split(proposal).map_err(at_home)?;
 
     let (mut addressed, roles) = address(&parts, &known, rights.network, context.io)?;
-    let own = addressed
-        .extract_if(.., |addressed| addressed.room == context.io.cluster.id())
-        .next();
-    if addressed.len() >= MAX_TRANSACTION_ROOMS {
-        return Err(at_home(Rejection::Room(RoomFault::TooManyRooms)).into());
-    }
+    prepare_home(
+        player,
+        seq,
+        &rights,
+        &mut transaction,
+        &mut addressed,
+        contested,
+        context,
+    )?;
 
-    let (now, session_time) = (context.io.now, context.session_time());
     let world = context
         .log
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
-    let resolved = writes::check_request(world, player, &mut transaction)
-        .and_then(|()| resolve_additions(world, player, &mut transaction))
-        .map_err(at_home);
-    let evaluated = own.map_or(Ok(()), |own| {
-        add_operations(
-            world,
-            &own.part.operations,
-            |node| context.rules.is_exported(node),
-            &mut transaction,
-        )
-        .map_err(|reason| Abort {
-            part: Some(own.index),
-            reason,
-        })
-    });
-    let steps = transaction.steps.len();
-    let transfers = addressed
-        .iter()
-        .flat_map(|addressed| &addressed.part.transfers);
-    transaction
-        .steps
-        .extend(transfers.map(|transfer| Mutation::Despawn {
-            node: transfer.node,
-        }));
-    if let Some(blocker) = world.blocker_of_intent(session_time, &rights, &transaction, contested) {
-        return Err(Obstacle::Wait(Some(blocker)));
-    }
-    resolved.and(evaluated)?;
-    // The rules see a transfer as a despawn. They run first, because they may change the values
-    // that travel.
-    if !transaction.steps.is_empty() {
-        context
-            .rules
-            .admit(now, world, 0, player, seq.0, &mut transaction)
-            .map_err(at_home)?;
-    }
-    transaction.steps.truncate(steps);
 
     let visitor = Rights {
         player: PlayerId::VISITOR,
@@ -131,6 +84,105 @@ pub(in crate::room) fn intent_for(
         });
     }
     parts.extend(writes::parts_for(world, player, &transaction, context.io).map_err(at_home)?);
+    check_memory(proposal, &parts).map_err(at_home)?;
+
+    Ok(Intent {
+        id: context.io.cluster.new_transaction_id(context.io.now),
+        part: LocalPart {
+            rights,
+            transaction,
+        },
+        role: RoomRole::Home { seq, parts },
+    })
+}
+
+/// Waits for the speculative world, and for the outcome of the player's previous transaction.
+fn check_turn(
+    player: PlayerId,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Obstacle<Abort>> {
+    if !context.log.speculate(context.world, context.io) {
+        return Err(Obstacle::Wait(None));
+    }
+    let world = context.latest();
+    if let Some(previous) = world
+        .intents()
+        .open()
+        .find(|intent| intent.part.rights.player == player)
+    {
+        return Err(Obstacle::Wait(Some(Blocker {
+            node: NodeId::ROOT,
+            holder: Some(previous.id),
+        })));
+    }
+    Ok(())
+}
+
+/// Moves the part that addresses the home from `addressed` into `transaction`, and checks the
+/// result against the home's locks and rules.
+fn prepare_home(
+    player: PlayerId,
+    seq: ClientSeq,
+    rights: &Rights,
+    transaction: &mut Transaction,
+    addressed: &mut Vec<Addressed<'_>>,
+    contested: &Contested,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Obstacle<Abort>> {
+    let own = addressed
+        .extract_if(.., |addressed| addressed.room == context.io.cluster.id())
+        .next();
+    if addressed.len() >= MAX_TRANSACTION_ROOMS {
+        return Err(at_home(Rejection::Room(RoomFault::TooManyRooms)).into());
+    }
+
+    let (now, session_time) = (context.io.now, context.session_time());
+    let world = context
+        .log
+        .speculative_world()
+        .ok_or(Obstacle::Wait(None))?;
+    let resolved = writes::check_request(world, player, transaction)
+        .and_then(|()| resolve_additions(world, player, transaction))
+        .map_err(at_home);
+    let evaluated = own.map_or(Ok(()), |own| {
+        add_operations(
+            world,
+            &own.part.operations,
+            |node| context.rules.is_exported(node),
+            transaction,
+        )
+        .map_err(|reason| Abort {
+            part: Some(own.index),
+            reason,
+        })
+    });
+    let steps = transaction.steps.len();
+    let transfers = addressed
+        .iter()
+        .flat_map(|addressed| &addressed.part.transfers);
+    transaction
+        .steps
+        .extend(transfers.map(|transfer| Mutation::Despawn {
+            node: transfer.node,
+        }));
+    if let Some(blocker) = world.blocker_of_intent(session_time, rights, transaction, contested) {
+        return Err(Obstacle::Wait(Some(blocker)));
+    }
+    resolved.and(evaluated)?;
+    // The rules see a transfer as a despawn. They run first, because they may change the values
+    // that travel.
+    if !transaction.steps.is_empty() {
+        context
+            .rules
+            .admit(now, world, 0, player, seq.0, transaction)
+            .map_err(at_home)?;
+    }
+    transaction.steps.truncate(steps);
+    Ok(())
+}
+
+/// The exported scenes count toward the size of the proposal.
+fn check_memory(proposal: &Transaction, parts: &[RemotePart]) -> Result<(), Rejection> {
     let exported = parts
         .iter()
         .flat_map(|part| &part.scenes)
@@ -141,17 +193,9 @@ pub(in crate::room) fn intent_for(
             .sum::<usize>()
         > MAX_MUTATION_MEMORY_BYTES
     {
-        return Err(at_home(Rejection::TooLarge(Limit::MutationBytes)).into());
+        return Err(Rejection::TooLarge(Limit::MutationBytes));
     }
-
-    Ok(Intent {
-        id: context.io.cluster.new_transaction_id(now),
-        part: LocalPart {
-            rights,
-            transaction,
-        },
-        role: RoomRole::Home { seq, parts },
-    })
+    Ok(())
 }
 
 /// Finds the room of each part, and returns the roles that the player has as a visitor.

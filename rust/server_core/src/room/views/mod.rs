@@ -258,28 +258,11 @@ impl Views {
         io: &RoomIo<'_>,
     ) -> Results {
         let former_host = std::mem::replace(&mut self.host, world.host());
-        let mut outdated = Vec::new();
-        if !self.is_open() {
-            let players = effects
-                .iter()
-                .flat_map(|effect| players_with_new_sight(effect, former_host));
-            if effects.iter().any(|effect| {
-                matches!(
-                    effect,
-                    Effect::LevelChanged {
-                        is_handed_over: true,
-                        ..
-                    }
-                )
-            }) {
-                self.invalidate(io.now);
-            }
-            let is_team_change = matches!(update.cause, Cause::Proposal { .. });
-            for player in players.flatten().collect::<BTreeSet<_>>() {
-                outdated.extend(self.exposures.outdated_for(player, is_team_change, world));
-                self.invalidate(io.now);
-            }
-        }
+        let outdated = if self.is_open() {
+            Vec::new()
+        } else {
+            self.review_sights(io.now, update.cause, effects, former_host, world)
+        };
         if outdated.is_empty() && self.concerns_open_nodes(&update, effects) {
             return if update
                 .changes
@@ -291,6 +274,68 @@ impl Views {
                 Results::Shared(update)
             };
         }
+        let (mut stale, mut named) = self.begin_transitions(effects, outdated);
+        if !stale.is_empty() {
+            self.update_exposures(&mut stale, world);
+            if stale.values().any(|subject| {
+                subject.before.is_some()
+                    && subject.after.is_some()
+                    && subject.before != subject.after
+            }) {
+                self.changed_at = world.log_index();
+            }
+            self.start_units(&stale, update.cause, world, io.gateway);
+            self.invalidate(io.now);
+        }
+        for &node in named.keys() {
+            self.restricted
+                .update(node, self.exposures.get(node), world);
+        }
+        named.append(&mut stale);
+        Results::Selected(Box::new(Selection::new(update, effects, named, world)))
+    }
+
+    /// Schedules a search if a commit has changed what players may see, and returns the nodes whose
+    /// exposures are outdated.
+    fn review_sights(
+        &mut self,
+        now: Micros,
+        cause: Cause,
+        effects: &[Effect],
+        former_host: PlayerId,
+        world: &World,
+    ) -> Vec<NodeId> {
+        let mut outdated = Vec::new();
+
+        let players = effects
+            .iter()
+            .flat_map(|effect| players_with_new_sight(effect, former_host));
+        if effects.iter().any(|effect| {
+            matches!(
+                effect,
+                Effect::LevelChanged {
+                    is_handed_over: true,
+                    ..
+                }
+            )
+        }) {
+            self.invalidate(now);
+        }
+        let is_team_change = matches!(cause, Cause::Proposal { .. });
+        for player in players.flatten().collect::<BTreeSet<_>>() {
+            outdated.extend(self.exposures.outdated_for(player, is_team_change, world));
+            self.invalidate(now);
+        }
+        outdated
+    }
+
+    /// Returns the nodes whose exposures must be computed again, and those that a commit only
+    /// writes or calls.
+    fn begin_transitions(
+        &self,
+        effects: &[Effect],
+        outdated: Vec<NodeId>,
+    ) -> (BTreeMap<NodeId, Transition>, BTreeMap<NodeId, Transition>) {
         let (mut stale, mut named) = (BTreeMap::new(), BTreeMap::new());
         let known = |node| Some(self.exposures.get(node).clone());
         for effect in effects {
@@ -324,24 +369,7 @@ impl Views {
                 after: None,
             });
         }
-        if !stale.is_empty() {
-            self.update_exposures(&mut stale, world);
-            if stale.values().any(|subject| {
-                subject.before.is_some()
-                    && subject.after.is_some()
-                    && subject.before != subject.after
-            }) {
-                self.changed_at = world.log_index();
-            }
-            self.start_units(&stale, update.cause, world, io.gateway);
-            self.invalidate(io.now);
-        }
-        for &node in named.keys() {
-            self.restricted
-                .update(node, self.exposures.get(node), world);
-        }
-        named.append(&mut stale);
-        Results::Selected(Box::new(Selection::new(update, effects, named, world)))
+        (stale, named)
     }
 
     /// Whether each node that a commit names is open before, during and after it.
@@ -543,30 +571,11 @@ impl Views {
             range: Some(&viewer.range),
         };
         let wanted = self.units.search(seeker, &self.exposures, world, work);
-        let leaving: Vec<_> = viewer
-            .range
-            .iter()
-            .copied()
-            .filter(|unit| !wanted.contains_key(unit))
-            .collect();
-        let mut entering: Vec<_> = wanted
-            .into_iter()
-            .filter(|(unit, _)| !viewer.range.contains(unit))
-            .collect();
-        entering.sort_by(|(_, one), (_, other)| one.total_cmp(other));
         let rate = io.gateway.live_rate(io.now, id, LiveClass::Values) as usize;
-        let (mut bytes, bytes_per_search) = (
-            0,
-            ENTERING_BYTES_MAX
-                .min(rate * SEARCH_INTERVAL.0 as usize / 1_000_000)
-                .max(1),
-        );
+        let affordable = rate * SEARCH_INTERVAL.0 as usize / 1_000_000;
+        let (mut bytes, bytes_per_search) = (0, affordable.clamp(1, ENTERING_BYTES_MAX));
         viewer.is_outdated = false;
-        for (unit, enters) in leaving
-            .into_iter()
-            .map(|unit| (unit, false))
-            .chain(entering.into_iter().map(|(unit, _)| (unit, true)))
-        {
+        for (unit, enters) in range_changes(&viewer.range, wanted) {
             if bytes >= bytes_per_search {
                 viewer.is_outdated = true;
                 break;
@@ -618,6 +627,28 @@ const fn players_with_new_sight(effect: &Effect, former_host: PlayerId) -> [Opti
         Effect::HostChanged { to } => [Some(to), Some(former_host)],
         _ => [None, None],
     }
+}
+
+/// Returns each unit that leaves a range or enters it, and whether it enters. Those that leave come
+/// first, and then the nearest.
+fn range_changes(
+    range: &BTreeSet<NodeId>,
+    wanted: BTreeMap<NodeId, f32>,
+) -> impl Iterator<Item = (NodeId, bool)> + use<> {
+    let leaving: Vec<_> = range
+        .iter()
+        .copied()
+        .filter(|unit| !wanted.contains_key(unit))
+        .collect();
+    let mut entering: Vec<_> = wanted
+        .into_iter()
+        .filter(|(unit, _)| !range.contains(unit))
+        .collect();
+    entering.sort_by(|(_, one), (_, other)| one.total_cmp(other));
+    leaving
+        .into_iter()
+        .map(|unit| (unit, false))
+        .chain(entering.into_iter().map(|(unit, _)| (unit, true)))
 }
 
 /// Returns the nodes of a unit that the rules let a player see, parents before children.

@@ -111,23 +111,11 @@ impl Units {
         world: &World,
         work: &mut usize,
     ) -> BTreeMap<NodeId, f32> {
-        let mut found = BTreeMap::new();
         if world.acts_as_server(seeker.player) {
             *work += self.len();
-            let distance = |place: &Place| {
-                seeker
-                    .observers
-                    .distance_to(place.position.into())
-                    .unwrap_or(0.0)
-            };
-            found.extend(
-                self.grid
-                    .iter()
-                    .map(|((_, unit), place)| (*unit, distance(place))),
-            );
-            found.extend(self.unplaced.iter().map(|unit| (*unit, 0.0)));
-            return found;
+            return self.all_from(seeker.observers);
         }
+        let mut found = BTreeMap::new();
         let held = self
             .held
             .range((seeker.player, NodeId(0))..=(seeker.player, NodeId(u64::MAX)))
@@ -182,6 +170,19 @@ impl Units {
         found.extend(held.filter_map(|node| Some((exposures.get(node).unit?, 0.0))));
         *work += found.len() + self.unplaced.len();
         self.add_dependents(seeker.player, &mut found, exposures, world);
+        found
+    }
+
+    /// Returns every unit with its distance in meters.
+    fn all_from(&self, observers: Observers) -> BTreeMap<NodeId, f32> {
+        let mut found = BTreeMap::new();
+        let distance = |place: &Place| observers.distance_to(place.position.into()).unwrap_or(0.0);
+        found.extend(
+            self.grid
+                .iter()
+                .map(|((_, unit), place)| (*unit, distance(place))),
+        );
+        found.extend(self.unplaced.iter().map(|unit| (*unit, 0.0)));
         found
     }
 

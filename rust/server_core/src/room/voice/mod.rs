@@ -15,6 +15,7 @@ use synced_protocol::{
     id::PlayerId,
     limits::MAX_DATAGRAM_BYTES,
     link::ConnectionId,
+    time::Micros,
     view::Team,
     voice::{FRAME_DURATION, RelayedSpeech, Scope, Speech, VoiceSettings},
     whereabouts::Whereabouts,
@@ -120,14 +121,7 @@ impl VoiceRelay {
         if !io.gateway.admit_relay(now, site, Relay::Voice) {
             return false;
         }
-        if !self.speakers.contains_key(&player) {
-            self.speakers.retain(|id, _| world.player(*id).is_some());
-        }
-        let speaker = self
-            .speakers
-            .entry(player)
-            .or_insert_with(|| Speaker::new(now));
-        let Some((source, level)) = speaker.accept(now, speech) else {
+        let Some((source, level)) = self.speaker(now, player, world).accept(now, speech) else {
             return false;
         };
         let mut recorded_games = io.config.voice_in_reports.iter();
@@ -179,6 +173,16 @@ impl VoiceRelay {
             .ledger()
             .charge_relay(now, site, Relay::Voice, audience.price());
         true
+    }
+
+    /// Returns the state of a speaker. Adding one drops those who have left.
+    fn speaker(&mut self, now: Micros, player: PlayerId, world: &World) -> &mut Speaker {
+        if !self.speakers.contains_key(&player) {
+            self.speakers.retain(|id, _| world.player(*id).is_some());
+        }
+        self.speakers
+            .entry(player)
+            .or_insert_with(|| Speaker::new(now))
     }
 }
 

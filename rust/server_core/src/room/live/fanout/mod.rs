@@ -450,9 +450,7 @@ impl Fanout {
             .senders
             .keys()
             .position(|player| *player == receiver.player);
-        let own = own
-            .and_then(|own| self.survey.senders().nth(own))
-            .map_or(&[][..], |(_, trackers)| trackers);
+        let own = own.map_or(&[][..], |own| self.survey.trackers_of(own));
         let finest = finest_lod(bundle_gap(f32::MAX, gateway));
         for ((&player, sender), (rates, trackers)) in
             self.senders.iter_mut().zip(self.survey.senders())
@@ -484,12 +482,11 @@ impl Fanout {
                 let is_active = now.since(sender.heard_at()) < IDLE;
                 let part = f32::from(wanted * u8::from(is_active)) / trackers.len() as f32;
                 let rates = rates.map(|rate| rate * part);
+                let link = &mut sender.links_mut()[index];
                 self.candidates.push(Candidate {
                     player,
                     distance_m,
-                    approach_m: distance_m.map_or(0.0, |distance| {
-                        sender.links_mut()[index].approach_m(distance, elapsed)
-                    }),
+                    approach_m: distance_m.map_or(0.0, |to_m| link.approach_m(to_m, elapsed)),
                     is_partner: partners.contains(&Some(player)),
                     is_active,
                     sees_receiver,
@@ -513,26 +510,36 @@ impl Fanout {
     ) {
         self.find_candidates(now, index, surroundings, gateway);
         let receiver = &mut self.receivers[index];
-        let (id, elapsed) = (receiver.connection, now.since(receiver.planned_at));
-        let rate = gateway.live_rate(now, id, LiveClass::Trackers) as f32;
+        let rate = gateway.live_rate(now, receiver.connection, LiveClass::Trackers) as f32;
         let gap = bundle_gap(rate, gateway);
         let budget = (rate - header_rate(gap)).max(rate / 2.0);
         let planned = plan::with_reserve(&self.candidates, budget * PLANNED_SHARE);
         receiver.is_short = plan::choose(&mut self.candidates, planned, finest_lod(gap));
 
-        let pending: f32 = self
+        let pending: f32 = self.candidates.iter().map(Candidate::pending_rate).sum();
+        let is_urgent = pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE);
+        self.aim_links(now, index, is_urgent);
+        self.queue_entered(now, index);
+
+        let receiver = &mut self.receivers[index];
+        let active = self
             .candidates
             .iter()
-            .map(|candidate| {
-                candidate.rate(
-                    candidate
-                        .current
-                        .unwrap_or(candidate.lod)
-                        .min(candidate.lod),
-                )
-            })
-            .sum();
-        let is_urgent = pending > planned + budget * (URGENT_SHARE - PLANNED_SHARE);
+            .filter(|candidate| candidate.is_active);
+        receiver.schedule.plan(
+            active.filter_map(|candidate| Some(candidate.current?.min(candidate.lod))),
+            gap,
+        );
+        if !receiver.queue.is_empty() {
+            receiver.schedule.defer(now);
+        }
+        (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
+    }
+
+    /// Moves a receiver's links toward the chosen LODs, and tells the senders which are in use.
+    fn aim_links(&mut self, now: Micros, index: usize, is_urgent: bool) {
+        let receiver = &mut self.receivers[index];
+        let elapsed = now.since(receiver.planned_at);
         for candidate in &mut self.candidates {
             let Some(sender) = self.senders.get_mut(&candidate.player) else {
                 continue;
@@ -553,6 +560,12 @@ impl Fanout {
                 receiver.queue.notify(candidate.player, candidate.lod);
             }
         }
+    }
+
+    /// Queues the last state of the paused trackers that have entered a receiver's view.
+    fn queue_entered(&mut self, now: Micros, index: usize) {
+        let receiver = &mut self.receivers[index];
+        let id = receiver.connection;
         receiver.entered.retain(|node, repeats| {
             let sender = self
                 .nodes
@@ -567,18 +580,6 @@ impl Fanout {
             *repeats -= 1;
             *repeats > 0
         });
-        let active = self
-            .candidates
-            .iter()
-            .filter(|candidate| candidate.is_active);
-        receiver.schedule.plan(
-            active.filter_map(|candidate| Some(candidate.current?.min(candidate.lod))),
-            gap,
-        );
-        if !receiver.queue.is_empty() {
-            receiver.schedule.defer(now);
-        }
-        (receiver.planned_at, receiver.plan_at) = (now, now + DETAIL_PLAN_INTERVAL);
     }
 
     /// Tells a player at which LOD its own trackers are needed, if that is news.

@@ -88,6 +88,11 @@ impl Candidate {
         self.rates[lod.index()]
     }
 
+    /// The bytes per second while a change to a coarser LOD waits for the receiver.
+    pub(super) fn pending_rate(&self) -> f32 {
+        self.rate(self.current.unwrap_or(self.lod).min(self.lod))
+    }
+
     fn is_exact(&self) -> bool {
         self.current == Some(Lod::EXACT)
     }

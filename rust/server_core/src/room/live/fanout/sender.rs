@@ -60,6 +60,36 @@ struct LodState {
     bytes: Option<f32>,
 }
 
+impl LodState {
+    /// If records are due at the send time `sent_at`, schedules the next ones, and returns the time
+    /// that the due ones cover.
+    #[inline]
+    fn take_due(&mut self, lod: Lod, player: PlayerId, sent_at: Micros) -> Option<Micros> {
+        let interval = lod.interval();
+        let spacing = if lod < Lod::HALF_RATE {
+            FULL_RATE_SPACING
+        } else {
+            interval
+        };
+        let (next, span) = match self.due_at {
+            Some(due_at) if sent_at + EARLY_MAX < due_at => return None,
+            Some(due_at) => (
+                due_at.max(sent_at - EARLY_MAX) + spacing,
+                sent_at.since(self.encoded_at).max(spacing),
+            ),
+            // A new receiver starts the LODs of all senders at once. Steps of a whole
+            // interval between datagrams keep each LOD in phase with them.
+            None => {
+                let step = Lod::HALF_RATE.interval().min(spacing).0;
+                let steps = 1 + mix(player.0.into()) % (spacing.0 / step);
+                (sent_at + Micros(steps * step), interval)
+            }
+        };
+        (self.due_at, self.encoded_at) = (Some(next), sent_at);
+        Some(span)
+    }
+}
+
 /// The buffers in which records are encoded.
 #[derive(Debug, Default)]
 pub(super) struct Encoder {
@@ -173,27 +203,9 @@ impl Sender {
                 state.due_at = None;
                 continue;
             }
-            let interval = lod.interval();
-            let spacing = if lod < Lod::HALF_RATE {
-                FULL_RATE_SPACING
-            } else {
-                interval
+            let Some(span) = state.take_due(lod, self.player, sent_at) else {
+                continue;
             };
-            let (next, span) = match state.due_at {
-                Some(due_at) if sent_at + EARLY_MAX < due_at => continue,
-                Some(due_at) => (
-                    due_at.max(sent_at - EARLY_MAX) + spacing,
-                    sent_at.since(state.encoded_at).max(spacing),
-                ),
-                // A new receiver starts the LODs of all senders at once. Steps of a whole
-                // interval between datagrams keep each LOD in phase with them.
-                None => {
-                    let step = Lod::HALF_RATE.interval().min(spacing).0;
-                    let steps = 1 + mix(self.player.0.into()) % (spacing.0 / step);
-                    (sent_at + Micros(steps * step), interval)
-                }
-            };
-            (state.due_at, state.encoded_at) = (Some(next), sent_at);
             let group = Group {
                 player: self.player,
                 lod,
@@ -209,7 +221,7 @@ impl Sender {
             let size = GROUP_BYTES + update.size() as f32;
             updates[lod.index()] = Some(update).filter(|update| update.size() > 0);
             // A sender that was asked for a lower rate does not show what this LOD costs.
-            let size = size * (interval.0 as f32 / span.0 as f32).max(1.0);
+            let size = size * (lod.interval().0 as f32 / span.0 as f32).max(1.0);
             let average = state.bytes.get_or_insert(size);
             let before = *average;
             *average += (size - before) * SMOOTHING;

@@ -38,4 +38,11 @@ impl Survey {
             .iter()
             .map(|(rates, range)| (rates, &self.trackers[range.clone()]))
     }
+
+    /// Returns the trackers of the sender at a position among the [senders](Self::senders).
+    pub(super) fn trackers_of(&self, sender: usize) -> &[PlacedTracker] {
+        self.senders()
+            .nth(sender)
+            .map_or(&[], |(_, trackers)| trackers)
+    }
 }

@@ -226,19 +226,9 @@ impl Track {
             REPEATS
         };
 
-        let span = Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS));
-        let is_repeated = |event: &&InputFrame| {
-            let span = if event.is_jump {
-                span.max(JUMP_REPEAT_TIME)
-            } else {
-                span
-            };
-            (sent_until - span..=sent_until).contains(&event.sampled_at)
-        };
+        let repeated = |event: &&InputFrame| is_repeated(event, interval, sent_until);
         reducer.frames.clear();
-        reducer
-            .frames
-            .extend(self.events.iter().filter(is_repeated));
+        reducer.frames.extend(self.events.iter().filter(repeated));
         reducer.select(lod, cursor.anchor, new);
         cursor.anchor = reducer
             .kept
@@ -334,6 +324,18 @@ impl Reducer {
         }
         &self.record
     }
+}
+
+/// Whether a button change or jump was sent so recently that the next record repeats it.
+fn is_repeated(event: &InputFrame, interval: Micros, sent_until: Micros) -> bool {
+    let span = Micros(interval.max(EVENT_INTERVAL_MIN).0 * u64::from(REPEATS));
+
+    let span = if event.is_jump {
+        span.max(JUMP_REPEAT_TIME)
+    } else {
+        span
+    };
+    (sent_until - span..=sent_until).contains(&event.sampled_at)
 }
 
 /// Returns the index of the sample that is furthest from a curve, if any is too far for the LOD.

@@ -223,17 +223,7 @@ impl Link {
         io: &mut RoomIo<'_>,
     ) {
         let (now, class) = (io.now, LiveClass::Values);
-        if let Some(ack) = self.receiver.poll_ack(now) {
-            self.requested_interval = self.demand.take().unwrap_or(self.requested_interval);
-            let interval_ms = (self.requested_interval.0 / 1_000) as u8;
-            io.gateway.queue_datagram(
-                now,
-                now,
-                id,
-                Source::Values,
-                writer.ack(Ack { interval_ms, ..ack }),
-            );
-        }
+        self.write_ack(id, writer, io);
 
         self.sender.repeat_lost(now);
         let times = Now {
@@ -289,6 +279,22 @@ impl Link {
             }
         }
         self.pressure.observe(now, Micros::ZERO);
+    }
+
+    #[inline]
+    fn write_ack(&mut self, id: ConnectionId, writer: &mut ValueWriter, io: &mut RoomIo<'_>) {
+        let now = io.now;
+        if let Some(ack) = self.receiver.poll_ack(now) {
+            self.requested_interval = self.demand.take().unwrap_or(self.requested_interval);
+            let interval_ms = (self.requested_interval.0 / 1_000) as u8;
+            io.gateway.queue_datagram(
+                now,
+                now,
+                id,
+                Source::Values,
+                writer.ack(Ack { interval_ms, ..ack }),
+            );
+        }
     }
 
     fn flush_at(&self) -> Option<Micros> {

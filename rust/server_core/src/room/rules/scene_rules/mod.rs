@@ -98,14 +98,7 @@ impl SceneRules {
     /// Indexes the rules of an exported file.
     #[must_use]
     pub fn new(mut file: SceneRulesFile) -> Self {
-        // A new round must not refill a balance.
-        for node in file.scenes.values_mut().flat_map(|scene| &mut scene.nodes) {
-            let balances = (0..u64::BITS)
-                .zip(&node.properties)
-                .filter(|(_, property)| file.balances.contains(&property.path));
-            node.policy.saved =
-                balances.fold(node.policy.saved, |mask, (index, _)| mask | 1 << index);
-        }
+        save_balances(&mut file);
         let spawnable: HashMap<_, Arc<[NodeRules]>> = file
             .scenes
             .iter()
@@ -164,26 +157,30 @@ impl SceneRules {
             for spawner in &entry.spawners {
                 let path = join(path, &spawner.path);
                 rules.add_spawner(SpawnerId::opened(&path).spawner, spawner, &spawnable);
-                let named = |scene: &String| {
-                    let name = file.scenes.get(scene).map(|scene| scene.name.clone());
-                    (scene.clone(), name.unwrap_or_default())
-                };
-                let opened = OpenedSpawner {
-                    parent: ParentRef {
-                        anchor: NodeId::ROOT,
-                        path: resolve(&path, &spawner.spawn_path),
-                    },
-                    scenes: spawner.scenes.iter().map(named).collect(),
-                };
-                Arc::make_mut(&mut rules.opened_spawners)
-                    .entry(path)
-                    .or_insert(opened);
+                rules.add_opened_spawner(path, spawner, &file);
             }
         }
         for spawner in Arc::make_mut(&mut rules.opened_spawners).values_mut() {
             spawner.parent = anchored(&spawner.parent.path, |above| anchors.get(above).copied());
         }
         rules
+    }
+
+    fn add_opened_spawner(&mut self, path: String, spawner: &SpawnerRules, file: &SceneRulesFile) {
+        let named = |scene: &String| {
+            let name = file.scenes.get(scene).map(|scene| scene.name.clone());
+            (scene.clone(), name.unwrap_or_default())
+        };
+        let opened = OpenedSpawner {
+            parent: ParentRef {
+                anchor: NodeId::ROOT,
+                path: resolve(&path, &spawner.spawn_path),
+            },
+            scenes: spawner.scenes.iter().map(named).collect(),
+        };
+        Arc::make_mut(&mut self.opened_spawners)
+            .entry(path)
+            .or_insert(opened);
     }
 
     fn add_spawner(
@@ -423,6 +420,16 @@ impl SceneRules {
             );
         }
         Ok(())
+    }
+}
+
+/// Marks all balances as saved, because a new round must not refill them.
+fn save_balances(file: &mut SceneRulesFile) {
+    for node in file.scenes.values_mut().flat_map(|scene| &mut scene.nodes) {
+        let balances = (0..u64::BITS)
+            .zip(&node.properties)
+            .filter(|(_, property)| file.balances.contains(&property.path));
+        node.policy.saved = balances.fold(node.policy.saved, |mask, (index, _)| mask | 1 << index);
     }
 }
 
