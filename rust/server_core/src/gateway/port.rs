@@ -75,6 +75,11 @@ impl PlayerPort {
         }
     }
 
+    /// The newest protocol version that this server offers.
+    pub(super) const fn newest_version(&self) -> u16 {
+        self.offer.newest
+    }
+
     /// Returns the state of a client that has just connected.
     pub(super) fn new_connection(&self, now: Micros, remote: SocketAddr) -> Connection {
         let network = self.network_hash(remote.ip());

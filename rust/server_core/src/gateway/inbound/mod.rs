@@ -4,7 +4,7 @@ mod datagrams;
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{FirstFrame, PROTOCOL_VERSION},
+    control::FirstFrame,
     id::{ClientSeq, PlayerId},
     link::{CloseCode, ConnectionId},
     message::{ClientMessage, Hello, Refusal},
@@ -155,7 +155,7 @@ impl Gateway<'_> {
             }
             FirstFrame::Compatible(_) => Err(CloseCode::Malformed),
             FirstFrame::Incompatible(client) => {
-                let server = PROTOCOL_VERSION;
+                let server = self.port.newest_version();
                 self.refuse(now, id, Refusal::ProtocolVersion { server, client }, "");
                 Ok(None)
             }
