@@ -226,8 +226,8 @@ impl Session {
 
     /// Handles a lost connection or a failed attempt.
     pub(super) fn lost(&mut self, reason: CloseReason) {
-        if let Some((server, ..)) = self.reported_server.filter(|_| self.is_served()) {
-            self.cluster.lost(server);
+        if let Some(server) = self.reported_server.filter(|_| self.is_served()) {
+            self.cluster.lost(server.id);
             let seed = u128::from_le_bytes(self.key.0) as u64;
             self.standby_backoff.pause(self.now, seed);
         }

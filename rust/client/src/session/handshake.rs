@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::{Identity, Joining, Phase, Session};
+use super::{Identity, Joining, Phase, ReportedServer, Session};
 use crate::{
     clock::ClockSync,
     cluster_view::LeaderUpdate,
@@ -189,12 +189,16 @@ impl Session {
     }
 
     fn emit_server_changed(&mut self, welcome: &Welcome) {
-        let (server, term, release) = (welcome.leader.from, welcome.leader.term, welcome.release);
-        if self.reported_server.replace((server, term, release)) != Some((server, term, release)) {
+        let server = ReportedServer {
+            id: welcome.leader.from,
+            term: welcome.leader.term,
+            release: welcome.release,
+        };
+        if self.reported_server.replace(server) != Some(server) {
             self.emit(SessionEvent::ServerChanged {
-                server,
-                term,
-                release,
+                server: server.id,
+                term: server.term,
+                release: server.release,
             });
         }
     }

@@ -109,7 +109,7 @@ pub struct Session {
     /// Commits up to this index may be received again, and are ignored.
     replayed_until: LogIndex,
     update_parts: UpdateParts,
-    reported_server: Option<(ServerId, Term, Option<Release>)>,
+    reported_server: Option<ReportedServer>,
     clock: Option<ClockSync>,
     /// Session time when the current connection was welcomed.
     up_since: Micros,
@@ -182,6 +182,14 @@ struct LossReport {
     up: Loss,
     down: Loss,
     peers: Loss,
+}
+
+/// The content of the last [`SessionEvent::ServerChanged`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct ReportedServer {
+    id: ServerId,
+    term: Term,
+    release: Option<Release>,
 }
 
 #[derive(Debug, Clone, Copy)]

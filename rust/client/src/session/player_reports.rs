@@ -20,7 +20,7 @@ impl Session {
         self.replica.as_ref().filter(|world| !world.is_hosted())?;
         let mut servers = Vec::from_iter(self.cluster.servers());
         // The player's own server has recorded what the player has seen.
-        let own = self.reported_server.map(|(server, ..)| server);
+        let own = self.reported_server.map(|server| server.id);
         servers.sort_by_key(|entry| Some(entry.server) != own);
         let named = servers
             .iter()
