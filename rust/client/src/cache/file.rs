@@ -79,6 +79,15 @@ pub enum CacheFault {
     Foreign,
 }
 
+/// Why a room gets no file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NotCached {
+    /// It exceeds the limit of a file or of a frame.
+    TooLarge,
+    /// It is not worth the round trip that a comparison with the server takes.
+    TooSmall,
+}
+
 /// What a player knows of a room at one moment. It shares its nodes with the session.
 #[derive(Debug)]
 pub struct RoomCopy {
@@ -95,15 +104,14 @@ impl RoomCopy {
     /// Passes a file of at most `bytes_max` bytes to `write`, in pieces. It has no players, private
     /// nodes or owner-only values, and lacks the units that do not fit.
     ///
-    /// Returns `None` if the rest does not fit, or is too small to be worth a round trip. The
-    /// pieces must then be discarded.
-    #[must_use]
+    /// # Errors
+    /// Fails if the rest does not fit, or is too small. The pieces must then be discarded.
     pub fn encode(
         &self,
         label: &CacheLabel,
         bytes_max: usize,
         write: impl FnMut(&[u8]),
-    ) -> Option<()> {
+    ) -> Result<(), NotCached> {
         let world = &self.world;
         let mut file = FileWriter::new(bytes_max, write);
         file.append(&[&MAGIC[..], &label.versions(), &label.owner()].concat())?;
@@ -126,10 +134,10 @@ impl RoomCopy {
             let mut unit = Vec::new();
             let mut collect = |bytes: &[u8]| {
                 unit.extend_from_slice(bytes);
-                Some(())
+                Ok(())
             };
             write_group(&mut collect, subtree(world, top).collect())?;
-            if file.append(&unit).is_none() {
+            if file.append(&unit).is_err() {
                 break;
             }
         }
@@ -182,22 +190,29 @@ impl<W: FnMut(&[u8])> FileWriter<W> {
         }
     }
 
-    /// Returns `None`, and appends nothing, if the bytes do not fit.
-    fn append(&mut self, bytes: &[u8]) -> Option<()> {
-        self.bytes = Some(self.bytes + bytes.len()).filter(|total| *total <= self.bytes_max)?;
+    /// Fails, and appends nothing, if the bytes do not fit.
+    fn append(&mut self, bytes: &[u8]) -> Result<(), NotCached> {
+        if self.bytes + bytes.len() > self.bytes_max {
+            return Err(NotCached::TooLarge);
+        }
+        self.bytes += bytes.len();
         self.unwritten.extend_from_slice(bytes);
         let whole = self.unwritten.len() / BLOCK_BYTES * BLOCK_BYTES;
         if whole > 0 {
             self.sum = extend_checksum(self.sum, &self.unwritten[..whole]);
             (self.write)(self.unwritten.drain(..whole).as_slice());
         }
-        Some(())
+        Ok(())
     }
 
-    fn finish(mut self) -> Option<()> {
+    fn finish(mut self) -> Result<(), NotCached> {
+        if self.bytes < CACHE_FILE_BYTES_MIN {
+            return Err(NotCached::TooSmall);
+        }
         let sum = extend_checksum(self.sum, &self.unwritten);
         self.unwritten.extend(sum);
-        (self.bytes >= CACHE_FILE_BYTES_MIN).then(|| (self.write)(&self.unwritten))
+        (self.write)(&self.unwritten);
+        Ok(())
     }
 }
 
@@ -209,7 +224,10 @@ fn extend_checksum(sum: Checksum, blocks: &[u8]) -> Checksum {
 }
 
 /// Appends what every player may see of some nodes, whose parents come before their children.
-fn write_group(append: &mut impl FnMut(&[u8]) -> Option<()>, nodes: Vec<&Node>) -> Option<()> {
+fn write_group(
+    append: &mut impl FnMut(&[u8]) -> Result<(), NotCached>,
+    nodes: Vec<&Node>,
+) -> Result<(), NotCached> {
     let (mut part, mut part_bytes, mut private) = (SnapshotPart::default(), 0, BTreeSet::new());
     for node in nodes {
         if !node.visibility().is_public || private.contains(&node.parent().anchor) {
@@ -227,8 +245,11 @@ fn write_group(append: &mut impl FnMut(&[u8]) -> Option<()>, nodes: Vec<&Node>) 
     write_part(append, SnapshotPart { last: true, ..part })
 }
 
-fn write_part(append: &mut impl FnMut(&[u8]) -> Option<()>, part: SnapshotPart) -> Option<()> {
-    let frame = encode(&ServerMessage::Snapshot(part)).ok()?;
+fn write_part(
+    append: &mut impl FnMut(&[u8]) -> Result<(), NotCached>,
+    part: SnapshotPart,
+) -> Result<(), NotCached> {
+    let frame = encode(&ServerMessage::Snapshot(part)).map_err(|_| NotCached::TooLarge)?;
     append(&(frame.len() as u32).to_le_bytes())?;
     append(&frame)
 }

@@ -13,7 +13,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-pub use self::file::{CacheFault, CacheLabel, CachedRoom, RoomCopy};
+pub use self::file::{CacheFault, CacheLabel, CachedRoom, NotCached, RoomCopy};
 
 /// The time from a join to the first save, and the shortest time between two saves during play.
 const SAVE_INTERVAL_MIN: Micros = Micros::from_secs(10);

@@ -166,7 +166,7 @@ impl RoomStore for RoomFiles {
         write_later(path, move |path| {
             // A save that outlasts its session is the last owner of the world, which goes first.
             let (_memory, copy) = (memory, copy);
-            replace(path, |write| copy.encode(&label, bytes_max, write))?;
+            replace(path, |write| copy.encode(&label, bytes_max, write).ok())?;
             evict(&folder, bytes_max as u64)
         });
     }

@@ -80,10 +80,10 @@ fn at_holder(node: &Node, positions: &NodePositions, world: &World) -> Option<Fi
     let mount =
         Some(&node.attachment()?.mount).filter(|mount| mount.is_hand() && !mount.is_streamed)?;
     // The hand may have been hidden since the grab.
-    world
-        .lineage(mount.holder.anchor)
-        .all(|above| above.visibility().is_public)
-        .then_some(())?;
+    let mut lineage = world.lineage(mount.holder.anchor);
+    if !lineage.all(|above| above.visibility().is_public) {
+        return None;
+    }
     let newer_than = world.log_index();
     let property = node
         .properties()
