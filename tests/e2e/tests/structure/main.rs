@@ -12,4 +12,5 @@ mod logic;
 mod modules;
 mod ownership;
 mod quotes;
+mod style;
 mod workspace;
