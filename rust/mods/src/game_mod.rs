@@ -13,7 +13,7 @@ use synced_protocol::{
 use synced_world::{Player, World};
 
 use crate::{
-    calling::Fault,
+    fault::Fault,
     guest::{GuestMemory, GuestWriter},
     limits::{FUEL, MAX_REASON_BYTES, MESSAGE_ADDRESSES},
     machine::Machine,

@@ -5,7 +5,8 @@
 use std::fmt;
 
 use crate::{
-    calling::{Fault, Host, Registers},
+    calling::{Host, Registers},
+    fault::Fault,
     instruction::{
         Instruction,
         Operation::{self, *},
@@ -227,9 +228,7 @@ impl<'a> Interpreter<'a> {
         offset: u64,
         bytes: [u8; N],
     ) -> Result<u64, Fault> {
-        self.memory
-            .store(base.wrapping_add(offset), bytes)
-            .ok_or(Fault::Memory)?;
+        self.memory.store(base.wrapping_add(offset), bytes)?;
         Ok(0)
     }
 

@@ -12,6 +12,7 @@
 //! which gives the same results several times faster.
 
 mod calling;
+mod fault;
 mod game_mod;
 mod guest;
 mod instruction;
@@ -31,7 +32,7 @@ mod services;
 mod variant;
 
 pub use crate::{
-    calling::Fault,
+    fault::Fault,
     game_mod::{Decision, Mod, Reaction, Verdict},
     limits::{FUEL, MAX_PRINTED_BYTES, MAX_PROGRAM_BYTES, MAX_REASON_BYTES, MEMORY_BYTES},
     program::LoadError,

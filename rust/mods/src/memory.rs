@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use crate::{
+    fault::Fault,
     limits::{MEMORY_BYTES, MESSAGE_ADDRESSES, STACK_ADDRESSES},
     program::MemoryPart,
 };
@@ -151,15 +152,16 @@ impl Memory {
 
     /// Performs a guest's store.
     #[inline]
-    pub(crate) fn store<const N: usize>(&mut self, at: u64, bytes: [u8; N]) -> Option<()> {
-        let at = usize::try_from(at).ok()?;
+    pub(crate) fn store<const N: usize>(&mut self, at: u64, bytes: [u8; N]) -> Result<(), Fault> {
+        let at = usize::try_from(at).map_err(|_| Fault::Memory)?;
         let is_written =
             |address: usize| self.pages.get(address / PAGE_BYTES) == Some(&Page::Written);
-        if !is_written(at) || !is_written(at.checked_add(N - 1)?) {
-            self.writable(at, N)?;
+        if !is_written(at) || !is_written(at.checked_add(N - 1).ok_or(Fault::Memory)?) {
+            self.writable(at, N).ok_or(Fault::Memory)?;
         }
-        *self.bytes.get_mut(at..)?.first_chunk_mut()? = bytes;
-        Some(())
+        let place = self.bytes.get_mut(at..).and_then(<[u8]>::first_chunk_mut);
+        *place.ok_or(Fault::Memory)? = bytes;
+        Ok(())
     }
 
     /// Returns a range for writing, or `None` if the guest may not write all of it.

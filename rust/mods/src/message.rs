@@ -208,7 +208,7 @@ impl Values {
             let at = first + PROPERTY_BYTES * index;
             let name = writer.text(name)?;
             writer.put(at, &name.to_le_bytes());
-            variant::write(writer, at + 8, value)?;
+            variant::write(writer, at + 8, value).ok()?;
         }
         writer.put(mutation + 56, &(first as u64).to_le_bytes());
         Self::written(writer, mutation, first, PROPERTY_BYTES, count)
@@ -221,7 +221,7 @@ impl Values {
     ) -> Option<Self> {
         let first = writer.take(VARIANT_BYTES * arguments.len())?;
         for (index, value) in arguments.iter().enumerate() {
-            variant::write(writer, first + VARIANT_BYTES * index, value)?;
+            variant::write(writer, first + VARIANT_BYTES * index, value).ok()?;
         }
         writer.put(mutation + 64, &(first as u64).to_le_bytes());
         Self::written(writer, mutation, first, VARIANT_BYTES, arguments.len())

@@ -283,7 +283,7 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
             return Some((0, LOOKUP_COST));
         };
         let mut writer = GuestWriter::new(memory, self.free);
-        variant::write(&mut writer, to, property.value())?;
+        variant::write(&mut writer, to, property.value()).ok()?;
         let bytes = writer.next() - self.free;
         self.free += bytes;
         Some((1, LOOKUP_COST + (bytes / BYTES_PER_INSTRUCTION) as u64))
@@ -362,7 +362,7 @@ fn write_list<const N: usize>(
 ) -> Answer {
     let mut count = 0;
     for (_, item) in (0..capacity).zip(items) {
-        memory.store(to, item)?;
+        memory.store(to, item).ok()?;
         to += N as u64;
         count += 1;
     }

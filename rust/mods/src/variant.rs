@@ -10,7 +10,10 @@ use synced_protocol::{
     value::{BodyState, Value},
 };
 
-use crate::guest::{GuestMemory, GuestWriter};
+use crate::{
+    fault::Fault,
+    guest::{GuestMemory, GuestWriter},
+};
 
 pub(crate) const VARIANT_BYTES: usize = 56;
 const CONTENT: usize = 8;
@@ -65,27 +68,31 @@ const TYPES: [(u32, Layout); 30] = [
     (27, Layout::Pairs),
 ];
 
-/// Writes a value to the variant at an address. Returns `None` if it does not fit.
-pub(crate) fn write(writer: &mut GuestWriter<'_>, at: usize, value: &Value) -> Option<()> {
+/// Writes a value to the variant at an address. Fails if it does not fit.
+pub(crate) fn write(writer: &mut GuestWriter<'_>, at: usize, value: &Value) -> Result<(), Fault> {
     match value {
         Value::Body(body) => return write(writer, at, &transform(body)),
         Value::PackedStringArray(texts) => {
-            let pointers = writer.take(8 * texts.len())?;
+            let pointers = writer.take(8 * texts.len()).ok_or(Fault::Message)?;
             for (index, text) in texts.iter().enumerate() {
-                let text = writer.text(text)?;
+                let text = writer.text(text).ok_or(Fault::Message)?;
                 writer.put(pointers + 8 * index, &text.to_le_bytes());
             }
             return head(writer, at, 23, texts.len(), Some(pointers));
         }
         Value::Array(items) => {
-            let variants = writer.take(VARIANT_BYTES * items.len())?;
+            let variants = writer
+                .take(VARIANT_BYTES * items.len())
+                .ok_or(Fault::Message)?;
             for (index, item) in items.iter().enumerate() {
                 write(writer, variants + VARIANT_BYTES * index, item)?;
             }
             return head(writer, at, 28, items.len(), Some(variants));
         }
         Value::Dictionary(pairs) => {
-            let variants = writer.take(2 * VARIANT_BYTES * pairs.len())?;
+            let variants = writer
+                .take(2 * VARIANT_BYTES * pairs.len())
+                .ok_or(Fault::Message)?;
             for (index, item) in pairs
                 .iter()
                 .flat_map(|(key, value)| [key, value])
@@ -105,22 +112,22 @@ pub(crate) fn write(writer: &mut GuestWriter<'_>, at: usize, value: &Value) -> O
 
 /// Writes a non-nested value from its wire encoding: a tag, a count for arrays and strings, and the
 /// content.
-fn write_encoded(writer: &mut GuestWriter<'_>, at: usize, encoded: &[u8]) -> Option<()> {
-    let (&tag, content) = encoded.split_first()?;
-    let (_, layout) = *TYPES.get(usize::from(tag))?;
+fn write_encoded(writer: &mut GuestWriter<'_>, at: usize, encoded: &[u8]) -> Result<(), Fault> {
+    let (&tag, content) = encoded.split_first().ok_or(Fault::Message)?;
+    let (_, layout) = *TYPES.get(usize::from(tag)).ok_or(Fault::Message)?;
     let item_bytes = match layout {
         Layout::Inline(_) => {
             head(writer, at, tag, 0, None)?;
             writer.put(at + CONTENT, content);
-            return Some(());
+            return Ok(());
         }
         Layout::Packed(bytes) => bytes,
         _ => 1,
     };
     let digits = 1 + content.iter().take_while(|byte| **byte >= 0x80).count();
-    let content = content.get(digits..)?;
+    let content = content.get(digits..).ok_or(Fault::Message)?;
     // One more byte for a string's NUL terminator.
-    let place = writer.take(content.len() + 1)?;
+    let place = writer.take(content.len() + 1).ok_or(Fault::Message)?;
     writer.put(place, content);
     writer.put(place + content.len(), &[0]);
     head(writer, at, tag, content.len() / item_bytes, Some(place))
@@ -132,53 +139,65 @@ fn head(
     tag: u8,
     count: usize,
     place: Option<usize>,
-) -> Option<()> {
-    let (kind, _) = *TYPES.get(usize::from(tag))?;
+) -> Result<(), Fault> {
+    let (kind, _) = *TYPES.get(usize::from(tag)).ok_or(Fault::Message)?;
     writer.put(at, &kind.to_le_bytes());
-    writer.put(at + 4, &u32::try_from(count).ok()?.to_le_bytes());
+    writer.put(
+        at + 4,
+        &u32::try_from(count)
+            .map_err(|_| Fault::Message)?
+            .to_le_bytes(),
+    );
     writer.put(at + CONTENT, &[0; VARIANT_BYTES - CONTENT]);
     if let Some(place) = place {
         writer.put(at + CONTENT, &(place as u64).to_le_bytes());
     }
-    Some(())
+    Ok(())
 }
 
 /// Reads the variant at an address. Returns `None` if it is not a valid property value.
 pub(crate) fn read(memory: GuestMemory<'_>, at: u64) -> Option<Value> {
     let mut encoded = Vec::new();
-    encode(memory, at, 0, &mut encoded)?;
+    encode(memory, at, 0, &mut encoded).ok()?;
     Value::from_bytes(&encoded).ok()
 }
 
 /// Appends a variant in the wire encoding, which the caller validates afterwards.
-fn encode(memory: GuestMemory<'_>, at: u64, depth: usize, out: &mut Vec<u8>) -> Option<()> {
-    let (kind, count) = (memory.u32(at)?, memory.u32(at + 4)? as usize);
+fn encode(memory: GuestMemory<'_>, at: u64, depth: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+    let kind = memory.u32(at).ok_or(Fault::Answer)?;
+    let count = memory.u32(at + 4).ok_or(Fault::Answer)? as usize;
     let content = at + CONTENT as u64;
-    let tag = TYPES.iter().position(|(number, _)| *number == kind)?;
+    let tag = TYPES
+        .iter()
+        .position(|(number, _)| *number == kind)
+        .ok_or(Fault::Answer)?;
     if depth > MAX_VALUE_DEPTH || count > MAX_VALUE_BYTES || out.len() > MAX_VALUE_BYTES {
-        return None;
+        return Err(Fault::Answer);
     }
-    out.push(u8::try_from(tag).ok()?);
+    out.push(u8::try_from(tag).map_err(|_| Fault::Answer)?);
     let layout = TYPES[tag].1;
     if let Layout::Inline(bytes) = layout {
-        out.extend_from_slice(memory.bytes(content, bytes)?);
-        return Some(());
+        out.extend_from_slice(memory.bytes(content, bytes).ok_or(Fault::Answer)?);
+        return Ok(());
     }
-    let place = memory.u64(content)?;
+    let place = memory.u64(content).ok_or(Fault::Answer)?;
     put_varint(out, count);
     match layout {
         Layout::Inline(_) => {}
-        Layout::Text => out.extend_from_slice(memory.bytes(place, count)?),
-        Layout::Packed(bytes) if count * bytes > MAX_VALUE_BYTES => return None,
-        Layout::Packed(bytes) => out.extend_from_slice(memory.bytes(place, count * bytes)?),
+        Layout::Text => out.extend_from_slice(memory.bytes(place, count).ok_or(Fault::Answer)?),
+        Layout::Packed(bytes) if count * bytes > MAX_VALUE_BYTES => return Err(Fault::Answer),
+        Layout::Packed(bytes) => {
+            out.extend_from_slice(memory.bytes(place, count * bytes).ok_or(Fault::Answer)?)
+        }
         Layout::Texts => {
             for index in 0..count as u64 {
-                let text =
-                    memory.text(memory.u64(place.checked_add(8 * index)?)?, MAX_VALUE_BYTES)?;
+                let pointer = place.checked_add(8 * index).ok_or(Fault::Answer)?;
+                let start = memory.u64(pointer).ok_or(Fault::Answer)?;
+                let text = memory.text(start, MAX_VALUE_BYTES).ok_or(Fault::Answer)?;
                 put_varint(out, text.len());
                 out.extend_from_slice(text);
                 if out.len() > MAX_VALUE_BYTES {
-                    return None;
+                    return Err(Fault::Answer);
                 }
             }
         }
@@ -189,12 +208,14 @@ fn encode(memory: GuestMemory<'_>, at: u64, depth: usize, out: &mut Vec<u8>) -> 
                 count
             };
             for index in 0..variants {
-                let item = place.checked_add((VARIANT_BYTES * index) as u64)?;
+                let item = place
+                    .checked_add((VARIANT_BYTES * index) as u64)
+                    .ok_or(Fault::Answer)?;
                 encode(memory, item, depth + 1, out)?;
             }
         }
     }
-    Some(())
+    Ok(())
 }
 
 /// Converts a body's state to a Godot transform.

@@ -16,7 +16,8 @@ mod writer;
 use std::panic;
 
 use crate::{
-    calling::{Fault, Host},
+    calling::Host,
+    fault::Fault,
     interpreter::{self, Interpreter, Next},
     program::{Code, MemoryPart},
 };

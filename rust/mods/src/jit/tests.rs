@@ -5,7 +5,8 @@ use synced_testbed::{Purpose, Random};
 
 use super::CompiledProgram;
 use crate::{
-    calling::{Fault, Host, Registers},
+    calling::{Host, Registers},
+    fault::Fault,
     instruction::{Instruction, Operation},
     interpreter::{Interpreter, MachineCode as _},
     limits::{MEMORY_BYTES, MESSAGE_ADDRESSES, STACK_ADDRESSES},
