@@ -22,6 +22,28 @@ const HUMAN_REACH_MAX: f32 = 0.68;
 const SINK_SECONDS: f32 = 0.6;
 /// The time that a hand takes to return to its tracker.
 const RETURN_SECONDS: f32 = 0.15;
+/// The forward swing of a relaxed arm: at rest, per meter of a stride up to a limit, and on a seat.
+const RESTING_SWING: f32 = 0.1;
+const SWING_BY_STRIDE: f32 = 0.6;
+const STRIDE_MAX: f32 = 0.8;
+const SEATED_SWING: f32 = 0.55;
+/// In arm lengths: a relaxed arm's extension, its loss on a seat, and the gap beside the body.
+const RESTING_EXTENSION: f32 = 0.96;
+const SEATED_FLEXION: f32 = 0.1;
+const RESTING_GAP: f32 = 0.14;
+/// A relaxed arm swings forward to keep its wrist this far above the floor.
+const RESTING_WRIST_HEIGHT_MIN: f32 = 0.2;
+/// The wrist's heights above the shoulder, in arm lengths, between which the shoulder rises.
+const SHRUG_HEIGHTS: [f32; 2] = [-0.1, 1.0];
+/// Beyond this extension of the arm, the collarbone helps.
+const EXTENSION_MAX: f32 = 0.99;
+/// How strongly a shoulder gives way to the front, relative to its depth in the floor.
+const SHOULDER_ESCAPE: f32 = 4.0;
+/// An elbow on the floor escapes outward, with this slope toward the feet and this weight.
+const ELBOW_ESCAPE_SLOPE: f32 = 0.5;
+const ELBOW_ESCAPE: f32 = 0.5;
+/// The direction of a right arm from which its elbow is carried along.
+const CENTRAL_REACH: Vec3 = Vec3::new(0.6, 0.0, -0.8);
 
 /// Moves a hand between its tracker and its resting place.
 #[derive(Debug, Clone, Copy, Default)]
@@ -68,13 +90,17 @@ pub(crate) fn resting_wrist(
     stride: f32,
 ) -> Pose {
     let shoulder = torso.chest.transform(body.arms[side][0] - body.spine[2]);
-    let swing = 0.1 + 0.6 * SIDES[side] * stride.clamp(-0.8, 0.8) + 0.55 * stance.seated;
-    let length = length(body.arms[side]) * (0.96 - 0.1 * stance.seated);
-    let above_floor = ((shoulder.y - 0.2) / length).clamp(0.0, 1.0).acos();
+    let swing = RESTING_SWING
+        + SWING_BY_STRIDE * SIDES[side] * stride.clamp(-STRIDE_MAX, STRIDE_MAX)
+        + SEATED_SWING * stance.seated;
+    let length = length(body.arms[side]) * (RESTING_EXTENSION - SEATED_FLEXION * stance.seated);
+    let above_floor = ((shoulder.y - RESTING_WRIST_HEIGHT_MIN) / length)
+        .clamp(0.0, 1.0)
+        .acos();
     let arm = stance.heading() * Quat::from_rotation_x(swing + above_floor);
     let arm = arm.lerp(torso.chest.rotation, stance.lying.share());
     let hanging = Vec3::new(
-        0.14 * SIDES[side] * (1.0 - stance.seated).max(stance.lying.share()),
+        RESTING_GAP * SIDES[side] * (1.0 - stance.seated).max(stance.lying.share()),
         -1.0,
         0.0,
     );
@@ -111,14 +137,14 @@ impl Arm {
         let shrug = Vec3::new(
             0.0,
             -weights.shoulder_by_reach * reach.z,
-            weights.shrug_by_height * ramp(reach.y, -0.1, 1.0),
+            weights.shrug_by_height * ramp(reach.y, SHRUG_HEIGHTS),
         );
         let relaxed = rotation_by(shrug * SIDES[side]);
-        let turn = reach_out(relaxed * collarbone, target, 0.99 * length) * relaxed;
+        let turn = reach_out(relaxed * collarbone, target, EXTENSION_MAX * length) * relaxed;
         // A shoulder that the body lies on gives way to the front.
         let bone = chest.rotation * turn * collarbone;
         let rise = (JOINT_HEIGHT - chest.transform(root).y).min(0.0);
-        let front = chest.rotation * Vec3::NEG_Z * 4.0 * (rise - bone.y);
+        let front = chest.rotation * Vec3::NEG_Z * SHOULDER_ESCAPE * (rise - bone.y);
         let clear = floor::raise_toward(bone, rise, bone + front);
         let turn = chest.rotation.inverse() * clear * chest.rotation * turn;
 
@@ -126,8 +152,12 @@ impl Arm {
         let distance = local.position.distance(shoulder);
         let offset = within_reach(local.position - shoulder, bones);
         let bend = elbow_direction(weights, offset / length, local.rotation, SIDES[side]);
-        let [span, bend, outward] =
-            [offset, bend, Vec3::new(SIDES[side], -0.5, 0.0)].map(|local| chest.rotation * local);
+        let [span, bend, outward] = [
+            offset,
+            bend,
+            Vec3::new(SIDES[side], -ELBOW_ESCAPE_SLOPE, 0.0),
+        ]
+        .map(|local| chest.rotation * local);
         Self {
             collarbone: chest.rotation * turn,
             limb: Limb {
@@ -137,7 +167,7 @@ impl Arm {
                     span,
                     bones,
                     bend,
-                    bend + 0.5 * outward,
+                    bend + ELBOW_ESCAPE * outward,
                 ),
             },
             extension: if distance < HUMAN_REACH_MAX {
@@ -169,7 +199,7 @@ fn reach_out(collarbone: Vec3, target: Vec3, length: f32) -> Quat {
 fn elbow_direction(weights: &Weights, reach: Vec3, hand: Quat, sign: f32) -> Vec3 {
     let mirror = Vec3::new(sign, 1.0, 1.0);
     let reach = reach * mirror;
-    let down = arc(Vec3::new(0.6, 0.0, -0.8), reach) * Vec3::NEG_Y;
+    let down = arc(CENTRAL_REACH, reach) * Vec3::NEG_Y;
     let out = down.cross(reach.normalize_or_zero());
     let turned = |angle: f32| {
         let (sin, cos) = angle.sin_cos();

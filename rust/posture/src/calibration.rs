@@ -36,6 +36,23 @@ const MEMORY_SECONDS: f32 = 20.0;
 /// sent to all players, and a body that is too small floats sooner than a large one crouches.
 const GROWTH_MIN: f32 = 0.003;
 const SHRINKAGE_MIN: f32 = 0.012;
+/// The speeds between which [`WALKING_MARGIN`] is added.
+const STRIDE_SPEEDS: [f32; 2] = [0.2, 1.0];
+/// How far above the eyes the tilt of a head may raise the known height, in real meters.
+const TILT_GAIN_MAX: f32 = 0.03;
+/// The height that an upright trunk loses to its curve, and the most that is added for a stoop.
+const STOOP_SLACK: f32 = 0.02;
+const STOOP_MAX: f32 = 0.1;
+/// The height that a runner loses to bent knees, and the speeds between which a run begins.
+const RUNNING_DROP: f32 = 0.04;
+const RUNNING_SPEEDS: [f32; 2] = [1.6, 2.4];
+/// Eyes above this share of their known height belong to a standing player.
+const STANDING_SHARE: f32 = 0.92;
+/// The time constant with which a body changes its size.
+const RESIZE_SECONDS: f32 = 0.25;
+/// The cosines of the largest tilt and turn of a tracker that has the axes of its joint.
+const JOINT_TILT_COSINE: f32 = 0.7;
+const JOINT_TURN_COSINE: f32 = 0.2;
 
 /// The result of a calibration. A value that is not positive is unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -170,13 +187,17 @@ impl Height {
             level = tracking.head.position.y;
         } else if self.peak.value() > 0.0 {
             // A simulated headset also tilts without a neck, which seems to raise the skull.
-            level = level.min(self.peak.value().max(tracking.head.position.y + 0.03));
+            level = level.min(
+                self.peak
+                    .value()
+                    .max(tracking.head.position.y + TILT_GAIN_MAX),
+            );
         }
         let stoop = tracking.hips.map_or(0.0, |hips| {
             let trunk = skull - hips.position;
-            (trunk.length() - trunk.y - 0.02).clamp(0.0, 0.1)
+            (trunk.length() - trunk.y - STOOP_SLACK).clamp(0.0, STOOP_MAX)
         });
-        let bent_knees = 0.04 * ramp(speed, 1.6, 2.4);
+        let bent_knees = RUNNING_DROP * ramp(speed, RUNNING_SPEEDS);
         level + stoop + bent_knees
     }
 
@@ -188,11 +209,11 @@ impl Height {
         } else {
             0.0
         };
-        let margin = STANDING_MARGIN + WALKING_MARGIN * ramp(speed, 0.2, 1.0);
-        self.margin += (margin - self.margin) * follow(delta, 0.25);
+        let margin = STANDING_MARGIN + WALKING_MARGIN * ramp(speed, STRIDE_SPEEDS);
+        self.margin += (margin - self.margin) * follow(delta, RESIZE_SECONDS);
         // The headset may pass to a shorter player, but sitting must not shrink anyone.
         let lowest = if known > 0.0 {
-            SEATED_MAX.min(0.92 * known)
+            SEATED_MAX.min(STANDING_SHARE * known)
         } else {
             STANDING_MIN
         };
@@ -204,7 +225,7 @@ impl Height {
             let share = if self.is_new {
                 1.0
             } else {
-                follow(delta, 0.25)
+                follow(delta, RESIZE_SECONDS)
             };
             self.shown += (self.decided() - self.shown) * share;
             self.is_new = false;
@@ -251,7 +272,7 @@ impl Reach {
         let measured = (extension > ARM_SCALES[0]).then_some(extension.min(ARM_SCALES[1]));
         self.peak.observe(measured, delta);
         self.decision.revise(self.peak.value());
-        self.shown += (self.decided() - self.shown) * follow(delta, 0.25);
+        self.shown += (self.decided() - self.shown) * follow(delta, RESIZE_SECONDS);
     }
 }
 
@@ -281,8 +302,8 @@ impl Mount {
             );
         }
         // Body tracking reports the joint itself, more exactly than it can be estimated.
-        let is_joint = (tracker.rotation * Vec3::Y).y > 0.7
-            && facing(tracker.rotation).dot(facing(standing.rotation)) > 0.2;
+        let is_joint = (tracker.rotation * Vec3::Y).y > JOINT_TILT_COSINE
+            && facing(tracker.rotation).dot(facing(standing.rotation)) > JOINT_TURN_COSINE;
         self.is_plausible |= is_joint;
         self.still_seconds = if stands {
             self.still_seconds + delta

@@ -6,7 +6,7 @@ use glam::{Quat, Vec2, Vec3};
 
 use crate::{
     math::{Pose, SIDES, ease, facing, flat, follow, other_side, ramp, wrap, yaw_of},
-    motion::Motion,
+    motion::{BENT_KNEE_DROPS, Motion},
     proportions::{Proportions, length},
     stance::Stance,
     weights::Weights,
@@ -14,6 +14,43 @@ use crate::{
 
 /// The share at each end of a step in which the foot moves only vertically.
 const VERTICAL_SHARE: f32 = 0.1;
+/// The pelvis's heights between which a body sinks into a squat, from a stool to a chair, and from
+/// there to the floor.
+const SQUAT_HEIGHTS: [f32; 2] = [0.7, 0.35];
+const CHAIR_HEIGHTS: [f32; 2] = [0.8, 0.6];
+const FLOOR_SEAT_HEIGHTS: [f32; 2] = [0.4, 0.15];
+/// The speeds between which the feet spread for standing.
+const STANDING_SPEEDS: [f32; 2] = [0.55, 0.2];
+/// The further spread per radian that the hips swerve.
+const SPREAD_BY_SWERVE: f32 = 0.05;
+/// A foot is towed once its leg lifts it this high, but never within this share of the leg.
+const TOW_LIFT: f32 = 0.06;
+const TOW_RADIUS_MIN: f32 = 0.3;
+/// How far a foot rises before it moves.
+const STEP_CLEARANCE: f32 = 0.03;
+/// The arc of a step above that: in place, per m/s up to a limit, and in a run.
+const STEP_HEIGHT: f32 = 0.015;
+const STEP_HEIGHT_BY_SPEED: f32 = 0.03;
+const STEP_HEIGHT_SPEED_MAX: f32 = 1.5;
+const STEP_HEIGHT_RUNNING: f32 = 0.14;
+/// The most of the head's drop that counts against walking, and toward the tolerance of a foot.
+const WALKING_DROP_MAX: f32 = 0.3;
+const STRAIN_DROP_MAX: f32 = 0.4;
+/// In cycles per second.
+const CADENCE_MAX: f32 = 2.2;
+/// The share of a cycle after which the other foot has its turn.
+const HALF_CYCLE: f32 = 0.5;
+/// The speeds of stick locomotion between which the player's own rhythm begins to count.
+const ON_FOOT_SPEEDS: [f32; 2] = [0.5, 0.0];
+/// The factors on the cadence with which the cycle may seek that rhythm.
+const PACE_MIN: f32 = 0.4;
+const PACE_MAX: f32 = 1.9;
+/// The addition to that factor, as a foot falls behind by these distances.
+const HURRY: f32 = 0.6;
+const HURRY_DISTANCES: [f32; 2] = [0.45, 0.6];
+/// Feet that are slightly out of place step after this time, unless the head has dropped farther.
+const SETTLE_SECONDS: f32 = 1.2;
+const SETTLE_DROP_MAX: f32 = 0.15;
 
 /// A place on the floor.
 #[derive(Debug, Clone, Copy, Default)]
@@ -32,25 +69,25 @@ fn footprints(
 ) -> [Footprint; 2] {
     let (pelvis, legs) = (hips[0].midpoint(hips[1]), body.leg_ratio());
     let balancing = 1.0 - stance.seated;
-    let squatting = ramp(pelvis.y / legs, 0.7, 0.35);
+    let squatting = ramp(pelvis.y / legs, SQUAT_HEIGHTS);
     let center = flat(pelvis.lerp(
         motion.skull.position,
         (weights.feet_below_head + weights.feet_below_head_squatting * squatting) * balancing,
     ));
     let on_seat = weights.feet_before_stool
-        + weights.feet_before_chair * ramp(pelvis.y, 0.8, 0.6)
-        + weights.feet_before_floor_seat * ramp(pelvis.y, 0.4, 0.15);
+        + weights.feet_before_chair * ramp(pelvis.y, CHAIR_HEIGHTS)
+        + weights.feet_before_floor_seat * ramp(pelvis.y, FLOOR_SEAT_HEIGHTS);
     let back =
         legs * (weights.feet_behind * balancing * (1.0 - squatting) - on_seat * stance.seated);
-    let standing = ramp((motion.drift + motion.travel).length(), 0.55, 0.2);
-    let braced = ramp(motion.drop, 0.02, 0.16) * balancing;
+    let standing = ramp((motion.drift + motion.travel).length(), STANDING_SPEEDS);
+    let braced = ramp(motion.drop, BENT_KNEE_DROPS) * balancing;
     let center = center
         - motion.lunge(weights)
             * balancing
             * (weights.feet_by_lunge + weights.feet_by_lunge_braced * braced);
     let spread = standing * (weights.feet_spread + weights.feet_spread_braced * braced);
     let width = weights.feet_by_hip_width * hips[0].distance(hips[1])
-        + legs * (spread + 0.05 * stance.swerve.abs());
+        + legs * (spread + SPREAD_BY_SWERVE * stance.swerve.abs());
     let yaw = stance.yaw + stance.swerve;
     let heading = Quat::from_rotation_y(yaw);
     // In a braced stance, the foot on the side of the leading hand is ahead.
@@ -76,8 +113,8 @@ struct Foot {
 impl Foot {
     /// Takes the foot along once its leg has pulled it well off the ground.
     fn tow(&mut self, hip: Vec3, leg: [Vec3; 3]) {
-        let height = (hip.y - leg[2].y - 0.06).max(0.0);
-        let radius = other_side(length(leg), height).max(0.3 * length(leg));
+        let height = (hip.y - leg[2].y - TOW_LIFT).max(0.0);
+        let radius = other_side(length(leg), height).max(TOW_RADIUS_MIN * length(leg));
         let offset = flat(self.place.position - hip);
         if offset.length() > radius {
             self.place.position = flat(hip) + offset.clamp_length_max(radius);
@@ -89,7 +126,7 @@ impl Foot {
         let Some(before) = self.step else { return };
         let now = (before + advance).min(1.0);
         let remaining = |step| {
-            let share = ramp(step, VERTICAL_SHARE, 1.0 - VERTICAL_SHARE);
+            let share = ramp(step, [VERTICAL_SHARE, 1.0 - VERTICAL_SHARE]);
             1.0 - share.midpoint(ease(share))
         };
         if remaining(before) > 0.0 {
@@ -97,8 +134,8 @@ impl Foot {
             self.place.position = self.place.position.lerp(goal.position, share);
             self.place.yaw += wrap(goal.yaw - self.place.yaw) * share;
         }
-        let clear = ramp(now.min(1.0 - now), 0.0, VERTICAL_SHARE);
-        self.lift = 0.03 * clear + height * (PI * now).sin().max(0.0) * 2.0 * (1.0 - now);
+        let clear = ramp(now.min(1.0 - now), [0.0, VERTICAL_SHARE]);
+        self.lift = STEP_CLEARANCE * clear + height * (PI * now).sin().max(0.0) * 2.0 * (1.0 - now);
         self.step = (now < 1.0).then_some(now);
     }
 }
@@ -215,20 +252,19 @@ impl Gait {
                 .drift
                 .lerp(flat(motion.sway), weights.walk_by_sway)
                 .length()
-                - weights.walk_by_drop * motion.drop.clamp(0.0, 0.3),
-            0.0,
-            weights.walk_speed,
+                - weights.walk_by_drop * motion.drop.clamp(0.0, WALKING_DROP_MAX),
+            [0.0, weights.walk_speed],
         );
         let velocity = flat(motion.sway) * walking + motion.travel;
         let speed = velocity.length() / legs;
-        let running = ramp(speed, weights.jog_speed, weights.run_speed);
+        let running = ramp(speed, [weights.jog_speed, weights.run_speed]);
         let to_body = stance.heading().inverse();
         // Steps to the side are short and quick.
         let sideways = (to_body * velocity).x.abs() / legs;
         let cadence = (weights.cadence
             + weights.cadence_by_speed * speed
             + weights.cadence_by_side_speed * sideways)
-            .min(2.2);
+            .min(CADENCE_MAX);
         let airborne = weights.airborne + weights.airborne_running * running;
         let cue = self.rhythm.observe(weights, motion, stance);
 
@@ -239,20 +275,23 @@ impl Gait {
                 .distance(home.position + weights.strain_seconds * velocity);
             let tolerance = legs
                 * (weights.strain_distance
-                    + weights.strain_distance_by_drop * motion.drop.clamp(0.0, 0.4));
+                    + weights.strain_distance_by_drop * motion.drop.clamp(0.0, STRAIN_DROP_MAX));
             (distance / tolerance).max(wrap(home.yaw - place.yaw).abs() / weights.strain_angle)
         });
         let advance =
             cadence * motion.delta * self.pace(weights, motion, cue, homes, velocity, legs);
         // Nobody shuffles their feet for comfort in a squat.
-        if motion.drop > 0.15 && stance.seated < 0.5 {
+        if motion.drop > SETTLE_DROP_MAX && stance.seated < 0.5 {
             self.unsettled = 0.0;
         }
         self.take_turns(weights, strains, cue, advance, motion.delta);
 
         let lead = (velocity * weights.step_lead * (1.0 - airborne) / cadence)
             .clamp_length_max(weights.step_lead_max * legs);
-        let height = legs * (0.015 + 0.03 * speed.min(1.5) + 0.14 * running);
+        let height = legs
+            * (STEP_HEIGHT
+                + STEP_HEIGHT_BY_SPEED * speed.min(STEP_HEIGHT_SPEED_MAX)
+                + STEP_HEIGHT_RUNNING * running);
         for (side, (foot, home)) in self.feet.iter_mut().zip(homes).enumerate() {
             let remaining = (1.0 - foot.step.unwrap_or(1.0) - advance / airborne).max(0.0);
             let position = home.position + lead + velocity * remaining * airborne / cadence;
@@ -271,15 +310,16 @@ impl Gait {
         velocity: Vec3,
         legs: f32,
     ) -> f32 {
-        let start = if self.leading == 0 { 0.0 } else { 0.5 };
+        let start = if self.leading == 0 { 0.0 } else { HALF_CYCLE };
         let phase = Vec2::from_angle(TAU * (start + self.phase.unwrap_or(0.0)));
         // The arms of a player who moves with a stick do not swing in time.
-        let on_foot = ramp(motion.travel.length(), 0.5, 0.0);
+        let on_foot = ramp(motion.travel.length(), ON_FOOT_SPEEDS);
         let other = 1 - self.leading;
         let behind = (homes[other].position - self.feet[other].place.position)
             .dot(velocity.normalize_or_zero());
-        let hurry = 0.6 * ramp(behind / legs, 0.45, 0.6);
-        (1.0 + on_foot * weights.pace_by_phase * phase.perp_dot(cue)).clamp(0.4, 1.9) + hurry
+        let hurry = HURRY * ramp(behind / legs, HURRY_DISTANCES);
+        (1.0 + on_foot * weights.pace_by_phase * phase.perp_dot(cue)).clamp(PACE_MIN, PACE_MAX)
+            + hurry
     }
 
     /// Lifts a foot if it is due. A strain of 1 is enough to start from standing.
@@ -294,14 +334,14 @@ impl Gait {
         let (next, phase) = if let Some(phase) = &mut self.phase {
             *phase += advance;
             let next = 1 - self.leading;
-            if *phase < 0.5 || self.feet[next].step.is_some() {
+            if *phase < HALF_CYCLE || self.feet[next].step.is_some() {
                 return;
             }
             if strains[next] < weights.strain_to_continue {
-                self.phase = self.feet[self.leading].step.and(Some(0.5));
+                self.phase = self.feet[self.leading].step.and(Some(HALF_CYCLE));
                 return;
             }
-            (next, (*phase - 0.5).min(advance))
+            (next, (*phase - HALF_CYCLE).min(advance))
         } else {
             let strain = strains[0].max(strains[1]);
             self.unsettled = if strain > weights.strain_to_settle {
@@ -309,7 +349,7 @@ impl Gait {
             } else {
                 0.0
             };
-            if strain < 1.0 && self.unsettled < 1.2 {
+            if strain < 1.0 && self.unsettled < SETTLE_SECONDS {
                 return;
             }
             let prefers_left = (strains[0] - strains[1]) * weights.first_foot_by_strain

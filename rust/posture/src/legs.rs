@@ -14,6 +14,32 @@ use crate::{
 const CLEARANCE: f32 = 0.025;
 /// A knee that straightens fully snaps.
 const EXTENSION_MAX: f32 = 0.995;
+/// The gap to its tracker at which a foot starts to move. A turn counts with this lever.
+const START_GAP: f32 = 0.03;
+const TURN_LEVER: f32 = 0.12;
+/// It stops within this gap of a tracker that is slower than this.
+const STOP_GAP: f32 = 0.002;
+const STOP_SPEED: f32 = 0.2;
+/// How fast it rises and sinks, and the time constant with which it follows its tracker.
+const RISE_SPEED: f32 = 0.8;
+const SINK_SPEED: f32 = 0.5;
+const FOLLOW_SECONDS: f32 = 0.01;
+/// The lifts between which it comes free of the floor.
+const FREE_LIFTS: [f32; 2] = [0.6 * CLEARANCE, CLEARANCE];
+/// The distances behind the hip between which a leg begins to trail.
+const TRAILING_DISTANCES: [f32; 2] = [-0.25, 0.15];
+/// The lifts between which a trailing leg begins to bend.
+const BENDING_LIFTS: [f32; 2] = [0.0, 0.1];
+/// Limit how fast and how far a trailing foot points down.
+const FOOT_LENGTH_MIN: f32 = 0.14;
+const FOOT_PITCH_MAX: f32 = 0.9;
+/// How quickly the bend of the toes reverses as the sole turns up.
+const INSTEP_REVERSAL: f32 = 4.0;
+/// The lifts between which the toes begin to bend.
+const TOE_LIFTS: [f32; 2] = [0.08, 0.0];
+/// How far a folded leg turns outward, and the extensions between which it begins to.
+const SPLAY: f32 = 0.35;
+const SPLAY_EXTENSIONS: [f32; 2] = [0.6, 0.3];
 
 /// Holds a tracked foot still on the floor, and lifts it when its tracker moves away.
 #[derive(Debug, Clone, Copy, Default)]
@@ -37,18 +63,24 @@ impl TrackedFoot {
         let turn = (tracker.rotation * Vec3::Z).distance(self.shown.rotation * Vec3::Z);
         let gap = flat(tracker.position - self.shown.position)
             .length()
-            .max(0.12 * turn);
+            .max(TURN_LEVER * turn);
         self.is_moving = gap
             > if self.is_moving {
-                0.002 + 0.2 * delta
+                STOP_GAP + STOP_SPEED * delta
             } else {
-                0.03
+                START_GAP
             };
-        let rise = if self.is_moving { 0.8 } else { -0.5 };
+        let rise = if self.is_moving {
+            RISE_SPEED
+        } else {
+            -SINK_SPEED
+        };
         self.lift = (self.lift + rise * delta).clamp(0.0, CLEARANCE);
         let lift = self.lift.max(tracker.position.y - standing(tracker));
-        let freedom = ramp(lift, 0.6 * CLEARANCE, CLEARANCE);
-        self.shown = self.shown.lerp(tracker, freedom * follow(delta, 0.01));
+        let freedom = ramp(lift, FREE_LIFTS);
+        self.shown = self
+            .shown
+            .lerp(tracker, freedom * follow(delta, FOLLOW_SECONDS));
         let offset = flat(self.shown.position - hip).length();
         let lowest = hip.y - other_side(length(body.legs[side]), offset);
         let floor = standing(self.shown);
@@ -72,11 +104,11 @@ pub(crate) fn ankle_above(body: &Proportions, side: usize, hip: Vec3, sole: Pose
     let (leg, offset) = (body.legs[side], flat(sole.position - hip));
     let lowest = hip.y - other_side(EXTENSION_MAX * length(leg), offset.length());
     // A trailing leg bends and points its foot down. A leading one lands straight and level.
-    let trailing = ramp((sole.rotation * Vec3::Z).dot(offset), -0.25, 0.15);
-    let bend = trailing * sole.position.y * ramp(sole.position.y, 0.0, 0.1);
+    let trailing = ramp((sole.rotation * Vec3::Z).dot(offset), TRAILING_DISTANCES);
+    let bend = trailing * sole.position.y * ramp(sole.position.y, BENDING_LIFTS);
     let lift = sole.position.y.max(lowest - leg[2].y + bend);
-    let foot = body.toes[side].distance(leg[2]).max(0.14);
-    let pitch = ((lift - CLEARANCE) / foot).clamp(0.0, 0.9) * trailing;
+    let foot = body.toes[side].distance(leg[2]).max(FOOT_LENGTH_MIN);
+    let pitch = ((lift - CLEARANCE) / foot).clamp(0.0, FOOT_PITCH_MAX) * trailing;
     Pose::new(
         sole.position.with_y(leg[2].y + lift),
         sole.rotation * Quat::from_rotation_x(-pitch),
@@ -89,8 +121,8 @@ pub(crate) fn toes(body: &Proportions, side: usize, ankle: Pose) -> Quat {
     let lift = ankle.transform(rest - body.legs[side][2]).y - rest.y;
     let pitch = (ankle.rotation * Vec3::Z).y.max(0.0);
     // The toes of a foot that lies on its instep bend the other way.
-    let sole_down = (1.0 + 4.0 * (ankle.rotation * Vec3::Y).y).clamp(-1.0, 1.0);
-    ankle.rotation * Quat::from_rotation_x(pitch * sole_down * ramp(lift, 0.08, 0.0))
+    let sole_down = (1.0 + INSTEP_REVERSAL * (ankle.rotation * Vec3::Y).y).clamp(-1.0, 1.0);
+    ankle.rotation * Quat::from_rotation_x(pitch * sole_down * ramp(lift, TOE_LIFTS))
 }
 
 pub(crate) fn leg(
@@ -106,7 +138,7 @@ pub(crate) fn leg(
     let (axis, distance) = (offset.normalize(), offset.length());
     let hinge = (hips.rotation * Vec3::X).lerp(ankle.rotation * Vec3::X, weights.knee_by_foot);
     // A folded leg turns outward, or its knee would enter the chest.
-    let splay = SIDES[side] * 0.35 * ramp(distance / (upper + lower), 0.6, 0.3);
+    let splay = SIDES[side] * SPLAY * ramp(distance / (upper + lower), SPLAY_EXTENSIONS);
     let bend = (hinge.cross(axis) + splay * hinge.reject_from_normalized(axis))
         .try_normalize()
         .unwrap_or_else(|| axis.any_orthonormal_vector());

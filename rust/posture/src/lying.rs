@@ -20,6 +20,11 @@ const CROWN_TILTS: [f32; 2] = [0.4, 0.9];
 /// A lying body turns around its head at most this fast, in radians per second.
 const TURN_SPEED_MAX: f32 = 4.0;
 const BLEND_SECONDS: f32 = 0.08;
+/// The proneness, and the head's distance from the hips, between which a body begins to recline.
+const RECLINING_PRONENESS: [f32; 2] = [0.6, 0.1];
+const RECLINING_OFFSETS: [f32; 2] = [0.05, 0.2];
+/// Keeps the turning speed of an upright body finite.
+const SHARE_MIN: f32 = 0.01;
 
 /// A body on the floor. Its roll from the back to the belly is the yaw of the stance.
 #[derive(Debug, Clone, Copy, Default)]
@@ -55,16 +60,17 @@ impl Lying {
         hips: Option<Pose>,
         yaw: f32,
     ) {
-        let below = |[from, to]: [f32; 2]| ramp(motion.height, from, to);
+        let below = |heights| ramp(motion.height, heights);
         match hips {
             Some(hips) => self.offset = flat(motion.skull.position - hips.position),
             None => self.estimate(weights, motion, below(RESTING_HEIGHTS)),
         }
-        let turn_max = TURN_SPEED_MAX * motion.delta / self.share.max(0.01);
+        let turn_max = TURN_SPEED_MAX * motion.delta / self.share.max(SHARE_MIN);
         let turn = wrap(yaw_of(self.offset) - self.bearing);
         self.bearing = wrap(self.bearing + turn.clamp(-turn_max, turn_max));
 
-        let reclines = ramp(self.proneness(yaw), 0.6, 0.1) * ramp(self.offset.length(), 0.05, 0.2);
+        let reclines = ramp(self.proneness(yaw), RECLINING_PRONENESS)
+            * ramp(self.offset.length(), RECLINING_OFFSETS);
         let share = below(FORWARD_HEIGHTS).max(reclines * below(BACKWARD_HEIGHTS));
         self.share = settle(self.share, share, follow(motion.delta, BLEND_SECONDS));
     }
@@ -75,7 +81,7 @@ impl Lying {
         self.offset += flat(motion.sway) * motion.delta;
         let held = self.offset.normalize_or_zero();
         let crown = flat(motion.skull.rotation * Vec3::Y);
-        let tilted = ramp(crown.length(), CROWN_TILTS[0], CROWN_TILTS[1]);
+        let tilted = ramp(crown.length(), CROWN_TILTS);
         let gaze = facing(motion.skull.rotation);
 
         let mut lying = weights.lying_by_memory * held + crown * tilted;

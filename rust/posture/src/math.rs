@@ -72,7 +72,7 @@ pub(crate) fn wrap(angle: f32) -> f32 {
 }
 
 /// Rises linearly from 0 at `from` to 1 at `to`, and is constant beyond them.
-pub(crate) fn ramp(value: f32, from: f32, to: f32) -> f32 {
+pub(crate) fn ramp(value: f32, [from, to]: [f32; 2]) -> f32 {
     ((value - from) / (to - from)).clamp(0.0, 1.0)
 }
 

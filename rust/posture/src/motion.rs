@@ -14,6 +14,20 @@ use crate::{
 const SPEED_MAX: f32 = 8.0;
 /// A controller that is farther from the head than this has been put down.
 const HAND_DISTANCE_MAX: f32 = 1.2;
+/// The head's drops between which the knees come to count as bent.
+pub(crate) const BENT_KNEE_DROPS: [f32; 2] = [0.02, 0.16];
+/// How far tilting a headset may raise the skull, and the factor by which an excess is taken back.
+const TILT_SLACK: f32 = 0.04;
+const TILT_CORRECTION: f32 = 1.25;
+/// A frame's movement is a jump if it exceeds that of the highest speed by this distance or angle.
+const JUMP_DISTANCE: f32 = 0.2;
+const JUMP_ANGLE: f32 = 0.1;
+/// The fastest smooth turn of the play area, in radians per second.
+const TURN_SPEED_MAX: f32 = 4.0;
+/// Nobody moves their head this far without a step.
+const EXCURSION_MAX: f32 = 0.7;
+/// The time constant of the play area's velocity.
+const TRAVEL_SECONDS: f32 = 0.08;
 
 /// The movement in one frame, in the space of the play area.
 #[derive(Debug, Clone, Copy, Default)]
@@ -46,9 +60,13 @@ impl Motion {
         let mut skull = tracking.head.transform(to_skull);
         // A desktop camera tilts without a neck. That must not lift the body off the floor.
         let level = skull.y - to_skull.y;
-        let slack = if tracking.is_camera() { 0.0 } else { 0.04 };
+        let slack = if tracking.is_camera() {
+            0.0
+        } else {
+            TILT_SLACK
+        };
         let by_tilt = level - tracking.head.position.y - slack;
-        skull.y -= 1.25 * by_tilt.min(level - EYE_HEIGHT).max(0.0);
+        skull.y -= TILT_CORRECTION * by_tilt.min(level - EYE_HEIGHT).max(0.0);
         let [left, right] = tracking.wrists.map(|wrist| {
             Some(wrist?.position - skull).filter(|offset| offset.length() < HAND_DISTANCE_MAX)
         });
@@ -69,7 +87,7 @@ impl Motion {
         mut ground: Pose,
         delta: f32,
     ) -> Option<Self> {
-        let distance_max = 0.2 + SPEED_MAX * delta;
+        let distance_max = JUMP_DISTANCE + SPEED_MAX * delta;
         let moved = self.skull.position - previous.skull.position;
         if flat(moved).length() > distance_max {
             return None;
@@ -77,7 +95,7 @@ impl Motion {
         let below = flat(self.skull.position);
         let mut traveled = flat(below - ground.transform(below));
         let turned = 2.0 * ground.rotation.xyz().length();
-        if traveled.length() > distance_max || turned > 0.1 + 4.0 * delta {
+        if traveled.length() > distance_max || turned > JUMP_ANGLE + TURN_SPEED_MAX * delta {
             (ground, traveled) = (Pose::IDENTITY, Vec3::ZERO);
         }
         let average = |old: Vec3, moved: Vec3, seconds| {
@@ -90,8 +108,8 @@ impl Motion {
             drift: average(previous.drift, flat(moved), weights.drift_seconds),
             excursion: (previous.excursion * (1.0 - follow(delta, weights.excursion_seconds))
                 + flat(moved))
-            .clamp_length_max(0.7),
-            travel: average(previous.travel, traveled, 0.08),
+            .clamp_length_max(EXCURSION_MAX),
+            travel: average(previous.travel, traveled, TRAVEL_SECONDS),
             ground,
             ..self
         })
@@ -99,7 +117,11 @@ impl Motion {
 
     /// The part of the head's movement that is likely to be taken back without a step.
     pub(crate) fn lunge(&self, weights: &Weights) -> Vec3 {
-        self.excursion * ramp(self.excursion.length(), 0.7, weights.lunge_length)
+        self.excursion
+            * ramp(
+                self.excursion.length(),
+                [EXCURSION_MAX, weights.lunge_length],
+            )
     }
 
     /// The horizontal velocity over the ground.

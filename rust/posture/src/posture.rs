@@ -24,6 +24,16 @@ const DELTA_MAX: f32 = 0.5;
 const DELTA_MIN: f32 = 1e-5;
 /// A time step in which everything that is smoothed reaches its goal.
 const SETTLING_SECONDS: f32 = 5.0;
+/// A player stands still within this drop and speed of the head, cosine of its tilt, and difference
+/// between the heights of the feet.
+const STILL_DROP: f32 = 0.05;
+const STILL_SPEED: f32 = 0.1;
+const STILL_TILT_COSINE: f32 = 0.9;
+const STILL_FEET_GAP: f32 = 0.03;
+/// The most time that one frame adds to the calibration of a tracker.
+const CALIBRATION_DELTA_MAX: f32 = 0.1;
+/// The speeds of stick locomotion between which tracked feet take over from the gait.
+const TRACKED_FEET_SPEEDS: [f32; 2] = [0.3, 0.1];
 
 /// The body of one player: its calibration, its attitude and where its feet stand.
 #[derive(Debug, Clone)]
@@ -184,15 +194,15 @@ impl Posture {
         let heights = tracking
             .feet
             .map(|foot| foot.map_or(0.0, |foot| foot.position.y));
-        let stands = drop.abs() < 0.05
-            && sway.length() < 0.1
-            && (skull.rotation * Vec3::Y).y > 0.9
-            && (heights[0] - heights[1]).abs() < 0.03;
+        let stands = drop.abs() < STILL_DROP
+            && sway.length() < STILL_SPEED
+            && (skull.rotation * Vec3::Y).y > STILL_TILT_COSINE
+            && (heights[0] - heights[1]).abs() < STILL_FEET_GAP;
         let stance = &self.stance;
         let heading = || {
             stance.tilt(stance.lying.share()) * Quat::from_rotation_y(yaw_of(stance.gaze(motion)))
         };
-        let delta = motion.delta.min(0.1);
+        let delta = motion.delta.min(CALIBRATION_DELTA_MAX);
         if let Some(hips) = &mut tracking.hips {
             let offset = self.body.hips - self.body.head;
             let standing = Pose::new(skull.position + heading() * offset, heading());
@@ -220,7 +230,8 @@ impl Posture {
             motion.delta,
         );
         // Tracked feet stand still during stick locomotion, and would slide over the ground.
-        let tracked = ramp(motion.travel.length(), 0.3, 0.1).max(self.stance.lying.share());
+        let tracked =
+            ramp(motion.travel.length(), TRACKED_FEET_SPEEDS).max(self.stance.lying.share());
         if tracker.is_none() || motion.delta > DELTA_MAX {
             self.feet[side].place(tracker.unwrap_or(estimate.target));
         }

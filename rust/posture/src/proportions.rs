@@ -6,6 +6,15 @@ use crate::math::other_side;
 
 /// The eye height to which every body is scaled internally, in meters.
 pub(crate) const EYE_HEIGHT: f32 = 1.6;
+/// A usable model has no joint farther from its hips, and no shorter limb bone or trunk.
+const JOINT_DISTANCE_MAX: f32 = 10.0 * EYE_HEIGHT;
+const BONE_LENGTH_MIN: f32 = 0.01;
+/// The radius of a head, relative to the distance from its joint to the eyes.
+const HEAD_RADIUS_SHARE: f32 = 0.9;
+/// From the hip to the ankle.
+const HUMAN_LEG_LENGTH: f32 = 0.88;
+/// Keeps a limb from folding completely, where it would have no direction.
+const FOLD_GAP: f32 = 0.001;
 
 /// The rest positions of a model's joints, in any unit. The model stands in a T pose or an A pose,
 /// faces -Z, and has its soles at Y = 0. A missing bone takes the position of its child.
@@ -43,7 +52,7 @@ impl Proportions {
         let factor = EYE_HEIGHT / self.eye_height();
         let mut is_bounded = factor > 0.0;
         let mut scale = |joint: Vec3| {
-            is_bounded &= joint.distance(self.hips) * factor < 10.0 * EYE_HEIGHT;
+            is_bounded &= joint.distance(self.hips) * factor < JOINT_DISTANCE_MAX;
             joint * factor
         };
         let body = Self {
@@ -58,8 +67,8 @@ impl Proportions {
             toes: self.toes.map(&mut scale),
         };
         let limbs = body.arms.into_iter().chain(body.legs);
-        let has_limbs = limbs.flat_map(bones).all(|length| length > 0.01);
-        (is_bounded && has_limbs && body.head.y > body.pelvis().y + 0.01).then_some(body)
+        let has_limbs = limbs.flat_map(bones).all(|length| length > BONE_LENGTH_MIN);
+        (is_bounded && has_limbs && body.head.y > body.pelvis().y + BONE_LENGTH_MIN).then_some(body)
     }
 
     /// The point between the hip joints. Rigs disagree about where the hips bone is.
@@ -74,12 +83,12 @@ impl Proportions {
 
     /// The height of the skull's base when the head rests on the floor.
     pub(crate) fn head_radius(&self) -> f32 {
-        0.9 * self.eyes.distance(self.head)
+        HEAD_RADIUS_SHARE * self.eyes.distance(self.head)
     }
 
     /// The length of a leg, relative to that of a typical human.
     pub(crate) fn leg_ratio(&self) -> f32 {
-        length(self.legs[0]) / 0.88
+        length(self.legs[0]) / HUMAN_LEG_LENGTH
     }
 }
 
@@ -97,7 +106,7 @@ pub(crate) fn length(limb: [Vec3; 3]) -> f32 {
 pub(crate) fn within_reach(offset: Vec3, [upper, lower]: [f32; 2]) -> Vec3 {
     let distance = offset
         .length()
-        .max((upper - lower).abs() + 0.001)
+        .max((upper - lower).abs() + FOLD_GAP)
         .min(upper + lower);
     offset.normalize_or(Vec3::NEG_Y) * distance
 }

@@ -18,6 +18,10 @@ const LYING_PITCH: f32 = 0.55;
 const TOES_HEIGHT: f32 = 0.05;
 /// Hides the flips of a standing leg that has no room below falling hips.
 const SMOOTHING_SECONDS: f32 = 0.06;
+/// The shares of kneeling or lying between which the smoothing sets in.
+const SMOOTHING_SHARES: [f32; 2] = [0.0, 0.1];
+/// How far a straight leg's knee is taken to be ahead of its axis.
+const KNEE_BIAS: f32 = 0.01;
 
 /// A leg as the directions of its bones. Blending the ankles instead would lead them through the
 /// hips, where the knee flips.
@@ -56,7 +60,7 @@ impl RestingLeg {
         *self = self
             .lerp(
                 goal,
-                follow(delta, SMOOTHING_SECONDS * ramp(share, 0.0, 0.1)),
+                follow(delta, SMOOTHING_SECONDS * ramp(share, SMOOTHING_SHARES)),
             )
             .above_floor(body, side, hip, share);
         self.limb(hip, lengths)
@@ -134,7 +138,7 @@ impl RestingLeg {
         let offset = within_reach(thigh + shin, [upper, lower]);
         let axis = offset.normalize();
         // The hinge decides for a straight leg.
-        let bend = (thigh.reject_from_normalized(axis) + 0.01 * hinge.cross(axis))
+        let bend = (thigh.reject_from_normalized(axis) + KNEE_BIAS * hinge.cross(axis))
             .try_normalize()
             .unwrap_or_else(|| axis.any_orthonormal_vector());
         Limb {

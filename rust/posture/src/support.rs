@@ -27,6 +27,28 @@ const SEAT_DISTANCE: f32 = 0.09;
 const BOW_DISTANCE: f32 = 0.25;
 /// A faster player is on their feet, in m/s.
 const SPEED_MAX: f32 = 0.7;
+/// The cosine of the largest tilt of an upright head.
+const UPRIGHT_COSINE: f32 = 0.8;
+/// How far the head must rise above the height of kneeling to end it.
+const KNEELING_HYSTERESIS: f32 = 0.06;
+/// A head that falls onto a seat sinks and moves back this fast, with this sine of a backward tilt.
+const FALL_SPEED: f32 = 0.3;
+const FALL_BACK_SPEED: f32 = 0.5;
+const FALL_TILT: f32 = 0.3;
+/// The skull's height below which nobody sits, and that below which it is not tracked.
+const SEATED_HEIGHT_MIN: f32 = 0.58;
+const TRACKED_HEIGHT_MIN: f32 = -0.05;
+/// A faster head does not rest at the height of kneeling, or of sitting on the floor.
+const KNEELING_SPEED_MAX: f32 = 0.25;
+const FLOOR_SEAT_SPEED_MAX: f32 = 0.1;
+/// How much lower the head can be on the floor than on the heels.
+const FLOOR_SEAT_DEPTH: f32 = 0.12;
+/// A player comes onto all fours between these heights of the hands, drops of the head, upward
+/// components of the gaze, and distances of the hands behind the head.
+const CRAWL_HAND_HEIGHTS: [f32; 2] = [0.3, 0.15];
+const CRAWL_DROPS: [f32; 2] = [0.75, 0.87];
+const CRAWL_GAZES: [f32; 2] = [0.1, -0.1];
+const CRAWL_HANDS_BEHIND: [f32; 2] = [0.35, 0.2];
 
 /// What carries a body that does not lie.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -49,24 +71,25 @@ pub(crate) struct Squat {
 impl Support {
     /// `yaw` is the heading of the trunk.
     pub(crate) fn next(self, motion: &Motion, lying: &Lying, yaw: f32) -> Self {
-        let is_upright = (motion.skull.rotation * Vec3::Y).y > 0.8;
+        let is_upright = (motion.skull.rotation * Vec3::Y).y > UPRIGHT_COSINE;
         let crawls = on_hands(motion) > 0.5;
         let drop_min = match self {
             Self::Feet(_) => SEATED_DROP_MIN,
             Self::Seat => RISEN_DROP,
-            Self::Knees => KNEELING_DROPS[0] - 0.06,
+            Self::Knees => KNEELING_DROPS[0] - KNEELING_HYSTERESIS,
         };
         let back = Quat::from_rotation_y(yaw) * Vec3::Z;
         let falls_back = motion.drop > KNEELING_DROPS[0]
-            && motion.sway.y < -0.3
-            && motion.drift.dot(back) > 0.5
-            && (motion.skull.rotation * Vec3::Y).dot(back) > 0.3;
+            && motion.sway.y < -FALL_SPEED
+            && motion.drift.dot(back) > FALL_BACK_SPEED
+            && (motion.skull.rotation * Vec3::Y).dot(back) > FALL_TILT;
         // A player who sits on the floor also puts their hands on it, and looks down.
-        let leaves_seat = motion.excursion.dot(back) < -BOW_DISTANCE || motion.height < 0.58;
+        let leaves_seat =
+            motion.excursion.dot(back) < -BOW_DISTANCE || motion.height < SEATED_HEIGHT_MIN;
         let walks = motion.drift.length() > SPEED_MAX && motion.drop < HEELS_DROP_MAX;
         match self {
             // A head on the floor itself is not tracked yet.
-            _ if motion.height < -0.05 => self,
+            _ if motion.height < TRACKED_HEIGHT_MIN => self,
             _ if falls_back => Self::Seat,
             _ if motion.drop < drop_min || walks => Self::Feet(Squat::default()),
             _ if lying.share() > 0.5 && motion.drop > HEELS_DROP_MAX => {
@@ -95,7 +118,7 @@ impl Squat {
             && (KNEELING_DROPS[0]..HEELS_DROP_MAX).contains(&motion.drop);
         if crawls && !moves_back {
             self.knees += motion.delta / EVIDENT_SECONDS;
-        } else if !may_kneel || motion.sway.length() > 0.25 {
+        } else if !may_kneel || motion.sway.length() > KNEELING_SPEED_MAX {
             self.knees = 0.0;
         } else if motion.drop > KNEELING_DROPS[1] {
             self.knees += motion.delta / SQUAT_SECONDS_MAX;
@@ -122,7 +145,8 @@ impl Squat {
 
 /// Whether the head rests at that height, instead of passing it on the way to or from the belly.
 fn sits_on_floor(motion: &Motion) -> bool {
-    (HEELS_DROP_MAX..HEELS_DROP_MAX + 0.12).contains(&motion.drop) && motion.sway.length() < 0.1
+    (HEELS_DROP_MAX..HEELS_DROP_MAX + FLOOR_SEAT_DEPTH).contains(&motion.drop)
+        && motion.sway.length() < FLOOR_SEAT_SPEED_MAX
 }
 
 /// From 0 to 1 with both hands on the floor below a head that faces it, as on all fours.
@@ -131,9 +155,9 @@ pub(crate) fn on_hands(motion: &Motion) -> f32 {
         let height = motion.skull.position.y + left.y.midpoint(right.y);
         let gaze = motion.skull.rotation * Vec3::NEG_Z;
         let behind = -flat(left.midpoint(right)).dot(gaze);
-        ramp(height, 0.3, 0.15)
-            * ramp(motion.drop, 0.75, 0.87)
-            * ramp(gaze.y, 0.1, -0.1)
-            * ramp(behind, 0.35, 0.2)
+        ramp(height, CRAWL_HAND_HEIGHTS)
+            * ramp(motion.drop, CRAWL_DROPS)
+            * ramp(gaze.y, CRAWL_GAZES)
+            * ramp(behind, CRAWL_HANDS_BEHIND)
     })
 }

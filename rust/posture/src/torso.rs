@@ -20,6 +20,12 @@ const LIFT_MAX: f32 = 0.3;
 const LYING_HIPS_HEIGHT_MAX: f32 = 0.17;
 /// The sine of the angle by which a neck slopes down to a head on the floor.
 const NECK_SLOPE_MAX: f32 = 0.5;
+/// The speeds between which the body sinks by [`TRAVEL_DIP`].
+const DIP_SPEEDS: [f32; 2] = [0.2, 1.2];
+/// The skull's heights between which a leaning back begins to curve.
+const CURVE_HEIGHTS: [f32; 2] = [0.3, 0.7];
+/// A head that turns farther twists the chest no more.
+const GAZE_ANGLE_MAX: f32 = 1.5;
 
 /// The bones between the head and the limbs.
 #[derive(Debug, Clone, Copy)]
@@ -41,7 +47,7 @@ impl Torso {
     ) -> Self {
         let (heading, head) = (stance.heading(), motion.skull.rotation);
         // A bending back curves, and a lying one is straight.
-        let curve = ramp(motion.skull.position.y, 0.3, 0.7) * (1.0 - stance.lying.share());
+        let curve = ramp(motion.skull.position.y, CURVE_HEIGHTS) * (1.0 - stance.lying.share());
         let hips = tracked_hips.map_or_else(
             || {
                 stance.tilt(1.0 - weights.hips_lean_deficit * curve)
@@ -50,8 +56,8 @@ impl Torso {
             |tracked| tracked.rotation,
         );
         let mut chest = stance.tilt(1.0 + weights.chest_lean_excess * curve) * heading;
-        let mut twist =
-            weights.twist_by_gaze * wrap(yaw_of(stance.gaze(motion)) - stance.yaw).clamp(-1.5, 1.5);
+        let mut twist = weights.twist_by_gaze
+            * wrap(yaw_of(stance.gaze(motion)) - stance.yaw).clamp(-GAZE_ANGLE_MAX, GAZE_ANGLE_MAX);
         let mut roll = 0.0;
         if let Some([left, right]) = motion.hands {
             let across = chest.inverse() * (right - left);
@@ -64,7 +70,7 @@ impl Torso {
         let joints = [body.spine[0], body.spine[1], body.spine[2], body.neck];
         let share = |bone: usize| {
             let middle = joints[bone].midpoint(joints[bone + 1]).y - body.pelvis().y;
-            ramp(middle, 0.0, weights.spine_bend_share * body.trunk())
+            ramp(middle, [0.0, weights.spine_bend_share * body.trunk()])
         };
         let mut spine = [
             hips.lerp(chest, share(0)),
@@ -76,7 +82,7 @@ impl Torso {
                 .map(|bone| spine[bone] * (joints[bone + 1] - joints[bone]))
                 .sum()
         };
-        let dip = TRAVEL_DIP * ramp(motion.travel.length(), 0.2, 1.2) * curve;
+        let dip = TRAVEL_DIP * ramp(motion.travel.length(), DIP_SPEEDS) * curve;
         let nape = neck * (body.neck - body.head);
         // On the side, the chest rests on a shoulder.
         let shoulder = (chest * (body.arms[1][0] - body.arms[0][0])).y.abs() / 2.0;

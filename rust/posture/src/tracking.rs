@@ -8,6 +8,8 @@ use crate::math::Pose;
 const WORLD_SCALES: [f32; 2] = [0.01, 1000.0];
 /// A position beyond this has no useful precision, and its square could overflow.
 const DISTANCE_MAX: f32 = 1e7;
+/// A head within this distance of the origin's vertical is a desktop camera.
+const CAMERA_OFFSET_MAX: f32 = 0.001;
 
 /// What is known about a player. All poses except `origin` are in the space of the play area, in
 /// game units, with the floor at Y = 0. A pose that is not finite counts as lost.
@@ -33,7 +35,7 @@ impl Tracking {
     /// Whether the head is a desktop camera, which tilts without a neck. Only a camera stays
     /// exactly above the origin. A headset that passes there is not affected at its usual height.
     pub(crate) fn is_camera(&self) -> bool {
-        self.head.position.with_y(0.0).length() < 0.001
+        self.head.position.with_y(0.0).length() < CAMERA_OFFSET_MAX
     }
 
     /// A player of whom only the head is known, in a play area at the origin.
