@@ -129,7 +129,9 @@ fn fit_weights(clips: &[Clip], hz: f32, rounds: usize, prefix: &str) -> Vec<Samp
         fit::error(clips.iter().skip(first).step_by(2), hz, weights)
     };
     let mut before = Weights::FITTED;
-    let mut after = fit::search(rounds, prefix, |weights| error(0, weights));
+    let mut after = fit::search(Weights::FITTED, rounds, prefix, |weights| error(0, weights));
+    // Standard output may be JSON.
+    eprint!("{}", fit::changed_rows(after.clone()));
     let errors = [(0, "fitted clips"), (1, "held-out clips")].map(|(first, subject)| {
         (
             subject,
