@@ -12,7 +12,7 @@ use synced_protocol::{
 use super::{Group, GroupIo};
 use crate::{
     adaptive_timeout::promise_end,
-    codec::{GroupMessage, Heartbeat, INDEX_LIMIT, Message},
+    codec::{AppendResponse, GroupMessage, Heartbeat, INDEX_LIMIT, Message},
     engine::message_into,
 };
 
@@ -106,6 +106,9 @@ impl Group {
             GroupMessage::AppendEntries(append) if append.term >= self.term() => {
                 self.record_leader_contact(io, from)
             }
+            GroupMessage::AppendResponse(response) if self.rejects_matched(from, *response) => {
+                return;
+            }
             GroupMessage::VoteRequest(request) if self.ignores_vote_request(io, *request) => {
                 self.counters.vote_requests_ignored += 1;
                 return self.hold_pre_vote(io, from, *request);
@@ -134,6 +137,15 @@ impl Group {
             }
             _ => true,
         }
+    }
+
+    /// Whether a follower rejects an entry that it has acknowledged. While probing, raft-rs 0.7
+    /// would go back below the match index, and never notice that a snapshot for it has arrived.
+    fn rejects_matched(&self, from: ReplicaId, response: AppendResponse) -> bool {
+        response.rejected.is_some()
+            && self.is_leader()
+            && response.term == self.term()
+            && response.index <= self.matched(from)
     }
 
     /// Whether to accept TimeoutNow. It must come from the leader of the current term. A single

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Returns a leader that can serve requests, and the current time.
-fn serving_leader() -> (TestReplica, Micros) {
+pub(super) fn serving_leader() -> (TestReplica, Micros) {
     let (mut replica, mut now) = (TestReplica::start(Micros::ZERO), Micros::ZERO);
     while replica.status().role != RaftRole::Leader {
         now = now + Micros(1_000);

@@ -5,6 +5,7 @@ mod leader_contact;
 mod leader_lease;
 mod leader_stickiness;
 mod memory;
+mod rejections;
 mod split_votes;
 mod vote_persistence;
 
