@@ -6,18 +6,15 @@ use synced_protocol::store::MemberAddress;
 use synced_server_core::requests::{AddServers, ListMembers, NewServers};
 
 use super::{
-    addresses::listen_for,
     change::{change, check_running, member},
-    folder::{ClusterFolder, quoted},
+    folder::ClusterFolder,
     new_servers::member_address,
+    server_file::with_moved_server,
 };
 use crate::{
     cli::MoveServer,
     commands::service::ServiceClient,
-    config::{
-        checks,
-        server_list::{line, server_id},
-    },
+    config::{checks, server_list::server_id},
     exit::Failure,
     files::{cannot_write, replace_file},
     output,
@@ -70,34 +67,33 @@ fn update_folder(
         member.clone_from(new);
     }
     checks::entries(&servers.0).map_err(Failure::configuration)?;
+    // A file that cannot be updated must stop the command before it has changed any other.
+    let mut updates = Vec::new();
     for member in &servers.0 {
         let path = folder.server_config(member.peer.server);
         if !path.exists() {
             continue;
         }
         let before = fs::read_to_string(&path).map_err(|error| cannot_write(&path, error))?;
-        let mut after = before.replace(&quoted(&line(old)), &quoted(&line(new)));
-        if member == new {
-            for (old, new) in own_settings(old).iter().zip(own_settings(new)) {
-                after = after.replace(old, &new);
-            }
-        }
-        if after != before {
-            replace_file(&path, &after)?;
+        let after = with_moved_server(&before, member.peer.server, old, new).map_err(|error| {
+            Failure::configuration(format_args!(
+                "correct {}, then repeat this command: {error}",
+                path.display()
+            ))
+        })?;
+        updates.push((path, before, after));
+    }
+    for (path, before, after) in updates {
+        if after.text != before {
+            replace_file(&path, &after.text)?;
             output::print(&format!("updated {}\n", path.display()))?;
+        }
+        for setting in after.kept {
+            output::print(&format!(
+                "kept your own {setting} in {}; check that it suits the new address\n",
+                path.display()
+            ))?;
         }
     }
     folder.save_servers(servers)
-}
-
-/// The generated lines with a server's own addresses. Lines that the operator has changed stay.
-fn own_settings(member: &MemberAddress) -> [String; 4] {
-    let (peer, players) = (&member.peer.address, &member.players);
-    [
-        ("listen", &listen_for(players)),
-        ("peer_listen", &listen_for(peer)),
-        ("peer_address", peer),
-        ("players_address", players),
-    ]
-    .map(|(key, value)| format!("\n{key} = {}", quoted(value)))
 }
