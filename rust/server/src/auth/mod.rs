@@ -5,6 +5,7 @@ mod key_source;
 mod keys;
 pub(crate) mod mod_keys;
 pub(crate) mod random_secret;
+pub(crate) mod resume_key;
 mod ring_provider;
 #[cfg(test)]
 mod tests;

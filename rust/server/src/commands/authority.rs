@@ -14,7 +14,7 @@ use synced_server_core::{backup::key_id, requests::Service};
 use synced_transport::cluster::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateAuthority};
 
 use crate::{
-    auth::random_secret::random_secret,
+    auth::{random_secret::random_secret, resume_key},
     config::cluster::{API_KEY_FILE, RESUME_KEY_FILE},
     exit::Failure,
     files::{cannot_write, replace_private},
@@ -109,8 +109,8 @@ impl Authority {
                 &"lacks a cluster's keys; pass the folder that `synced cluster init` created",
             )
         };
-        let secret = read_secret(folder);
-        let authority = Self::gather(secret.ok_or_else(lacks)?, folder)?;
+        let secret = resume_key::read(folder).map_err(|_| lacks())?;
+        let authority = Self::gather(secret, folder)?;
         if !authority.has_certificate() {
             return Err(lacks());
         }
@@ -177,11 +177,6 @@ impl Authority {
             replace_private(path, bytes)
         })
     }
-}
-
-/// Reads the service's secret from a cluster's folder or a world folder.
-pub(super) fn read_secret(folder: &Path) -> Option<[u8; 32]> {
-    fs::read(folder.join(RESUME_KEY_FILE)).ok()?.try_into().ok()
 }
 
 fn checksum(text: &str) -> String {

@@ -1,6 +1,6 @@
 //! The startup steps of a member of a cluster.
 
-use std::{fs, net::SocketAddr, thread};
+use std::{io, net::SocketAddr, thread};
 
 use synced_consensus::RaftConfig;
 use synced_server_core::{ClusterConfig as CoreClusterConfig, Server, ServerConfig};
@@ -17,10 +17,8 @@ use super::{
     name_lookup,
 };
 use crate::{
-    config::{
-        cluster::{ClusterConfig, RESUME_KEY_FILE},
-        server_list::invitation_url,
-    },
+    auth::resume_key,
+    config::{cluster::ClusterConfig, server_list::invitation_url},
     exit::{Exit, Failure},
 };
 
@@ -38,7 +36,8 @@ impl ClusterMember {
     pub(super) fn load(cluster: ClusterConfig) -> Result<Self, Failure> {
         Ok(Self {
             credentials: credentials(&cluster)?,
-            secret: secret(&cluster)?,
+            secret: resume_key::read(&cluster.identity_dir)
+                .map_err(|error| unusable_secret(&error))?,
             cluster,
         })
     }
@@ -146,23 +145,11 @@ fn credentials(cluster: &ClusterConfig) -> Result<Credentials, Failure> {
     ))
 }
 
-/// Reads the key for resume tokens.
-fn secret(cluster: &ClusterConfig) -> Result<[u8; 32], Failure> {
-    let file = cluster.identity_dir.join(RESUME_KEY_FILE);
-    let failure = |what: &dyn std::fmt::Display| {
-        Failure::new(
-            Exit::Identity,
-            format_args!(
-                "{}: {what}; copy it from the folder of another server of the cluster",
-                file.display()
-            ),
-        )
-    };
-    let bytes =
-        fs::read(&file).map_err(|error| failure(&format_args!("cannot read the file: {error}")))?;
-    bytes
-        .try_into()
-        .map_err(|bytes: Vec<u8>| failure(&format_args!("has {} bytes instead of 32", bytes.len())))
+fn unusable_secret(error: &io::Error) -> Failure {
+    Failure::new(
+        Exit::Identity,
+        format_args!("{error}; copy it from the folder of another server of the cluster"),
+    )
 }
 
 fn raft_config(cluster: &ClusterConfig, identity: &synced_storage::StoreIdentity) -> RaftConfig {

@@ -1,6 +1,6 @@
 //! The folder in which a standalone server saves its world.
 
-use std::{fmt, fs, io, path::Path};
+use std::{io, path::Path};
 
 use synced_protocol::{
     id::{GroupId, ServerId},
@@ -11,8 +11,11 @@ use synced_server_core::recovery::NewReplicas;
 use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdentity};
 
 use crate::{
-    auth::random_secret::random_secret, config::cluster::RESUME_KEY_FILE, exit::Failure,
-    files::write_private, new_folder,
+    auth::{random_secret::random_secret, resume_key},
+    config::cluster::RESUME_KEY_FILE,
+    exit::Failure,
+    files::write_private,
+    new_folder,
 };
 
 /// A saved world, either resumed or newly created.
@@ -54,7 +57,7 @@ impl SavedWorld {
         }
         Ok(Self {
             opened,
-            resume_key: resume_key(folder)?,
+            resume_key: read_or_create_key(folder)?,
         })
     }
 }
@@ -80,20 +83,18 @@ pub(crate) fn create(
 }
 
 /// Reads the key for resume tokens, or generates it if it is missing.
-fn resume_key(folder: &Path) -> Result<[u8; 32], Failure> {
-    let path = folder.join(RESUME_KEY_FILE);
-    let cannot =
-        |what: &dyn fmt::Display| Failure::storage(format_args!("{}: {what}", path.display()));
-    match fs::read(&path) {
-        Ok(key) => key
-            .try_into()
-            .map_err(|_| cannot(&"the key is not 32 bytes long; delete the file")),
+fn read_or_create_key(folder: &Path) -> Result<[u8; 32], Failure> {
+    match resume_key::read(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let key = random_secret()?;
-            write_private(&path, &key).map_err(|error| cannot(&error))?;
+            let (path, key) = (folder.join(RESUME_KEY_FILE), random_secret()?);
+            write_private(&path, &key)
+                .map_err(|error| Failure::storage(format_args!("{}: {error}", path.display())))?;
             Ok(key)
         }
-        Err(error) => Err(cannot(&error)),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            Err(Failure::storage(format_args!("{error}; delete the file")))
+        }
+        read => read.map_err(Failure::storage),
     }
 }
 

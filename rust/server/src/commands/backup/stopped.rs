@@ -7,12 +7,7 @@ use synced_server_core::{
     requests::Service,
 };
 
-use crate::{
-    cli::Backup,
-    commands::{authority::read_secret, stopped_world},
-    config::cluster::RESUME_KEY_FILE,
-    exit::Failure,
-};
+use crate::{auth::resume_key, cli::Backup, commands::stopped_world, exit::Failure};
 
 /// Returns the content of a world folder, and the service's secret.
 ///
@@ -32,8 +27,7 @@ pub(super) fn collect(
             "room {name} is damaged; pass --accept-loss to save it as empty"
         )));
     }
-    let secret = read_secret(folder)
-        .ok_or_else(|| unusable(&format!("{RESUME_KEY_FILE} is unreadable or damaged")))?;
+    let secret = resume_key::read(folder).map_err(Failure::storage)?;
     let version = options.game_version.clone();
     let service = Service {
         game: salvage.identity.cluster.clone(),

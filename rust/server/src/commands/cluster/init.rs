@@ -1,6 +1,6 @@
 //! Creates a cluster.
 
-use std::{fs, path::Path, thread};
+use std::{path::Path, thread};
 
 use synced_protocol::{
     id::{GroupId, ServerId},
@@ -17,6 +17,7 @@ use super::{
     server_file::server_toml,
 };
 use crate::{
+    auth::resume_key,
     cli::NewCluster,
     commands::authority::Authority,
     config::{
@@ -194,8 +195,7 @@ pub(crate) fn create_server_folder(
     let hosts = hosts_of(member);
     let certificate = authority.server(server, &hosts)?;
     certificate.write(&server_dir, SERVER_FILES)?;
-    let key = folder.path().join(RESUME_KEY_FILE);
-    let key = fs::read(&key).map_err(|error| cannot_write(&key, error))?;
+    let key = resume_key::read(folder.path()).map_err(Failure::storage)?;
     write_resume_key(&server_dir, &key)?;
     let text = server_toml(folder.file(), member, membership == Membership::Original);
     replace_file(&folder.server_config(server), &text)
