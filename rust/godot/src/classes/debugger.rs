@@ -27,7 +27,9 @@ impl SyncedDebugSource {
     #[func]
     fn poll(&mut self) -> Variant {
         let message = context::session().with(|state| self.feed.poll(state));
-        message.map(|it| it.to_variant()).unwrap_or_default()
+        message
+            .map(|message| message.to_variant())
+            .unwrap_or_default()
     }
 
     /// Stops collecting, and drops the data.
@@ -50,7 +52,9 @@ impl SyncedDebugSource {
             let threads = state.connection.threads();
             threads.map(|threads| threads.transport_stats().counters())
         });
-        let bytes = counters.map_or([0; 2], |it| [it.bytes_sent, it.bytes_received]);
+        let bytes = counters.map_or([0; 2], |counters| {
+            [counters.bytes_sent, counters.bytes_received]
+        });
         bytes.into_iter().map(u64::cast_signed).collect()
     }
 

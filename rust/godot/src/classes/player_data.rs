@@ -97,7 +97,7 @@ impl SyncedPlayerData {
         context::state().with(|state| {
             let data = &state.player_data;
             data.section_of(node)
-                .is_some_and(|it| data.section(it).is_loaded())
+                .is_some_and(|section| data.section(section).is_loaded())
         })
     }
 
@@ -160,8 +160,11 @@ impl SyncedPlayerData {
                 _ => return Err(format!("player {player_id} is not in the session")),
             };
             let (property, value) = if player != me {
-                let mirror = data.mirrors().get(player, name).filter(|it| it.is_loaded());
-                mirror.and_then(|it| it.property(&path)).ok_or(
+                let mirror = data
+                    .mirrors()
+                    .get(player, name)
+                    .filter(|mirror| mirror.is_loaded());
+                mirror.and_then(|mirror| mirror.property(&path)).ok_or(
                     "only a game server or a hosting game has the data of another player, from \
                      the signal player_loaded on",
                 )?
@@ -321,7 +324,7 @@ impl INode for SyncedPlayerData {
         self.settings_fault()
             .into_iter()
             .chain(faults)
-            .map(|it| GString::from(&it))
+            .map(|warning| GString::from(&warning))
             .collect()
     }
 }

@@ -81,7 +81,7 @@ impl ISkeletonModifier3D for SyncedPoser {
             model.figure.pose(&tracking, delta as f32);
         }
         let tracker = XrServer::singleton().get_tracker(&self.face_tracker);
-        let tracker = tracker.and_then(|it| it.try_cast().ok());
+        let tracker = tracker.and_then(|tracker| tracker.try_cast().ok());
         model
             .face
             .pose(tracker.as_ref(), points.gaze, self.mouth, delta as f32);
@@ -111,7 +111,7 @@ impl SyncedPoser {
     /// `nodes` are the head, both hands, the hips and both feet. Each may be `null`.
     #[func]
     fn follow(&mut self, nodes: VarArray, hands_are_wrists: bool, world_scale: f32) {
-        let source = |index| Source::new(nodes.get(index).and_then(|it| it.try_to().ok()));
+        let source = |index| Source::new(nodes.get(index).and_then(|node| node.try_to().ok()));
         self.sources = Sources {
             head: source(0),
             hands: [1, 2].map(source),
@@ -127,7 +127,7 @@ impl SyncedPoser {
     fn get_wrist(&self, is_right: bool, otherwise: Vector3) -> Vector3 {
         let (sources, side) = (&self.sources, usize::from(is_right));
         let hand = sources.hands[side].global();
-        hand.map_or(otherwise, |it| it * sources.wrist_offset(side).origin)
+        hand.map_or(otherwise, |hand| hand * sources.wrist_offset(side).origin)
     }
 
     /// Returns the player's eye height in real meters, or 0 if it is unknown, and the arms' scale.
@@ -201,7 +201,7 @@ impl SyncedPoser {
 
     /// `None` if it cannot be inverted. Another player controls this transform.
     fn play_area(&self) -> Option<Transform3D> {
-        global(&self.model.as_ref()?.play_area).filter(|it| it.basis.determinant().is_normal())
+        global(&self.model.as_ref()?.play_area).filter(|area| area.basis.determinant().is_normal())
     }
 }
 
@@ -209,7 +209,7 @@ impl Sources {
     /// The global positions of the head and the hands.
     fn positions(&self) -> Option<[Vector3; 3]> {
         let head = self.head.global()?.origin;
-        let hand = |side: usize| self.hands[side].global().map_or(head, |it| it.origin);
+        let hand = |side: usize| self.hands[side].global().map_or(head, |hand| hand.origin);
         Some([head, hand(0), hand(1)])
     }
 
@@ -253,7 +253,7 @@ impl Source {
     fn new(node: Option<Gd<Node3D>>) -> Self {
         let synced = node
             .as_ref()
-            .and_then(|it| it.try_get_node_as("SyncedNode"));
+            .and_then(|node| node.try_get_node_as("SyncedNode"));
         Self { node, synced }
     }
 
@@ -262,9 +262,12 @@ impl Source {
     }
 
     fn points(&self) -> TrackedPoints {
-        let synced = self.synced.as_ref().filter(|it| it.is_instance_valid());
+        let synced = self
+            .synced
+            .as_ref()
+            .filter(|synced| synced.is_instance_valid());
         synced
-            .map(|it| it.bind().tracked_points())
+            .map(|synced| synced.bind().tracked_points())
             .unwrap_or_default()
     }
 }

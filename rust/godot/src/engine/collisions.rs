@@ -86,17 +86,18 @@ impl RigidBody {
                     .clone()
                     .try_cast::<PhysicsBody2D>()
                     .ok()
-                    .filter(|it| !body.clone().get_collision_exceptions().contains(it))
-                    .map(|it| it.get_rid()),
+                    .filter(|other| !body.clone().get_collision_exceptions().contains(other))
+                    .map(|other| other.get_rid()),
                 Self::Solid(body, ..) => node
                     .clone()
                     .try_cast::<PhysicsBody3D>()
                     .ok()
-                    .filter(|it| !body.clone().get_collision_exceptions().contains(it))
-                    .map(|it| it.get_rid()),
+                    .filter(|other| !body.clone().get_collision_exceptions().contains(other))
+                    .map(|other| other.get_rid()),
             };
-            if let Some(other) = other.filter(|it| *it != self.rid())
-                && viewpoint::position(&node).is_some_and(|it| center.distance(it.into()) < radius)
+            if let Some(other) = other.filter(|other| *other != self.rid())
+                && viewpoint::position(&node)
+                    .is_some_and(|position| center.distance(position.into()) < radius)
             {
                 self.set_ignored(other, true);
                 ignored.push(other);
@@ -126,16 +127,19 @@ impl RigidBody {
         match self.clone() {
             Self::Flat(_, mut server, rid) => {
                 let state = server.body_get_direct_state(rid)?;
-                let velocity = |it| meters(state.get_contact_collider_velocity_at_position(it));
-                let index =
-                    (0..state.get_contact_count()).find(|it| accepts(velocity(*it).into()))?;
+                let velocity =
+                    |contact| meters(state.get_contact_collider_velocity_at_position(contact));
+                let index = (0..state.get_contact_count())
+                    .find(|contact| accepts(velocity(*contact).into()))?;
                 let normal = state.get_contact_local_normal(index);
                 Some(Vec3::new(normal.x, normal.y, 0.0))
             }
             Self::Solid(_, mut server, rid) => {
                 let state = server.body_get_direct_state(rid)?;
-                let velocity = |it| vec3(state.get_contact_collider_velocity_at_position(it));
-                let index = (0..state.get_contact_count()).find(|it| accepts(velocity(*it)))?;
+                let velocity =
+                    |contact| vec3(state.get_contact_collider_velocity_at_position(contact));
+                let index =
+                    (0..state.get_contact_count()).find(|contact| accepts(velocity(*contact)))?;
                 Some(vec3(state.get_contact_local_normal(index)))
             }
         }

@@ -18,8 +18,11 @@ pub(crate) struct Concealment {
 impl Concealment {
     /// Records the node's present state.
     pub(crate) fn of(root: &Gd<Node>) -> Self {
-        let spatial = root.clone().try_cast::<Node3D>().map(|it| it.is_visible());
-        let flat = |root: Gd<Node>| root.try_cast::<CanvasItem>().map(|it| it.is_visible());
+        let spatial = root
+            .clone()
+            .try_cast::<Node3D>()
+            .map(|node| node.is_visible());
+        let flat = |root: Gd<Node>| root.try_cast::<CanvasItem>().map(|item| item.is_visible());
         Self {
             root: root.clone(),
             was_visible: spatial.or_else(flat).ok(),

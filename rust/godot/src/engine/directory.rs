@@ -39,7 +39,8 @@ impl NodeDirectory {
             self.forget_departed();
         }
         let root = self.root(id);
-        self.departed.extend(root.map(|it| (it.instance_id(), id)));
+        self.departed
+            .extend(root.map(|root| (root.instance_id(), id)));
     }
 
     pub(crate) fn forget_departed(&mut self) {

@@ -25,7 +25,10 @@ pub(crate) fn skip_help_update() {
     };
     for connection in manager.get_signal_connection_list(SIGNAL).iter_shared() {
         let handler = connection.get_or_nil("callable");
-        let target = handler.try_to::<Callable>().ok().and_then(|it| it.object());
+        let target = handler
+            .try_to::<Callable>()
+            .ok()
+            .and_then(|callable| callable.object());
         if target.is_some_and(|target| target.is_class("EditorNode")) {
             let arguments = [SIGNAL.to_variant(), handler];
             manager.call("disconnect", &arguments);

@@ -17,15 +17,20 @@ static STAND_IN: OnceLock<String> = OnceLock::new();
 
 /// Lets the first scene share the paths of the main scene if their roots have the same name, as
 /// that of a game server may. Call it before the scene enters the tree. May run scripts.
-pub(crate) fn note_first_scene() -> Option<()> {
-    let first = tree_root()?.get_children().back()?;
+pub(crate) fn note_first_scene() {
+    let Some(first) = tree_root().and_then(|root| root.get_children().back()) else {
+        return;
+    };
     if is_level(&first) || first.get_name() == name_of(&first).as_str() {
-        return None;
+        return;
     }
-    let main = Some(main_scene()).filter(|it| !it.is_empty())?;
-    let name = root_name(ResourceLoader::singleton().load(&main)?);
-    (first.get_name() == name.as_str()).then_some(())?;
-    STAND_IN.set(first.get_scene_file_path().to_string()).ok()
+    let Some(main) = Some(main_scene()).filter(|file| !file.is_empty()) else {
+        return;
+    };
+    let name = ResourceLoader::singleton().load(&main).map(root_name);
+    if name.is_some_and(|name| first.get_name() == name.as_str()) {
+        _ = STAND_IN.set(first.get_scene_file_path().to_string());
+    }
 }
 
 fn root_name(mut scene: Gd<Resource>) -> String {
@@ -60,7 +65,11 @@ pub(crate) fn all() -> Vec<String> {
 
 /// Returns the project's own entry for a file, if it is listed as a level.
 pub(crate) fn find(file: &str) -> Option<String> {
-    listed().files.iter().find(|it| *it == file).cloned()
+    listed()
+        .files
+        .iter()
+        .find(|listed| *listed == file)
+        .cloned()
 }
 
 /// The parsed setting, which is needed for each scene that enters the tree.
@@ -109,20 +118,20 @@ fn listed() -> Rc<Listed> {
 /// Whether a node is a level wherever it is: a listed scene, or one for XR Tools' staging.
 pub(crate) fn is_level(node: &Gd<Node>) -> bool {
     let file = node.get_scene_file_path();
-    let mut scripts = std::iter::successors(node.get_script(), |it| it.get_base_script());
+    let mut scripts = std::iter::successors(node.get_script(), |script| script.get_base_script());
     !file.is_empty()
         && (find(&file.to_string()).is_some()
-            || scripts.any(|it| it.get_global_name() == "XRToolsSceneBase"))
+            || scripts.any(|script| script.get_global_name() == "XRToolsSceneBase"))
 }
 
 /// Whether a node is a game that the outermost scene shows in a viewport. A user interface is not.
 pub(crate) fn is_wrapped(node: &Gd<Node>) -> bool {
-    let is_outermost = |it: Gd<Node>| it.get_parent().is_none() || is_top_level(&it);
+    let is_outermost = |owner: Gd<Node>| owner.get_parent().is_none() || is_top_level(&owner);
     !node.get_scene_file_path().is_empty()
         && !node.is_class("Control")
-        && node
-            .get_parent()
-            .is_some_and(|it| it.is_class("SubViewport") && it.get_owner().is_none_or(is_outermost))
+        && node.get_parent().is_some_and(|parent| {
+            parent.is_class("SubViewport") && parent.get_owner().is_none_or(is_outermost)
+        })
 }
 
 /// The first name in the session's paths of a level's nodes. Levels often share the name of their
@@ -149,7 +158,8 @@ pub(super) fn name_as(root: &Gd<Node>, name: String) -> String {
     let is_unique = file.is_empty()
         || file == main
         || STAND_IN.get() == Some(&file)
-        || wrapper.is_some_and(|it| it.get_scene_file_path() == main.as_str()) && !is_level(root)
+        || wrapper.is_some_and(|wrapper| wrapper.get_scene_file_path() == main.as_str())
+            && !is_level(root)
         || settings.has_setting(&format!("autoload/{name}"));
     if is_unique {
         name
@@ -162,7 +172,7 @@ fn qualified(name: &str, file: &str, listed: &[String]) -> String {
     let stem = Path::new(file).file_stem();
     let has_namesake = listed
         .iter()
-        .any(|it| it != file && Path::new(it).file_stem() == stem);
+        .any(|other| other != file && Path::new(other).file_stem() == stem);
     let whole = file.rsplit_once('.').map_or(file, |(whole, _)| whole);
     let suffix = match whole.rsplit_once('/') {
         Some((_, stem)) if !has_namesake => stem,

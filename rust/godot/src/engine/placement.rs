@@ -19,25 +19,25 @@ const BODIES: [&str; 2] = ["PhysicsBody2D", "PhysicsBody3D"];
 /// The physics engine would keep a kinematic body at its old place for another step, in which areas
 /// detect it, and then sweep it to the new one.
 pub(crate) fn teleport(root: &Gd<Node>, change: impl FnOnce()) {
-    let bodies = colliders(root, |it| is_a(it, BODIES));
+    let bodies = colliders(root, |node| is_a(node, BODIES));
     // Such a node reverts its transform until the physics step has moved it.
-    let is_delayed = |it: &&Gd<Node>| {
-        is_a(it, ["AnimatableBody2D", "AnimatableBody3D"])
-            && (*it)
+    let is_delayed = |body: &&Gd<Node>| {
+        is_a(body, ["AnimatableBody2D", "AnimatableBody3D"])
+            && (*body)
                 .clone()
                 .call("is_sync_to_physics_enabled", &[])
                 .booleanize()
     };
     let delayed: Vec<_> = bodies.iter().filter(is_delayed).collect();
     let set_delayed = |is_enabled: bool| {
-        for &body in delayed.iter().filter(|it| it.is_instance_valid()) {
+        for &body in delayed.iter().filter(|body| body.is_instance_valid()) {
             body.clone()
                 .call("set_sync_to_physics", vslice![is_enabled]);
         }
     };
     set_delayed(false);
     change();
-    let is_present = |it: &&Gd<Node>| it.is_instance_valid() && it.is_inside_tree();
+    let is_present = |body: &&Gd<Node>| body.is_instance_valid() && body.is_inside_tree();
     for body in bodies.iter().filter(is_present) {
         place(body);
         body.clone().call("force_update_transform", &[]);
@@ -53,10 +53,10 @@ pub(crate) fn shift(top: &Gd<Node>, step: Isometry) {
     let bodies = below
         .iter_shared()
         .chain(top.is_class(class).then(|| top.clone()));
-    for body in bodies.filter(|it| it.is_inside_tree()) {
+    for body in bodies.filter(|body| body.is_inside_tree()) {
         jump(&body, |from, target| {
             let to = Quantity::Pose.convert(from, step);
-            let error = |it: &Variant| Quantity::Pose.distance(it, target);
+            let error = |pose: &Variant| Quantity::Pose.distance(pose, target);
             let is_nearer = error(&to) < error(from);
             is_nearer.then_some(to)
         });
@@ -104,11 +104,11 @@ pub(crate) struct Undetected(HashMap<InstanceId, u32>);
 impl Undetected {
     /// Returns the colliders for [`Self::end`], except rigid bodies that the node only carries.
     pub(crate) fn begin(&mut self, root: &Gd<Node>, with_platforms: bool) -> Vec<Gd<Node>> {
-        let colliders = colliders(root, |it| {
-            is_a(it, ["Area2D", "Area3D"])
-                || is_a(it, ["CharacterBody2D", "CharacterBody3D"])
-                || with_platforms && is_a(it, ["StaticBody2D", "StaticBody3D"])
-                || it == root && is_a(it, ["RigidBody2D", "RigidBody3D"])
+        let colliders = colliders(root, |node| {
+            is_a(node, ["Area2D", "Area3D"])
+                || is_a(node, ["CharacterBody2D", "CharacterBody3D"])
+                || with_platforms && is_a(node, ["StaticBody2D", "StaticBody3D"])
+                || node == root && is_a(node, ["RigidBody2D", "RigidBody3D"])
         });
         for collider in &colliders {
             *self.0.entry(collider.instance_id()).or_default() += 1;
@@ -136,7 +136,7 @@ impl Undetected {
 fn set_detected(collider: &Gd<Node>, is_detected: bool) {
     let mut server = server_of(collider);
     let mut set = |setter: &str, getter: &str| {
-        let [rid, own] = ["get_rid", getter].map(|it| collider.clone().call(it, &[]));
+        let [rid, own] = ["get_rid", getter].map(|method| collider.clone().call(method, &[]));
         server.call(
             setter,
             &[rid, if is_detected { own } else { 0.to_variant() }],

@@ -297,7 +297,12 @@ impl PropertyTarget {
     /// Whether the property starts an effect, and the change from `before` to `value` means that
     /// the effect has ended. An animation may end by starting the next animation.
     pub(crate) fn has_ended(&self, before: &Variant, value: &Variant) -> bool {
-        let Some(node) = self.0.effect.as_ref().filter(|it| it.is_instance_valid()) else {
+        let Some(node) = self
+            .0
+            .effect
+            .as_ref()
+            .filter(|effect| effect.is_instance_valid())
+        else {
             return false;
         };
         let is_successor = || {
@@ -343,7 +348,10 @@ impl PropertyTarget {
 
     /// The property, if the node has its value in global coordinates.
     pub(crate) fn in_global_space(&self) -> Option<&SpatialProperty> {
-        self.0.in_space.as_deref().filter(|it| it.is_global())
+        self.0
+            .in_space
+            .as_deref()
+            .filter(|spatial| spatial.is_global())
     }
 
     /// The property, if its shared value may differ from the node's.
@@ -355,7 +363,7 @@ impl PropertyTarget {
     pub(crate) fn pin(&self, value: &Variant, before: RootPose) -> bool {
         let is_kept = self
             .in_global_space()
-            .is_some_and(|it| it.pin(value, before));
+            .is_some_and(|spatial| spatial.pin(value, before));
         self.0.is_rounded.set(is_kept);
         is_kept
     }
@@ -363,7 +371,7 @@ impl PropertyTarget {
     /// Converts a value that a script could assign to the property into shared space.
     pub(crate) fn to_shared(&self, value: &Variant) -> Variant {
         self.converted()
-            .and_then(|it| it.to_shared(value))
+            .and_then(|spatial| spatial.to_shared(value))
             .unwrap_or_else(|| value.clone())
     }
 

@@ -219,7 +219,7 @@ impl RigidBody {
                 let parent = body
                     .get_parent_node_3d()
                     .filter(|_| !is_shared)
-                    .map(|it| to_shared.transform(it.get_global_transform()));
+                    .map(|parent| to_shared.transform(parent.get_global_transform()));
                 Some(vec3(parent.unwrap_or_default() * Vector3::new(x, y, z)))
             }
             _ => None,

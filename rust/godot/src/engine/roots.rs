@@ -88,7 +88,10 @@ fn is_same(one: &Gd<Node>, other: &Gd<Node>) -> bool {
 impl SceneRoots {
     /// The world root that a script has set, while it is in the tree.
     pub(crate) fn world_root(&self) -> Option<Gd<Node>> {
-        self.world_root.as_ref().filter(|it| is_open(it)).cloned()
+        self.world_root
+            .as_ref()
+            .filter(|root| is_open(root))
+            .cloned()
     }
 
     /// The world root, or else this player's level.
@@ -98,7 +101,7 @@ impl SceneRoots {
 
     /// This player's level.
     pub(crate) fn level(&self) -> Option<Gd<Node>> {
-        self.find_level().map(|it| it.node.clone())
+        self.find_level().map(|root| root.node.clone())
     }
 
     /// The root that contains a node.
@@ -140,10 +143,11 @@ impl SceneRoots {
     /// Returns the scene whose paths change, if any.
     pub(crate) fn set_world_root(&mut self, node: Option<Gd<Node>>) -> Option<Gd<Node>> {
         self.world_root = node;
-        let scene = self.world_scene().filter(|it| !self.is_root(it))?;
-        let is_within = |it: &Gd<Node>| is_open(it) && (*it == scene || scene.is_ancestor_of(it));
+        let scene = self.world_scene().filter(|scene| !self.is_root(scene))?;
+        let is_within =
+            |node: &Gd<Node>| is_open(node) && (*node == scene || scene.is_ancestor_of(node));
         self.scenes
-            .retain(|path, it| !path.contains('/') || !is_within(&it.node));
+            .retain(|path, entry| !path.contains('/') || !is_within(&entry.node));
         self.add(&scene);
         Some(scene)
     }
@@ -160,7 +164,7 @@ impl SceneRoots {
     }
 
     fn index_of(&self, node: &Gd<Node>) -> Option<usize> {
-        self.roots.iter().position(|it| is_same(&it.node, node))
+        self.roots.iter().position(|root| is_same(&root.node, node))
     }
 
     /// A node's name in the session's paths.
@@ -174,13 +178,13 @@ impl SceneRoots {
     /// The root with this name in the session's paths.
     pub(crate) fn named(&self, name: &str) -> Option<Gd<Node>> {
         let mut roots = self.roots.iter();
-        let root = roots.rfind(|it| it.name == name && is_open(&it.node))?;
+        let root = roots.rfind(|root| root.name == name && is_open(&root.node))?;
         Some(root.node.clone())
     }
 
     /// Converts a local path below `/root` to the session's. The node need not exist.
     pub(crate) fn to_session(&self, path: &str) -> String {
-        let open = self.roots.iter().filter(|it| is_open(&it.node));
+        let open = self.roots.iter().filter(|root| is_open(&root.node));
         let above = open.filter_map(|root| {
             let rest = path.strip_prefix(&path_from_root(&root.node))?;
             (rest.is_empty() || rest.starts_with('/')).then_some((&root.name, rest))
@@ -283,7 +287,7 @@ impl SceneRoots {
         if !is_top_level(node)
             && self
                 .named(&name)
-                .is_some_and(|it| !it.is_queued_for_deletion())
+                .is_some_and(|namesake| !namesake.is_queued_for_deletion())
         {
             return None;
         }
@@ -295,7 +299,7 @@ impl SceneRoots {
         self.open(&name, node);
         self.files
             .insert(SceneKey::of(&name), node.get_scene_file_path().to_string());
-        self.roots.retain(|it| it.node.is_instance_valid());
+        self.roots.retain(|root| root.node.is_instance_valid());
         self.roots.push(Root {
             node: node.clone(),
             name,
@@ -347,8 +351,8 @@ impl SceneRoots {
     /// have changed.
     pub(crate) fn refresh(&mut self) -> bool {
         let (count, level) = (self.roots.len(), self.level());
-        self.roots.retain(|it| is_open(&it.node));
-        let id = |it: &Option<Gd<Node>>| it.as_ref().map(Gd::instance_id_unchecked);
+        self.roots.retain(|root| is_open(&root.node));
+        let id = |level: &Option<Gd<Node>>| level.as_ref().map(Gd::instance_id_unchecked);
         let has_changed = count != self.roots.len() || id(&level) != id(&self.level);
         if !std::mem::take(&mut self.is_stale) && !has_changed {
             return false;
@@ -368,16 +372,16 @@ impl SceneRoots {
         let nested = self
             .roots
             .iter()
-            .filter(|it| it.kind != RootKind::Top && is_open(&it.node));
-        nested.max_by_key(|it| it.kind).or_else(|| {
+            .filter(|root| root.kind != RootKind::Top && is_open(&root.node));
+        nested.max_by_key(|root| root.kind).or_else(|| {
             let mut open = self
                 .roots
                 .iter()
                 .rev()
-                .filter(|it| is_open(&it.node))
+                .filter(|root| is_open(&root.node))
                 .peekable();
             let current = open.peek()?.node.get_tree_or_null()?.get_current_scene()?;
-            open.find(|it| is_same(&it.node, &current))
+            open.find(|root| is_same(&root.node, &current))
         })
     }
 

@@ -31,15 +31,21 @@ impl RpcMethod {
         let of_script = node.get_script().map(|script| script.get_rpc_config());
         let in_script = of_script.and_then(|config| entry(&config, method));
         let (name, options) = in_script.or_else(|| entry(&node.get_node_rpc_config(), method))?;
-        let number = |key: &str| options.get(key).and_then(|it| it.try_to::<i64>().ok());
+        let number = |key: &str| {
+            options
+                .get(key)
+                .and_then(|option| option.try_to::<i64>().ok())
+        };
         let mode = number("rpc_mode").unwrap_or(AUTHORITY);
         let delivery = number("transfer_mode").and_then(transfer::delivery);
         [ANY_PEER, AUTHORITY].contains(&mode).then(|| Self {
             name,
             is_any_peer: mode == ANY_PEER,
             delivery: delivery.unwrap_or(Delivery::Reliable),
-            channel: number("channel").map_or(0, |it| it.clamp(0, 255) as u8),
-            is_call_local: options.get("call_local").is_some_and(|it| it.booleanize()),
+            channel: number("channel").map_or(0, |channel| channel.clamp(0, 255) as u8),
+            is_call_local: options
+                .get("call_local")
+                .is_some_and(|option| option.booleanize()),
         })
     }
 }

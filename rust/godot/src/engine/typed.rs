@@ -33,7 +33,7 @@ pub(crate) fn accepts(container: &Variant, value: &Variant) -> bool {
 /// Converts array and dictionary arguments to the types of the method's parameters. An argument
 /// with unsuitable items stays untyped, so that the call fails.
 pub(crate) fn convert_arguments(node: &Gd<Node>, method: &StringName, arguments: &mut [Variant]) {
-    let is_container = |it: &Variant| variant::is_container(it.get_type());
+    let is_container = |argument: &Variant| variant::is_container(argument.get_type());
     if !arguments.iter().any(is_container) {
         return;
     }
@@ -55,7 +55,11 @@ fn parameters(node: &Gd<Node>, method: &StringName) -> Option<AnyArray> {
     let name = GString::from(method);
     let methods = node.get_script()?.get_script_method_list();
     let mut methods = methods.iter_shared();
-    let found = methods.find(|it| it.get("name").is_some_and(|it| it.stringify() == name))?;
+    let found = methods.find(|entry| {
+        entry
+            .get("name")
+            .is_some_and(|listed| listed.stringify() == name)
+    })?;
     found.get("args")?.try_to().ok()
 }
 
@@ -83,7 +87,11 @@ fn type_literal(name: &str) -> String {
     }
     let classes = ProjectSettings::singleton().get_global_class_list();
     let mut classes = classes.iter_shared();
-    let class = classes.find(|it| it.get("class").is_some_and(|it| it.to_string() == name));
+    let class = classes.find(|entry| {
+        entry
+            .get("class")
+            .is_some_and(|listed| listed.to_string() == name)
+    });
     let path = class.and_then(|class| class.get("path"));
     path.map_or_else(|| name.to_owned(), |path| format!("Resource(\"{path}\")"))
 }
@@ -119,8 +127,10 @@ impl ItemType {
     }
 
     fn accepts_node(&self, node: &Gd<Node>) -> bool {
-        let mut scripts = std::iter::successors(node.get_script(), |it| it.get_base_script());
+        let mut scripts =
+            std::iter::successors(node.get_script(), |script| script.get_base_script());
         let wanted = self.script.as_ref();
-        node.is_class(&self.class) && wanted.is_none_or(|wanted| scripts.any(|it| it == *wanted))
+        node.is_class(&self.class)
+            && wanted.is_none_or(|wanted| scripts.any(|script| script == *wanted))
     }
 }

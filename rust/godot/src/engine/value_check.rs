@@ -170,7 +170,9 @@ impl ValueCheck {
             None => {
                 let name = Some(self.name().to_variant());
                 let properties = self.node.get_property_list();
-                let entry = properties.iter_shared().find(|it| it.get("name") == name);
+                let entry = properties
+                    .iter_shared()
+                    .find(|entry| entry.get("name") == name);
                 let kind = entry.and_then(|entry| entry.get("type")?.try_to().ok());
                 kind.map_or(self.usual, VariantType::from_ord)
             }

@@ -194,30 +194,18 @@ pub(crate) fn to_variant(value: &Value, directory: &NodeDirectory) -> Variant {
             .map(GString::from)
             .collect::<PackedStringArray>()
             .to_variant(),
-        Value::PackedVector2Array(items) => items
-            .iter()
-            .copied()
-            .map(vector2)
-            .collect::<PackedVector2Array>()
-            .to_variant(),
-        Value::PackedVector3Array(items) => items
-            .iter()
-            .copied()
-            .map(vector3)
-            .collect::<PackedVector3Array>()
-            .to_variant(),
-        Value::PackedVector4Array(items) => items
-            .iter()
-            .copied()
-            .map(vector4)
-            .collect::<PackedVector4Array>()
-            .to_variant(),
-        Value::PackedColorArray(items) => items
-            .iter()
-            .copied()
-            .map(color)
-            .collect::<PackedColorArray>()
-            .to_variant(),
+        Value::PackedVector2Array(items) => {
+            PackedVector2Array::from_iter(items.iter().copied().map(vector2)).to_variant()
+        }
+        Value::PackedVector3Array(items) => {
+            PackedVector3Array::from_iter(items.iter().copied().map(vector3)).to_variant()
+        }
+        Value::PackedVector4Array(items) => {
+            PackedVector4Array::from_iter(items.iter().copied().map(vector4)).to_variant()
+        }
+        Value::PackedColorArray(items) => {
+            PackedColorArray::from_iter(items.iter().copied().map(color)).to_variant()
+        }
         Value::Array(items) => items
             .iter()
             .map(|item| to_variant(item, directory))
@@ -375,6 +363,30 @@ fn value_at(
         VariantType::TRANSFORM3D => Value::Transform3D(transform_numbers(variant.to())),
         VariantType::COLOR => Value::Color(channels(variant.to())),
         VariantType::OBJECT => node_reference(variant, directory)?,
+        VariantType::ARRAY => {
+            let items: AnyArray = variant.to();
+            let items = items
+                .iter_shared()
+                .map(|item| value_at(&item, directory, depth + 1));
+            Value::Array(items.collect::<Result<_, _>>()?)
+        }
+        VariantType::DICTIONARY => {
+            let pairs: AnyDictionary = variant.to();
+            let pairs = pairs.iter_shared().map(|(key, value)| {
+                Ok((
+                    value_at(&key, directory, depth + 1)?,
+                    value_at(&value, directory, depth + 1)?,
+                ))
+            });
+            Value::Dictionary(pairs.collect::<Result<_, _>>()?)
+        }
+        _ => packed_value(variant)?,
+    };
+    Ok(value)
+}
+
+fn packed_value(variant: &Variant) -> Result<Value, Unsupported> {
+    Ok(match variant.get_type() {
         VariantType::PACKED_BYTE_ARRAY => {
             Value::PackedByteArray(variant.to::<PackedByteArray>().to_vec())
         }
@@ -406,26 +418,8 @@ fn value_at(
         VariantType::PACKED_COLOR_ARRAY => {
             Value::PackedColorArray(each(&variant.to::<PackedColorArray>(), channels))
         }
-        VariantType::ARRAY => {
-            let items: AnyArray = variant.to();
-            let items = items
-                .iter_shared()
-                .map(|item| value_at(&item, directory, depth + 1));
-            Value::Array(items.collect::<Result<_, _>>()?)
-        }
-        VariantType::DICTIONARY => {
-            let pairs: AnyDictionary = variant.to();
-            let pairs = pairs.iter_shared().map(|(key, value)| {
-                Ok((
-                    value_at(&key, directory, depth + 1)?,
-                    value_at(&value, directory, depth + 1)?,
-                ))
-            });
-            Value::Dictionary(pairs.collect::<Result<_, _>>()?)
-        }
         kind => return Err(Unsupported::Type(kind)),
-    };
-    Ok(value)
+    })
 }
 
 fn node_reference(variant: &Variant, directory: &NodeDirectory) -> Result<Value, Unsupported> {
@@ -448,18 +442,29 @@ fn is_freed(variant: &Variant) -> bool {
 
 /// Replaces a container's freed nodes with null, because a typed container refuses them.
 pub(crate) fn without_freed(value: &EngineValue) -> Cow<'_, EngineValue> {
-    let living = |it: Variant| if is_freed(&it) { Variant::nil() } else { it };
+    let living = |item: Variant| {
+        if is_freed(&item) {
+            Variant::nil()
+        } else {
+            item
+        }
+    };
     let copy = match value.kind() {
         VariantType::ARRAY => {
             let items: AnyArray = value.to();
             let copy = || items.iter_shared().map(living).collect::<VarArray>();
-            let has_freed = items.iter_shared().any(|it| is_freed(&it));
+            let has_freed = items.iter_shared().any(|item| is_freed(&item));
             has_freed.then(|| copy().to_variant())
         }
         VariantType::DICTIONARY => {
             let pairs: AnyDictionary = value.to();
-            let copy = || pairs.iter_shared().map(|it| (living(it.0), living(it.1)));
-            let has_freed = (pairs.iter_shared()).any(|it| is_freed(&it.0) || is_freed(&it.1));
+            let copy = || {
+                pairs
+                    .iter_shared()
+                    .map(|pair| (living(pair.0), living(pair.1)))
+            };
+            let has_freed =
+                (pairs.iter_shared()).any(|pair| is_freed(&pair.0) || is_freed(&pair.1));
             has_freed.then(|| copy().collect::<VarDictionary>().to_variant())
         }
         _ => None,

@@ -30,8 +30,8 @@ pub(crate) fn set_rig(node: &Gd<Node>) {
 /// `near` is a node of the player, whose viewport is tried last.
 pub(crate) fn head(near: Option<&Gd<Node>>) -> Option<Gd<Camera3D>> {
     rig().and_then(camera_of).or_else(|| {
-        let mut viewports = viewports().chain(near.and_then(|it| it.get_viewport()));
-        match viewports.find_map(|it| it.get_camera_3d()) {
+        let mut viewports = viewports().chain(near.and_then(|node| node.get_viewport()));
+        match viewports.find_map(|viewport| viewport.get_camera_3d()) {
             Some(camera) if is_xr(&camera) => Some(camera),
             current => headset().or(current),
         }
@@ -45,9 +45,9 @@ pub(crate) fn player() -> Option<[f32; 3]> {
     }
     // The bindings lack `Camera2D`. Its limits and smoothing are part of the canvas transform.
     // Unlike `Object::call`, the raw call does not allocate.
-    let viewport = viewports().find(|it| {
-        let camera = NodeRef::new(&it.clone().upcast()).call(&"get_camera_2d".into(), &[]);
-        camera.is_some_and(|it| it.booleanize())
+    let viewport = viewports().find(|viewport| {
+        let camera = NodeRef::new(&viewport.clone().upcast()).call(&"get_camera_2d".into(), &[]);
+        camera.is_some_and(|camera| camera.booleanize())
     })?;
     let center = viewport.get_visible_rect().center();
     let global = meters(viewport.get_canvas_transform().affine_inverse() * center);
@@ -56,7 +56,7 @@ pub(crate) fn player() -> Option<[f32; 3]> {
 
 fn rig() -> Option<Gd<Node>> {
     let node = Gd::<Node>::try_from_instance_id(RIG.get()?).ok();
-    node.filter(|it| it.is_inside_tree())
+    node.filter(|node| node.is_inside_tree())
 }
 
 /// The viewports that may show the game to the player, the most likely one first.
@@ -66,14 +66,16 @@ fn viewports() -> impl Iterator<Item = Gd<Viewport>> {
     sources
         .into_iter()
         .filter_map(|node| node()?.get_viewport())
-        .filter(move |it| last.replace(it.instance_id()) != Some(it.instance_id()))
+        .filter(move |viewport| {
+            last.replace(viewport.instance_id()) != Some(viewport.instance_id())
+        })
 }
 
 fn camera_of(rig: Gd<Node>) -> Option<Gd<Camera3D>> {
     match rig.try_cast::<XrOrigin3D>() {
         Ok(origin) => (0..origin.get_child_count())
             .filter_map(|index| origin.get_child(index)?.try_cast().ok())
-            .find(|it| is_xr(it) && it.is_inside_tree()),
+            .find(|camera| is_xr(camera) && camera.is_inside_tree()),
         Err(rig) => rig.try_cast().ok(),
     }
 }
@@ -88,7 +90,7 @@ fn headset() -> Option<Gd<Camera3D>> {
     XrServer::singleton().get_tracker("head")?;
     tree.get_nodes_in_group(&group)
         .iter_shared()
-        .filter_map(|it| it.try_cast::<Viewport>().ok()?.get_camera_3d())
+        .filter_map(|node| node.try_cast::<Viewport>().ok()?.get_camera_3d())
         .find(is_xr)
 }
 

@@ -157,7 +157,7 @@ fn check(option: &Variant, role: CarrierRole) -> Result<Gd<MultiplayerPeer>, &'s
     }
     let multiplayer = hierarchy::tree_root().and_then(|root| root.get_multiplayer());
     if multiplayer
-        .and_then(|it| it.get_multiplayer_peer())
+        .and_then(|multiplayer| multiplayer.get_multiplayer_peer())
         .as_ref()
         == Some(&peer)
     {

@@ -56,7 +56,7 @@ impl Jumps {
         // A game without trackers may run in an engine that was built without XR.
         let has_trackers = seen.is_some() || state.scene.trackers().next().is_some();
         let server = has_trackers.then(XrServer::singleton);
-        let space = server.map(|it| (it.get_reference_frame(), it.get_world_scale()));
+        let space = server.map(|server| (server.get_reference_frame(), server.get_world_scale()));
         let spaces = std::mem::replace(&mut self.space, space).zip(space);
         let has_changed = spaces.is_some_and(|(before, after)| {
             before.0 != after.0 || (after.1 / before.1 - 1.0).abs() > SCALE_STEP_MIN
@@ -65,7 +65,7 @@ impl Jumps {
         self.is_recentered = openxr::take_recentered() || has_changed;
 
         let part = seen
-            .map(|it| it.clone().upcast())
+            .map(|seen| seen.clone().upcast())
             .or_else(|| part_of_rig(state));
         let now = state.clock.now();
         let is_shifted = self.follow_root(now);
@@ -105,7 +105,8 @@ impl Jumps {
 
     fn is_teleported(&self, node: &Gd<Node>) -> bool {
         !self.teleported.is_empty()
-            && self_and_ancestors(node).any(|it| self.teleported.contains(&it.instance_id()))
+            && self_and_ancestors(node)
+                .any(|ancestor| self.teleported.contains(&ancestor.instance_id()))
     }
 
     /// Returns whether the origin has jumped. Neither Godot nor XR Tools signals a snap turn.
@@ -115,7 +116,7 @@ impl Jumps {
             Some(origin) => (Some(origin.upcast::<Node3D>()), ORIGIN_STEPS_MIN),
             // A mouse turns a camera as suddenly as a snap turn would.
             None => (
-                part.and_then(|it| it.clone().try_cast().ok()),
+                part.and_then(|part| part.clone().try_cast().ok()),
                 [f32::INFINITY; 2],
             ),
         };
@@ -162,7 +163,7 @@ fn part_of_rig(state: &SessionState) -> Option<Gd<Node>> {
 }
 
 fn origin_of(node: &Gd<Node>) -> Option<Gd<XrOrigin3D>> {
-    self_and_ancestors(node).find_map(|it| it.try_cast().ok())
+    self_and_ancestors(node).find_map(|ancestor| ancestor.try_cast().ok())
 }
 
 #[derive(Debug)]

@@ -244,39 +244,52 @@ fn announce_overdue(sockets: &Shared<Sockets>) {
 }
 
 /// Emits `removed` for the socket that a node has left.
-pub(crate) fn announce_removal(sockets: &Shared<Sockets>, change: &HolderChange) -> Option<()> {
-    let holder = change.removed().next()?;
-    let id = holder.node.as_ref()?.instance_id_unchecked();
-    sockets
-        .with(|sockets| sockets.remove(id, change.root.instance_id_unchecked()))
-        .then_some(())?;
+pub(crate) fn announce_removal(sockets: &Shared<Sockets>, change: &HolderChange) {
+    let Some(holder) = change.removed().next() else {
+        return;
+    };
+    let Some(id) = holder
+        .node
+        .as_ref()
+        .map(|node| node.instance_id_unchecked())
+    else {
+        return;
+    };
+    if !sockets.with(|sockets| sockets.remove(id, change.root.instance_id_unchecked())) {
+        return;
+    }
     let Some(socket) = sockets.borrow().find(holder).cloned() else {
         sockets.with(|sockets| {
             sockets
                 .overdue
                 .push((id, change.root.instance_id_unchecked()))
         });
-        return None;
+        return;
     };
     sockets.with(|sockets| sockets.leaving.push((change.id, socket.clone())));
     socket.emit(
         "removed",
         vslice![change.root.is_instance_valid().then(|| change.root.clone())],
     );
-    let next = Gd::<Node3D>::try_from_instance_id(sockets.borrow().first_content(id)?).ok()?;
-    socket
-        .is_instance_valid()
-        .then(|| socket.emit("inserted", vslice![next]))
+    let next = sockets.borrow().first_content(id);
+    if let Some(Ok(next)) = next.map(Gd::<Node3D>::try_from_instance_id)
+        && socket.is_instance_valid()
+    {
+        socket.emit("inserted", vslice![next]);
+    }
 }
 
 /// Emits `inserted` for the socket that a node has entered.
-pub(crate) fn announce_insertion(sockets: &Shared<Sockets>, change: &HolderChange) -> Option<()> {
+pub(crate) fn announce_insertion(sockets: &Shared<Sockets>, change: &HolderChange) {
     announce_overdue(sockets);
-    let socket = sockets
-        .borrow()
-        .find(change.added().next()?)
-        .cloned()
-        .filter(|_| change.root.is_instance_valid())?;
+    let Some(socket) = change
+        .added()
+        .next()
+        .and_then(|holder| sockets.borrow().find(holder).cloned())
+        .filter(|_| change.root.is_instance_valid())
+    else {
+        return;
+    };
     let is_first = sockets
         .borrow()
         .first_content(socket.instance_id())
@@ -286,5 +299,7 @@ pub(crate) fn announce_insertion(sockets: &Shared<Sockets>, change: &HolderChang
             .contents
             .push((socket.instance_id(), change.root.instance_id()))
     });
-    is_first.then(|| socket.emit("inserted", vslice![change.root]))
+    if is_first {
+        socket.emit("inserted", vslice![change.root]);
+    }
 }

@@ -131,7 +131,8 @@ impl TrackingPass {
             return;
         }
         state.scene.for_each_tracker(|node| {
-            let is_own = node.is_alive() && node.tracker().is_some_and(|it| it.is_capturing());
+            let is_own =
+                node.is_alive() && node.tracker().is_some_and(|tracker| tracker.is_capturing());
             let Some((tracker, _, root)) = node.tracked().filter(|_| is_own) else {
                 return;
             };
@@ -142,13 +143,14 @@ impl TrackingPass {
             }
             if jumps.has_rig_jumped() {
                 let above = self_and_ancestors(root).skip(1);
-                self.ancestors
-                    .extend(above.filter_map(|it| state.directory.id_of(it.instance_id())));
+                self.ancestors.extend(
+                    above.filter_map(|ancestor| state.directory.id_of(ancestor.instance_id())),
+                );
             }
         });
         for id in self.ancestors.drain(..) {
             // A physics body, such as a vehicle, detects its own teleports.
-            if let Some(node) = state.scene.get_mut(id).filter(|it| it.body().is_none()) {
+            if let Some(node) = state.scene.get_mut(id).filter(|node| node.body().is_none()) {
                 node.jumped_with(state.connection.me());
             }
         }

@@ -126,26 +126,7 @@ pub(super) fn rejected(
     let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
     let message = GString::from(&described);
     report::rejection(session, nodes.first().copied(), code, |_| described.clone());
-    if let Rejection::NotDespawnable(node) = reason
-        && is_here
-        && session.with(|state| state.reported.node_error(node, NodeError::RefusedDespawn))
-    {
-        let message = "the node was not despawned: by default only the host can despawn a node \
-            of the scene. Enable players_can_despawn to let other players do so";
-        report::error_at(session, node, message);
-    }
-    if let [OptimisticChange::Step(node), OptimisticChange::Grab(_)] = *changes
-        && !matches!(reason, Rejection::SocketFull(_))
-        && let Some(node) = session
-            .with(|state| {
-                state
-                    .synced_node(node)
-                    .filter(|_| state.reported.node_error(node, NodeError::DeniedRequest))
-            })
-            .filter(|node| node.get_signal_connection_list("write_rejected").is_empty())
-    {
-        report::warning(&node, &format!("the node keeps its holder: {described}"));
-    }
+    warn(session, &changes, reason, is_here, &described);
     for change in &changes {
         if let OptimisticChange::Spawn(node) = change
             && !session.with(|state| is_of_ended_round(state, reason))
@@ -437,4 +418,33 @@ fn ownership_denied(session: &SessionHandle, id: NodeId, is_signaled: bool) {
             node.body_let_go(me);
         }
     });
+}
+
+fn warn(
+    session: &SessionHandle,
+    changes: &[OptimisticChange],
+    reason: Rejection,
+    is_here: bool,
+    described: &str,
+) {
+    if let Rejection::NotDespawnable(node) = reason
+        && is_here
+        && session.with(|state| state.reported.node_error(node, NodeError::RefusedDespawn))
+    {
+        let message = "the node was not despawned: by default only the host can despawn a node \
+            of the scene. Enable players_can_despawn to let other players do so";
+        report::error_at(session, node, message);
+    }
+    if let [OptimisticChange::Step(node), OptimisticChange::Grab(_)] = *changes
+        && !matches!(reason, Rejection::SocketFull(_))
+        && let Some(node) = session
+            .with(|state| {
+                state
+                    .synced_node(node)
+                    .filter(|_| state.reported.node_error(node, NodeError::DeniedRequest))
+            })
+            .filter(|node| node.get_signal_connection_list("write_rejected").is_empty())
+    {
+        report::warning(&node, &format!("the node keeps its holder: {described}"));
+    }
 }

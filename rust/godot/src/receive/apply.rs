@@ -273,6 +273,22 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             nodes::despawn_postponed(session);
             lifecycle::player_left(session, player);
         }
+        SessionEvent::MessagesDropped(player) => messages::dropped(session, player),
+        SessionEvent::MaintenanceAnnounced {
+            starts_in,
+            duration,
+            message,
+        } => session.emit(
+            "maintenance_announced",
+            vslice![starts_in.as_secs_f64(), duration.as_secs_f64(), message],
+        ),
+        SessionEvent::MaintenanceCancelled => session.emit("maintenance_canceled", &[]),
+        event => apply_to_world(session, event),
+    }
+}
+
+fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
+    match event {
         SessionEvent::Spawned(spawned) => nodes::spawn(session, spawned),
         SessionEvent::Reshaped(reshaped) => nodes::reshape(session, reshaped),
         SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
@@ -307,16 +323,6 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Rejected { seq, reason } => answers::rejected(session, seq, reason, |_| None),
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
-        SessionEvent::MessagesDropped(player) => messages::dropped(session, player),
-        SessionEvent::MaintenanceAnnounced {
-            starts_in,
-            duration,
-            message,
-        } => session.emit(
-            "maintenance_announced",
-            vslice![starts_in.as_secs_f64(), duration.as_secs_f64(), message],
-        ),
-        SessionEvent::MaintenanceCancelled => session.emit("maintenance_canceled", &[]),
         SessionEvent::CommitsSkipped => {
             session.with(|state| state.contacts().clear());
             lifecycle::changes_skipped(session);
@@ -327,27 +333,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             replay::jumped(session, at);
         }
         SessionEvent::Played(point) => replay::played(session, point),
-        // Applied by `run` and `script_free`.
-        SessionEvent::Despawned { .. }
-        | SessionEvent::Reparented { .. }
-        | SessionEvent::OwnerChanged { .. }
-        | SessionEvent::Left { .. }
-        | SessionEvent::ConsentChanged { .. }
-        | SessionEvent::RoundChanged(..)
-        | SessionEvent::AttachmentChanged(..)
-        | SessionEvent::Located { .. }
-        | SessionEvent::AudienceChanged { .. }
-        | SessionEvent::Clock(_)
-        | SessionEvent::Room(_)
-        | SessionEvent::Servers(_)
-        | SessionEvent::Stats(_)
-        | SessionEvent::Inspection(_)
-        | SessionEvent::Input { .. }
-        | SessionEvent::Aim { .. }
-        | SessionEvent::Detail { .. }
-        | SessionEvent::PlayoutDelay { .. }
-        | SessionEvent::SimulatorChanged { .. }
-        | SessionEvent::LiveValue { .. }
-        | SessionEvent::PropertySet { .. } => {}
+        // Applied by `run`, `apply` and `script_free`.
+        _ => {}
     }
 }

@@ -27,7 +27,7 @@ pub(super) fn ended(session: &SessionHandle, seq: ClientSeq, outcome: Outcome) {
     session.with(|state| {
         let change = state.room_requests.change_mut();
         match (
-            change.filter(|it| it.stage() == ChangeStage::Proposed(seq)),
+            change.filter(|change| change.stage() == ChangeStage::Proposed(seq)),
             &outcome,
         ) {
             (Some(change), Outcome::Committed { arrived }) => change.committed(arrived.clone()),
@@ -96,10 +96,10 @@ fn describe(part: &PartLabel, reason: Rejection) -> String {
             let able = || {
                 part.operations
                     .iter()
-                    .filter(|it| is_locked || !it.is_guard)
+                    .filter(|operation| is_locked || !operation.is_guard)
             };
             let named: Vec<_> = able()
-                .filter(|it| is_path_of(&it.path, id))
+                .filter(|operation| is_path_of(&operation.path, id))
                 .map(name)
                 .collect();
             if named.is_empty() {

@@ -240,7 +240,7 @@ fn explain_end(state: &SessionState, reason: &EndReason) -> (&'static str, Strin
     let is_foreign = state
         .connection
         .threads()
-        .is_some_and(|it| it.route().is_foreign);
+        .is_some_and(|threads| threads.route().is_foreign);
     match end_code(reason) {
         // The usual advice, to pass the secret, would never work.
         "wrong_password" | "token_missing" if is_foreign => (

@@ -272,7 +272,7 @@ fn free(session: &SessionHandle, nodes: &[NodeId]) -> usize {
                     let id = state.directory.id_of(node.instance_id());
                     let is_moved = |id: &NodeId| {
                         let other = state.directory.root(*id);
-                        state.replicated.contains(*id) && other.is_some_and(|it| it != root)
+                        state.replicated.contains(*id) && other.is_some_and(|other| other != root)
                     };
                     moved_here.extend(id.filter(is_moved));
                     stack.extend(node.get_children().iter_shared());
@@ -380,7 +380,7 @@ impl OwnerChange {
     /// Whether this player is about to receive the node's owner-only values, which a handler needs.
     pub(super) fn precedes_values(&self, state: &SessionState) -> bool {
         let node = state.replicated.get(self.id);
-        node.is_some_and(|it| it.spawn().policy.visibility.owner_only != 0)
+        node.is_some_and(|node| node.spawn().policy.visibility.owner_only != 0)
             && state.is_authority(self.id, state.connection.me())
     }
 

@@ -62,7 +62,9 @@ impl PlayoutPass {
     /// Moves the predicted trackers to their measured poses, so that a prediction hits nothing.
     pub(crate) fn before_physics(&mut self, session: &SessionHandle) {
         if !std::mem::replace(&mut self.is_measured, true) {
-            self.collect_poses(session, |it| it.predicted().map(|_| *it.latest()));
+            self.collect_poses(session, |stream| {
+                stream.predicted().map(|_| *stream.latest())
+            });
             for (mut root, frame) in self.poses.drain(..) {
                 move_node(&mut root, &frame);
                 pose::flush(&mut root);
@@ -74,7 +76,7 @@ impl PlayoutPass {
     /// would otherwise see them alternate between both poses.
     pub(crate) fn after_physics(&mut self, session: &SessionHandle) {
         if std::mem::take(&mut self.is_measured) {
-            self.collect_poses(session, |it| it.predicted().copied());
+            self.collect_poses(session, |stream| stream.predicted().copied());
             move_nodes(&mut self.poses);
         }
     }
@@ -121,7 +123,7 @@ impl PlayoutPass {
         }
         state.scene.for_each_tracker(|node| {
             // Without a session, a tracker is captured even if nobody owns it.
-            let is_captured = node.tracker().is_some_and(|it| it.is_capturing());
+            let is_captured = node.tracker().is_some_and(|tracker| tracker.is_capturing());
             if !node.is_held_by(me) && !is_captured {
                 let sender = node.ownership().map(NodeOwnership::sender);
                 let shown_at = state.clock.shown_at(sender.unwrap_or_default());
@@ -130,7 +132,11 @@ impl PlayoutPass {
             }
         });
         let is_displaced = space::root::is_displaced();
-        for stream in state.streams.iter_mut().filter(|it| !it.moves_platform()) {
+        for stream in state
+            .streams
+            .iter_mut()
+            .filter(|stream| !stream.moves_platform())
+        {
             if stream.is_body() && is_simulated(&state.scene, stream.node()) {
                 // The stream of a catch begins when the body has reached the hand.
                 let body = state.scene.get(stream.node()).and_then(SceneNode::body);

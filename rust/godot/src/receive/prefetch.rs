@@ -36,18 +36,23 @@ pub(super) fn upcoming_values(state: &mut SessionState) {
             .spawn()
             .properties
             .get(index)
-            .inspect(|it| prefetch(&it.value));
-        replicated.versions().get(index).inspect(|it| prefetch(*it));
+            .inspect(|property| prefetch(&property.value));
+        replicated
+            .versions()
+            .get(index)
+            .inspect(|version| prefetch(*version));
         ObjectAddress::of(node.handle()).prefetch();
-        node.body().inspect(|it| prefetch(*it));
-        let properties = node.binding().map_or(&[][..], |it| it.properties());
+        node.body().inspect(|body| prefetch(*body));
+        let properties = node
+            .binding()
+            .map_or(&[][..], |binding| binding.properties());
         properties.iter().for_each(prefetch);
         listed.push((properties, index));
     }
     // A script's setter may write the node's other confirmed properties, so those are read too.
     for (properties, _) in &listed {
-        let confirmed = properties.iter().filter(|it| !it.is_live());
-        confirmed.for_each(|it| it.target().prefetch());
+        let confirmed = properties.iter().filter(|property| !property.is_live());
+        confirmed.for_each(|property| property.target().prefetch());
     }
     for (properties, index) in listed {
         if let Some(target) = properties.get(index).map(SyncedProperty::target) {

@@ -26,23 +26,6 @@ pub(super) fn apply(
                 log.inspected(inspection);
             }
         }
-        SessionEvent::Input { node, frame } => {
-            if let Some(tracker) = tracker(state, node) {
-                tracker.received(frame);
-                // The first sample is shown at once.
-                state.arrivals.streamed(node, Micros::ZERO);
-            }
-        }
-        SessionEvent::Aim { node, aim } => {
-            if let Some(tracker) = tracker(state, node) {
-                tracker.received_aim(aim);
-            }
-        }
-        SessionEvent::Detail { node, detail } => {
-            if let Some(tracker) = tracker(state, node) {
-                tracker.received_detail(&detail);
-            }
-        }
         SessionEvent::PlayoutDelay { player, delay } => {
             state.clock.set_playout_delay(player, delay);
         }
@@ -84,6 +67,31 @@ pub(super) fn apply(
                 state.attachments.add_action(call.node, *is_pressed);
             }
         }
+        event => return apply_to_tracker(state, event),
+    }
+    None
+}
+
+/// Returns the event if it is not for a tracker.
+fn apply_to_tracker(state: &mut SessionState, event: SessionEvent) -> Option<SessionEvent> {
+    match event {
+        SessionEvent::Input { node, frame } => {
+            if let Some(tracker) = tracker(state, node) {
+                tracker.received(frame);
+                // The first sample is shown at once.
+                state.arrivals.streamed(node, Micros::ZERO);
+            }
+        }
+        SessionEvent::Aim { node, aim } => {
+            if let Some(tracker) = tracker(state, node) {
+                tracker.received_aim(aim);
+            }
+        }
+        SessionEvent::Detail { node, detail } => {
+            if let Some(tracker) = tracker(state, node) {
+                tracker.received_detail(&detail);
+            }
+        }
         event => return Some(event),
     }
     None
@@ -107,7 +115,9 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     let sender = sender.unwrap_or_default();
     // The former simulator does not know of the touch yet.
     if matches!(value, Value::Body(_))
-        && node.ownership().is_some_and(|it| it.announcer().is_some())
+        && node
+            .ownership()
+            .is_some_and(|ownership| ownership.announcer().is_some())
     {
         return;
     }

@@ -59,9 +59,11 @@ pub(super) fn leave(session: &SessionHandle, top: NodeId) -> Vec<NodeId> {
 }
 
 /// Returns a carried scene node to its original parent, so that it is not freed with its carrier.
-fn move_out_of_spawned(session: &SessionHandle, id: NodeId) -> Option<()> {
-    let tree_root = hierarchy::tree_root()?;
-    let (mut root, parent) = session.with(|state| {
+fn move_out_of_spawned(session: &SessionHandle, id: NodeId) {
+    let Some(tree_root) = hierarchy::tree_root() else {
+        return;
+    };
+    let Some((mut root, parent)) = session.with(|state| {
         let node = state.scene.alive(id)?;
         let home = node
             .home()?
@@ -76,9 +78,10 @@ fn move_out_of_spawned(session: &SessionHandle, id: NodeId) -> Option<()> {
         let carrier = self_and_ancestors(node.root()).filter(is_spawned).last()?;
         let home = home.filter(|home| !carrier.is_ancestor_of(home));
         Some((node.root().clone(), home.or_else(|| carrier.get_parent())?))
-    })?;
+    }) else {
+        return;
+    };
     instantiate::reparent_here(session, &mut root, &parent);
-    Some(())
 }
 
 /// Removes the former instance of a scene that reenters the view in the frame in which it left.

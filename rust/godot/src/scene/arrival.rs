@@ -20,14 +20,16 @@ pub(super) fn local_position(state: &SessionState, id: NodeId) -> Option<[f32; 3
 }
 
 /// Handles a node that was just bound. `before` is its earlier [`local_position`].
-pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3]>) -> Option<()> {
-    let (node, known) = state.scene.alive(id).zip(state.replicated.get(id))?;
+pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3]>) {
+    let Some((node, known)) = state.scene.alive(id).zip(state.replicated.get(id)) else {
+        return;
+    };
     // An attached node has no stream, and is placed before the next tick.
     if known
         .attachment()
         .is_some_and(|held| !held.mount.is_streamed)
     {
-        return None;
+        return;
     }
     let is_in_snapshot = !state.connection.is_up();
     let is_first = state.connection.is_connecting() || !node.has_entered_view();
@@ -35,13 +37,17 @@ pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3
         is_moved_by_other(state, node) && node.receives_live() && !state.connection.is_replaying();
     if is_first && is_streamed && node.tracker().is_some() {
         state.arrivals.add(id, node.root(), StreamDue::Always, true);
-        return Some(());
+        return;
     }
     // Nothing of a node that the present commit has spawned is older than that commit.
     let past = LogIndex(1)..=state.replicated.log_index();
-    let is_old = is_in_snapshot || known.versions().iter().any(|it| past.contains(it));
+    let is_old = is_in_snapshot
+        || known
+            .versions()
+            .iter()
+            .any(|version| past.contains(version));
     if !(is_first && is_old && known.is_confirmed() && node.config().has_live_position()) {
-        return None;
+        return;
     }
     let was_moving = state.arrivals.was_moving(id, clock::now());
     // A resting node sends nothing, and its load would fall during the wait. A snapshot needs no
@@ -52,7 +58,7 @@ pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3
         body.set_velocities(Velocities::default());
         // An owned body may well be resting.
         if known.owner() != PlayerId::SERVER && !keeps_load && !was_moving {
-            return None;
+            return;
         }
     }
     if is_streamed {
@@ -65,7 +71,6 @@ pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3
         };
         state.arrivals.add(id, node.root(), due, with_platforms);
     }
-    Some(())
 }
 
 /// Lets physics detect the nodes whose place is known by now. Runs in each tick, and after a join.
@@ -82,5 +87,5 @@ pub(crate) fn run(state: &mut SessionState) {
 
 fn is_moved_by_other(state: &SessionState, node: &SceneNode) -> bool {
     let (me, sender) = (state.connection.me(), node.sender());
-    sender.is_some_and(|it| ![me, PlayerId::SERVER].contains(&it)) && !node.is_held_by(me)
+    sender.is_some_and(|sender| ![me, PlayerId::SERVER].contains(&sender)) && !node.is_held_by(me)
 }

@@ -88,7 +88,9 @@ pub(crate) fn reconcile(state: &mut SessionState, node: NodeId) {
         .replicated
         .get(node)
         .filter(|known| known.is_confirmed());
-    let Some((mut audience, local)) = known.map(|it| it.audience()).zip(state.synced_node(node))
+    let Some((mut audience, local)) = known
+        .map(|known| known.audience())
+        .zip(state.synced_node(node))
     else {
         return;
     };

@@ -33,7 +33,7 @@ pub(crate) fn begin(session: &SessionHandle) {
         let own = state
             .scene
             .iter()
-            .filter(|it| it.1.spawned_with().is_none());
+            .filter(|entry| entry.1.spawned_with().is_none());
         let nodes: Vec<_> = own.map(|(id, _)| id).collect();
         state.authored.begin(&nodes);
         nodes
@@ -72,12 +72,12 @@ pub(crate) fn restore_if_due(session: &SessionHandle) {
         state.authored.take()
     });
     nodes.retain(is_alive);
-    for mut kept in nodes.extract_if(.., |it| it.node.class().carries_over()) {
-        kept.values.iter_mut().for_each(|it| it.last = None);
+    for mut kept in nodes.extract_if(.., |authored| authored.node.class().carries_over()) {
+        kept.values.iter_mut().for_each(|value| value.last = None);
         session.with(|state| state.authored.insert(kept));
     }
     for AuthoredNode { root, values, .. } in &mut nodes {
-        values.retain(|it| it.last.is_none() || it.last == read(root, it));
+        values.retain(|value| value.last.is_none() || value.last == read(root, value));
     }
     returning::restore_all(session, |id| {
         session.with(|state| state.authored.is_initial(id))
@@ -113,7 +113,13 @@ pub(crate) fn reset_ended(session: &SessionHandle) {
         return;
     }
     let nodes = session.with(|state| state.authored.take()).into_iter();
-    let is_listed = |it: &AuthoredNode| it.node.class().id().is_some_and(|id| ids.contains(&id));
+    let is_listed = |authored: &AuthoredNode| {
+        authored
+            .node
+            .class()
+            .id()
+            .is_some_and(|id| ids.contains(&id))
+    };
     let (listed, others): (Vec<_>, Vec<_>) = nodes.filter(is_alive).partition(is_listed);
     let keep = |node| session.with(|state| state.authored.insert(node));
     others.into_iter().for_each(keep);
@@ -129,7 +135,7 @@ enum Saved {
 }
 
 fn restore(session: &SessionHandle, nodes: &[AuthoredNode], saved: Saved) {
-    for node in nodes.iter().filter(|it| is_alive(it)) {
+    for node in nodes.iter().filter(|node| is_alive(node)) {
         node.node.class().show_audience(Audience {
             visibility: node.visibility,
             players: Vec::new(),
@@ -137,7 +143,7 @@ fn restore(session: &SessionHandle, nodes: &[AuthoredNode], saved: Saved) {
         restore_parent(session, node);
     }
     // The second round undoes what the setters of the first have done to other properties.
-    for node in nodes.iter().chain(nodes).filter(|it| is_alive(it)) {
+    for node in nodes.iter().chain(nodes).filter(|node| is_alive(node)) {
         restore_values(session, node, saved);
     }
 }
@@ -153,38 +159,40 @@ fn read(root: &Gd<Node>, value: &AuthoredValue) -> Option<EngineValue> {
     is_readable.then(|| value.target.read())?
 }
 
-fn restore_parent(session: &SessionHandle, node: &AuthoredNode) -> Option<()> {
-    let mut root = Some(node.root.clone()).filter(|it| it.is_inside_tree())?;
-    if root.get_parent()?.instance_id() == node.parent.instance_id_unchecked() {
-        return None;
+fn restore_parent(session: &SessionHandle, node: &AuthoredNode) {
+    let mut root = node.root.clone();
+    let parent_id = |child: &Gd<Node>| child.get_parent().map(|parent| parent.instance_id());
+    if !root.is_inside_tree()
+        || parent_id(&root).is_none_or(|id| id == node.parent.instance_id_unchecked())
+    {
+        return;
     }
     let mut parent = if node.parent.is_instance_valid() && node.parent.is_inside_tree() {
         node.parent.clone()
     } else {
-        let restored = root.get_node_or_null(&node.parent_path)?;
+        let Some(restored) = root.get_node_or_null(&node.parent_path) else {
+            return;
+        };
         let twin = restored.get_node_or_null(&root.get_name().to_string());
         if twin.is_some_and(|twin| twin != root) {
             // The parent has come back from its scene file, with a new instance of this node.
             node.node.class().mark_despawned();
             root.queue_free();
-            return None;
+            return;
         }
         restored
     };
     if root == parent || root.is_ancestor_of(&parent) {
-        return None;
+        return;
     }
     instantiate::reparent_here(session, &mut root, &parent);
-    if root.is_instance_valid()
-        && root.get_parent()?.instance_id() == parent.instance_id_unchecked()
-    {
+    if root.is_instance_valid() && parent_id(&root) == Some(parent.instance_id_unchecked()) {
         let last = parent.get_child_count() - 1;
         parent.move_child(&root, node.index.min(last));
         if !node.transform.is_nil() {
             placement::teleport(&node.root, || root.set("transform", &node.transform));
         }
     }
-    Some(())
 }
 
 fn restore_values(session: &SessionHandle, node: &AuthoredNode, saved: Saved) {

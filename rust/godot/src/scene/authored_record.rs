@@ -9,8 +9,8 @@ use crate::{
 };
 
 /// Records the state of a scene node, unless that was done in this session. Runs getters.
-pub(super) fn record(session: &SessionHandle, id: NodeId) -> Option<()> {
-    let (mut authored, properties) = session.with(|state| {
+pub(super) fn record(session: &SessionHandle, id: NodeId) {
+    let Some((mut authored, properties)) = session.with(|state| {
         let node = state.scene.alive(id)?;
         if node.spawned_with().is_some()
             || !state.authored.lacks(node.handle())
@@ -18,7 +18,10 @@ pub(super) fn record(session: &SessionHandle, id: NodeId) -> Option<()> {
         {
             return None;
         }
-        let parent = node.root().get_parent().filter(|it| it.is_inside_tree())?;
+        let parent = node
+            .root()
+            .get_parent()
+            .filter(|parent| parent.is_inside_tree())?;
         let authored = AuthoredNode {
             node: node.handle().clone(),
             root: node.root().clone(),
@@ -30,7 +33,9 @@ pub(super) fn record(session: &SessionHandle, id: NodeId) -> Option<()> {
             values: Vec::new(),
         };
         Some((authored, node.config().properties.clone()))
-    })?;
+    }) else {
+        return;
+    };
     authored.transform = authored.root.get("transform");
     let values = properties
         .iter()
@@ -50,5 +55,4 @@ pub(super) fn record(session: &SessionHandle, id: NodeId) -> Option<()> {
         });
     authored.values = values.collect();
     session.with(|state| state.authored.insert(authored));
-    Some(())
 }

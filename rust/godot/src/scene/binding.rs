@@ -73,7 +73,7 @@ pub(crate) fn bind_opened(session: &SessionHandle) {
             state
                 .scene
                 .get(*id)
-                .is_some_and(|it| !it.has_entered_view())
+                .is_some_and(|node| !node.has_entered_view())
         };
         let new = state.waiting.unbound().filter(is_new);
         state.parents_first(new.filter(|id| is_bindable(state, *id)).collect())

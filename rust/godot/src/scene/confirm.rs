@@ -108,13 +108,8 @@ pub(crate) fn confirm_value(
         }
         let write = is_jump.then(|| property.write(shown));
         let body = node.body_mut()?;
-        if is_own_write {
-            body.handle(BodyEvent::OwnPoseConfirmed);
-        } else if is_jump {
-            body.handle(BodyEvent::JumpConfirmed);
-        } else if !is_pose || !body.logic().is_thrown(state.clock.now()) {
-            body.handle(BodyEvent::Confirmed);
-        }
+        let is_in_flight = is_pose && body.logic().is_thrown(state.clock.now());
+        pose_confirmed(body, is_own_write, is_jump, is_in_flight);
         return write;
     }
     let shown = match property.state_mut() {
@@ -131,13 +126,9 @@ pub(crate) fn confirm_value(
             live.committed(shown, version, is_held, is_own_write || is_older)
         }
     };
-    let is_live = property.is_live();
-    if is_live && shown.is_some() {
-        state.streams.end(at);
-    }
     let write = shown.map(|value| property.write(value));
-    if is_live {
-        state.scene.recheck(at.node);
+    if property.is_live() {
+        live_confirmed(state, at, write.is_some());
     }
     write
 }
@@ -408,4 +399,22 @@ pub(crate) fn propose_settled(
 pub(crate) fn is_at_rest(state: &mut SessionState, id: NodeId) -> bool {
     let mut properties = state.scene.properties_mut(id).iter();
     properties.all(|property| property.live().is_none_or(LiveProperty::is_settled))
+}
+
+/// Ends the stream of a live property that now shows its confirmed value.
+fn live_confirmed(state: &mut SessionState, at: PropertyKey, is_shown: bool) {
+    if is_shown {
+        state.streams.end(at);
+    }
+    state.scene.recheck(at.node);
+}
+
+fn pose_confirmed(body: &mut SharedBody, is_own_write: bool, is_jump: bool, is_in_flight: bool) {
+    if is_own_write {
+        body.handle(BodyEvent::OwnPoseConfirmed);
+    } else if is_jump {
+        body.handle(BodyEvent::JumpConfirmed);
+    } else if !is_in_flight {
+        body.handle(BodyEvent::Confirmed);
+    }
 }

@@ -55,8 +55,8 @@ pub(super) fn inherit_saved(session: &SessionHandle, id: NodeId) {
 }
 
 /// Gives a node's saved properties their values from the previous round. Runs setters.
-fn show_saved(session: &SessionHandle, id: NodeId) -> Option<()> {
-    let (root, saved) = session.with(|state| {
+fn show_saved(session: &SessionHandle, id: NodeId) {
+    let Some((root, saved)) = session.with(|state| {
         let node = state
             .scene
             .alive(id)
@@ -80,15 +80,18 @@ fn show_saved(session: &SessionHandle, id: NodeId) -> Option<()> {
             )
         });
         Some((node.root().clone(), saved.collect::<Vec<_>>()))
-    })?;
+    }) else {
+        return;
+    };
     authored_record::record(session, id);
     for (path, value) in saved.into_iter().filter(|_| root.is_instance_valid()) {
-        let target = PropertyTarget::resolve(&root, &path).ok()?;
+        let Ok(target) = PropertyTarget::resolve(&root, &path) else {
+            return;
+        };
         if target.get() != value {
             target.set(&value);
         }
     }
-    Some(())
 }
 
 /// Declares the scene nodes above a spawn for this game's round, if they may be of an earlier one.
@@ -156,7 +159,7 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
         let own = state
             .scene
             .get(id)
-            .filter(|it| it.spawned_with().is_none())?;
+            .filter(|node| node.spawned_with().is_none())?;
         let (own, theirs) = (
             own.config().policy,
             state.replicated.get(id)?.spawn().policy,

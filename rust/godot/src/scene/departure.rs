@@ -117,7 +117,9 @@ pub(crate) fn run(session: &SessionHandle) {
         match cause(session, departure) {
             DepartureCause::Freed => {
                 let freed = std::iter::once(departure).chain(below.clone());
-                for (id, home) in freed.filter_map(|it| Some((it.id, it.home.clone()?))) {
+                for (id, home) in
+                    freed.filter_map(|departure| Some((departure.id, departure.home.clone()?)))
+                {
                     returning::remember(session, id, home);
                 }
                 decided.extend(despawn(session, departure, below));
@@ -145,7 +147,11 @@ pub(crate) fn run(session: &SessionHandle) {
 pub(crate) fn run_if_final(session: &SessionHandle) {
     let is_due = session.with(|state| {
         let departed = state.waiting.departures();
-        !departed.is_empty() && departed.iter().rev().all(|it| is_final(it, departed))
+        !departed.is_empty()
+            && departed
+                .iter()
+                .rev()
+                .all(|departure| is_final(departure, departed))
     });
     if is_due {
         run(session);
@@ -167,8 +173,13 @@ fn is_final(departure: &Departure, departed: &[Departure]) -> bool {
     else {
         return false;
     };
-    let mut spawned = departed.iter().rev().filter(|it| !it.id.is_derived());
-    spawned.any(|it| it.root.as_ref().map(Gd::instance_id_unchecked) == Some(top.instance_id()))
+    let mut spawned = departed
+        .iter()
+        .rev()
+        .filter(|departure| !departure.id.is_derived());
+    spawned.any(|departure| {
+        departure.root.as_ref().map(Gd::instance_id_unchecked) == Some(top.instance_id())
+    })
 }
 
 /// The sort key of a departure. If several `SyncedNode`s share a root, the spawned scene's main
@@ -217,7 +228,7 @@ fn leave_behind(state: &mut SessionState, departure: &Departure) -> Vec<NodeId> 
         state.propose(Proposal::despawn(id));
         // Scene nodes that it carries stay, and must be released.
         let mut below = state.replicated.subtree(id);
-        below.retain(|it| it.is_part() || !it.is_derived());
+        below.retain(|id| id.is_part() || !id.is_derived());
         return below;
     }
     last_values::keep(state, id, &departure.last_values);

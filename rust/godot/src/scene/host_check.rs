@@ -62,17 +62,15 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
     match found {
         Some((Some(scene), unchecked)) => {
             ends_spawned(session, id, scene, unchecked.as_ref())
-                || unchecked.is_some() && resets_values(session, id, scene).is_some()
+                || unchecked.is_some() && resets_values(session, id, scene)
         }
         // A new declaration would remove the saved values and descendants.
         Some((None, Some(_))) if session.with(|state| state.waiting.take_renewed(id)) => {
             let policy = session.with(|state| Some(state.scene.get(id)?.config().policy));
             let fixed = policy.filter(|policy| !may_guests_write(*policy));
-            fixed
-                .and_then(|policy| {
-                    propose_values(session, id, policy, |index, _| policy.is_saved(index))
-                })
-                .is_some()
+            fixed.is_some_and(|policy| {
+                propose_values(session, id, policy, |index, _| policy.is_saved(index))
+            })
         }
         Some((None, Some(declared_below)))
             if session.with(|state| tree::awaits_anchor(state, id)) =>
@@ -83,9 +81,7 @@ pub(crate) fn replaces(session: &SessionHandle, id: NodeId) -> bool {
             });
             true
         }
-        Some((None, Some(declared_below))) => {
-            declares_again(session, id, &declared_below).is_some()
-        }
+        Some((None, Some(declared_below))) => declares_again(session, id, &declared_below),
         // A node of a saved world is updated, and keeps its state.
         Some((None, None)) | None => false,
     }
@@ -101,8 +97,8 @@ fn ends_spawned(
         let ours = state.scene.get(id).map(|node| node.config().policy);
         let theirs = state.replicated.get(id).map(|node| node.spawn().policy);
         // An update cannot take spawn properties back, and the other guests apply them.
-        let is_set_once = |it: &PropertySpec| {
-            it.lane == Lane::Spawn && !it.path.is_empty() && !pose::is_part(&it.path)
+        let is_set_once = |spec: &PropertySpec| {
+            spec.lane == Lane::Spawn && !spec.path.is_empty() && !pose::is_part(&spec.path)
         };
         let oversteps = unchecked.is_some()
             && state.replicated.get(id).is_some_and(|node| {
@@ -137,52 +133,57 @@ pub(super) fn distrusts_part(state: &SessionState, scene: NodeId, policy: Policy
 }
 
 /// Restores the scene's values in a node that the guest who has spawned it may not write. Returns
-/// `Some` if that was proposed. The node is bound when the new values arrive.
-fn resets_values(session: &SessionHandle, id: NodeId, scene: NodeId) -> Option<()> {
-    let policy = session.with(|state| {
+/// whether that was proposed. The node is bound when the new values arrive.
+fn resets_values(session: &SessionHandle, id: NodeId, scene: NodeId) -> bool {
+    let Some(policy) = session.with(|state| {
         let policy = state.scene.get(id)?.config().policy;
         (ending::is_spawned_by_guest(state, scene) && !may_spawner_write(state, scene, policy))
             .then_some(policy)
-    })?;
+    }) else {
+        return false;
+    };
     propose_values(session, id, policy, |_, path| {
         id == scene && pose::is_part(path)
     })
 }
 
 /// Proposes the local values that differ, except where `keeps` holds for the index and the path.
+/// Returns whether any were proposed.
 fn propose_values(
     session: &SessionHandle,
     id: NodeId,
     policy: Policy,
     keeps: impl Fn(usize, &str) -> bool,
-) -> Option<()> {
-    let ours = declaration::read_properties(session, id)?;
-    session.with(|state| {
-        let theirs = &state.replicated.get(id)?.spawn().properties;
-        let shapes = ours.into_iter().enumerate().map(|(index, spec)| {
-            let is_kept = theirs
-                .iter()
-                .find(|it| it.path == spec.path)
-                .is_some_and(|it| keeps(index, &spec.path) || *it == spec);
-            PropertyShape {
-                path: spec.path,
-                lane: spec.lane,
-                value: (!is_kept).then_some(spec.value),
+) -> bool {
+    let Some(ours) = declaration::read_properties(session, id) else {
+        return false;
+    };
+    session
+        .with(|state| {
+            let theirs = &state.replicated.get(id)?.spawn().properties;
+            let shapes = ours.into_iter().enumerate().map(|(index, spec)| {
+                let is_kept = theirs
+                    .iter()
+                    .find(|other| other.path == spec.path)
+                    .is_some_and(|other| keeps(index, &spec.path) || *other == spec);
+                PropertyShape {
+                    path: spec.path,
+                    lane: spec.lane,
+                    value: (!is_kept).then_some(spec.value),
+                }
+            });
+            let properties: Vec<_> = shapes.collect();
+            if properties.iter().all(|property| property.value.is_none()) {
+                return None;
             }
-        });
-        let properties: Vec<_> = shapes.collect();
-        if properties.iter().all(|it| it.value.is_none()) {
-            return None;
-        }
-        let step = Mutation::Reshape(Reshape {
-            node: id,
-            policy,
-            properties,
-        });
-        state
-            .propose(Proposal::new(step, OptimisticChange::Reshape(id)))
-            .map(drop)
-    })
+            let step = Mutation::Reshape(Reshape {
+                node: id,
+                policy,
+                properties,
+            });
+            state.propose(Proposal::new(step, OptimisticChange::Reshape(id)))
+        })
+        .is_some()
 }
 
 /// Despawns a guest's scene if the session has rejected the host's values for one of its nodes.
@@ -205,10 +206,10 @@ fn may_spawner_write(state: &SessionState, scene: NodeId, policy: Policy) -> boo
         .has_access(policy.write, policy, guest)
 }
 
-/// Replaces a guest's declaration with the host's if they differ. Returns `Some` if a replacement
+/// Replaces a guest's declaration with the host's if they differ. Returns whether a replacement
 /// was proposed. `declared_below` is the parent that the guest declared.
-fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRef) -> Option<()> {
-    let (is_forged, has_fixed_values) = session.with(|state| {
+fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRef) -> bool {
+    let Some((is_forged, has_fixed_values)) = session.with(|state| {
         let (ours, theirs) = (state.scene.alive(id)?, state.replicated.get(id)?.spawn());
         let parent = tree::parent_ref(state, &tree::parent_of(state, ours.root())?);
         // A guest can pass a private ancestor off as public, and move the node out of it.
@@ -216,7 +217,7 @@ fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRe
             state
                 .scene
                 .get(id)
-                .is_some_and(|it| !it.config().policy.visibility.is_public)
+                .is_some_and(|node| !node.config().policy.visibility.is_public)
         };
         let is_misplaced = *declared_below != parent
             || theirs.parent != parent
@@ -236,28 +237,34 @@ fn declares_again(session: &SessionHandle, id: NodeId, declared_below: &ParentRe
             is_misplaced && is_at_home || !is_alike,
             has_fixed_values && is_at_home,
         ))
-    })?;
+    }) else {
+        return false;
+    };
     if !is_forged && !has_fixed_values {
-        return None;
+        return false;
     }
-    let properties = declaration::read_properties(session, id)?;
-    session.with(|state| {
-        if !is_forged && state.replicated.get(id)?.spawn().properties == properties {
-            return None;
-        }
-        let ours = declaration::authored_spawn(state, id, properties)?;
-        state.waiting.begin_ending(&[id]);
-        let steps = vec![
-            Mutation::EndScene { nodes: vec![id] },
-            Mutation::Spawn(ours),
-        ];
-        let guards = Vec::new();
-        let proposal = Proposal {
-            transaction: Transaction { guards, steps },
-            changes: vec![OptimisticChange::EndScene(id)],
-        };
-        state.propose(proposal).map(drop)
-    })
+    let Some(properties) = declaration::read_properties(session, id) else {
+        return false;
+    };
+    session
+        .with(|state| {
+            if !is_forged && state.replicated.get(id)?.spawn().properties == properties {
+                return None;
+            }
+            let ours = declaration::authored_spawn(state, id, properties)?;
+            state.waiting.begin_ending(&[id]);
+            let steps = vec![
+                Mutation::EndScene { nodes: vec![id] },
+                Mutation::Spawn(ours),
+            ];
+            let guards = Vec::new();
+            let proposal = Proposal {
+                transaction: Transaction { guards, steps },
+                changes: vec![OptimisticChange::EndScene(id)],
+            };
+            state.propose(proposal)
+        })
+        .is_some()
 }
 
 /// Whether the policy lets guests change the node's properties after it is declared.

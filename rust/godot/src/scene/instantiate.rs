@@ -268,7 +268,7 @@ fn set_part_values(session: &SessionHandle, instance: &SceneInstance, scene: Nod
     let mut spawns = Vec::new();
     session.with(|state| {
         let known = parts.iter().filter_map(|(id, _)| state.replicated.get(*id));
-        spawns.extend(known.map(|it| it.spawn().clone()));
+        spawns.extend(known.map(|node| node.spawn().clone()));
         // The parts of a new scene follow its root in the same commit.
         if let Some(channel) = state.connection.channel().filter(|_| spawns.is_empty()) {
             channel.peek(2 * MAX_TRANSACTION_STEPS, |event| {

@@ -35,50 +35,41 @@ pub(super) fn collect(state: &SessionState, id: NodeId) -> Option<Vec<(PropertyI
 
 /// Lets the next instance of a scene begin with the result of [`collect`], even if that is loaded
 /// before the values are confirmed.
-pub(super) fn keep(
-    state: &mut SessionState,
-    node: NodeId,
-    values: &[(PropertyId, Value)],
-) -> Option<()> {
+pub(super) fn keep(state: &mut SessionState, node: NodeId, values: &[(PropertyId, Value)]) {
     for &(property, ref value) in values {
-        let version = *state
-            .replicated
-            .get(node)?
-            .versions()
-            .get(usize::from(property.0))?;
-        state
-            .replicated
-            .value_mut(PropertyKey { node, property })?
-            .replace(value.clone(), version);
+        let known = state.replicated.get(node);
+        if let Some(&version) =
+            known.and_then(|known| known.versions().get(usize::from(property.0)))
+            && let Some(confirmed) = state.replicated.value_mut(PropertyKey { node, property })
+        {
+            confirmed.replace(value.clone(), version);
+        }
     }
-    Some(())
 }
 
 /// Proposes the result of [`collect`], before the node is released.
-pub(super) fn propose(
-    state: &mut SessionState,
-    node: NodeId,
-    values: &[(PropertyId, Value)],
-) -> Option<()> {
-    let known = state.replicated.get(node).filter(|_| !values.is_empty())?;
+pub(super) fn propose(state: &mut SessionState, node: NodeId, values: &[(PropertyId, Value)]) {
+    let Some(known) = state.replicated.get(node).filter(|_| !values.is_empty()) else {
+        return;
+    };
     if known.owner() == PlayerId::SERVER && state.roots.file_of(known.round().level).is_none() {
-        return None;
+        return;
     }
     let step = Mutation::SetProperties {
         node,
         properties: values.to_vec(),
     };
-    state
-        .propose(Proposal::new(step, OptimisticChange::Rest(node)))
-        .map(drop)
+    state.propose(Proposal::new(step, OptimisticChange::Rest(node)));
 }
 
 /// Moves a body that was just bound to where its last player has left it. Runs scripts.
-pub(super) fn show_pose(session: &SessionHandle, id: NodeId) -> Option<()> {
-    let (mut body, (position, rotation)) = session.with(|state| {
+pub(super) fn show_pose(session: &SessionHandle, id: NodeId) {
+    let Some((mut body, (position, rotation))) = session.with(|state| {
         let pose = state.replicated.get(id)?.location()?.left_pose()?;
         Some((state.scene.alive(id)?.body()?.engine_body(), pose))
-    })?;
+    }) else {
+        return;
+    };
     let from = body.state();
     body.jump(&BodyOffset::between(
         &from,
@@ -88,5 +79,4 @@ pub(super) fn show_pose(session: &SessionHandle, id: NodeId) -> Option<()> {
             ..from
         },
     ));
-    Some(())
 }

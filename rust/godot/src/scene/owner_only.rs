@@ -67,7 +67,7 @@ pub(crate) fn is_awaited(state: &SessionState, at: PropertyKey) -> bool {
             .scene
             .get(at.node)?
             .ownership()
-            .filter(|it| it.is_requested())
+            .filter(|ownership| ownership.is_requested())
     };
     is_withheld(state, at) && is_requested().is_some()
 }

@@ -66,8 +66,8 @@ pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
         player_data.save(clock::now())
     });
     for (section, fault) in faults {
-        for_each_node(session, section, |it| {
-            report::error_once(session, it.node(), &fault)
+        for_each_node(session, section, |binding| {
+            report::error_once(session, binding.node(), &fault)
         });
     }
 }
@@ -84,7 +84,10 @@ pub(crate) fn settle(state: &mut SessionState, mut pause: impl FnMut() -> bool) 
         let Some(channel) = state.connection.channel() else {
             return;
         };
-        let (seq, answer) = match channel.next_event().map(|it| state.player_data.apply(it)) {
+        let (seq, answer) = match channel
+            .next_event()
+            .map(|event| state.player_data.apply(event))
+        {
             None if pause() => continue,
             None | Some(Some(SessionEvent::Ended(_))) => return,
             Some(Some(SessionEvent::Rejected { seq, reason })) => (seq, Err(reason)),
@@ -95,7 +98,7 @@ pub(crate) fn settle(state: &mut SessionState, mut pause: impl FnMut() -> bool) 
             },
             Some(_) => continue,
         };
-        pending.retain(|it| *it != seq);
+        pending.retain(|other| *other != seq);
         state.player_data.on_answer(clock::now(), seq, answer);
     }
 }
@@ -144,8 +147,8 @@ pub(crate) fn follow(session: &SessionHandle) {
         if session.with(|state| {
             !state.connection.is_implicit() && state.roster.rights(state.connection.me()).hosts
         }) {
-            for_each_node(session, section, |it| {
-                it.emit("player_loaded", vslice![i64::from(player.0)])
+            for_each_node(session, section, |binding| {
+                binding.emit("player_loaded", vslice![i64::from(player.0)])
             });
         }
     }

@@ -66,7 +66,9 @@ fn await_return(session: &SessionHandle, pooled: PooledScene) {
 fn renew(session: &SessionHandle, mut pooled: PooledScene) {
     let renewed = session.with(|state| {
         let changes = [OptimisticChange::Despawn, OptimisticChange::FreedBelow];
-        let is_pending = changes.iter().any(|it| state.proposals.has(&it(pooled.id)));
+        let is_pending = changes
+            .iter()
+            .any(|change| state.proposals.has(&change(pooled.id)));
         let was_kept = state.scene.contains(pooled.id) && !is_pending;
         Some((
             state.connection.next_spawn_id()?,

@@ -149,7 +149,7 @@ fn take(
     let index = node.get_index();
     let open_scene = tree_root.get_node_or_null(scene);
     // Another level may have taken the place of the node's own.
-    let open_scene = open_scene.filter(|it| it.get_scene_file_path() == file)?;
+    let open_scene = open_scene.filter(|scene| scene.get_scene_file_path() == file)?;
     Transplant::new(source, &open_scene, &node).take_out();
     Some((node, Some(index)))
 }

@@ -37,13 +37,13 @@ pub(crate) fn follow(session: &SessionHandle) {
         return;
     };
     // Another root changes the coordinates, but moves nothing.
-    let moved = present.filter(|it| earlier == Some(it.instance_id()));
+    let moved = present.filter(|root| earlier == Some(root.instance_id()));
     let nodes: Vec<_> = session.with(|state| {
         let me = state.connection.me();
         let bound = state
             .scene
             .iter_mut()
-            .filter(|it| it.is_alive() && it.binding().is_some());
+            .filter(|node| node.is_alive() && node.binding().is_some());
         let shifted = bound.filter_map(|node| {
             let step = step_of(node.root(), before);
             if let Some(body) = node
@@ -95,7 +95,7 @@ pub(crate) fn to_shared(
                 .clone(),
         )
     });
-    target.map_or_else(|| value.clone(), |it| it.to_shared(value))
+    target.map_or_else(|| value.clone(), |target| target.to_shared(value))
 }
 
 fn step_of(node: &Gd<Node>, before: RootPose) -> Isometry {
@@ -105,11 +105,12 @@ fn step_of(node: &Gd<Node>, before: RootPose) -> Isometry {
 impl ShiftedNode {
     fn of(node: &SceneNode, me: PlayerId) -> Option<Self> {
         let properties = node.binding()?.properties().iter();
-        let global = properties.filter(|it| it.target().in_global_space().is_some());
+        let global = properties.filter(|property| property.target().in_global_space().is_some());
         let values: Vec<_> = global
-            .filter_map(|it| {
-                it.shown()
-                    .or_else(|| Some(it.write(it.live()?.last_value())))
+            .filter_map(|property| {
+                property
+                    .shown()
+                    .or_else(|| Some(property.write(property.live()?.last_value())))
             })
             .collect();
         (!values.is_empty() || root::is_unattached(node.root())).then(|| Self {
@@ -126,7 +127,7 @@ impl ShiftedNode {
         let all = self
             .values
             .iter()
-            .filter_map(|it| Some((it.target.in_global_space()?, &*it.value)));
+            .filter_map(|write| Some((write.target.in_global_space()?, &*write.value)));
         all.filter(|(property, _)| property.places(&self.root))
     }
 
@@ -136,8 +137,8 @@ impl ShiftedNode {
 
     /// Moves a node that inherits no transform from the root, unless the game has done so.
     fn carry(&self, step: Isometry, moved: Option<&Gd<Node>>) {
-        let is_inside =
-            moved.is_some_and(|it| it.is_instance_valid() && it.is_ancestor_of(&self.root));
+        let is_inside = moved
+            .is_some_and(|moved| moved.is_instance_valid() && moved.is_ancestor_of(&self.root));
         // In mixed reality, the player's rig stays in the real room.
         let stays = self.is_held && self.has_pose() && !is_inside;
         let Some(pose) = GlobalPose::of(&self.root).filter(|_| !stays && !step.is_identity())
@@ -148,7 +149,7 @@ impl ShiftedNode {
             Some(position) => pose.moved(step).shared_position().distance(position),
             None => self
                 .poses()
-                .map(|(it, value)| it.distance_after(step, value))
+                .map(|(spatial, value)| spatial.distance_after(step, value))
                 .sum(),
         };
         if space::has_followed(error_after(Isometry::IDENTITY), error_after(step)) {
@@ -167,7 +168,7 @@ impl ShiftedNode {
             let is_velocity = write
                 .target
                 .in_global_space()
-                .is_some_and(|it| it.is_velocity());
+                .is_some_and(|spatial| spatial.is_velocity());
             // The rounding of many shifts would add up, and the engine does not turn a velocity.
             let is_due = is_velocity || (is_kept && root::is_unattached(&self.root));
             if is_due && !write.value.is_nil() && !self.is_held && !self.is_body {

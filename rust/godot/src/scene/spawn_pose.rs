@@ -27,7 +27,7 @@ pub(crate) fn is_converted(root: &Gd<Node>, path: &str) -> bool {
 pub(crate) fn is_global_below(root: &Gd<Node>, parent: Option<&Gd<Node>>, path: &str) -> bool {
     is_converted(root, path)
         || pose::is_local_of_root(path)
-            && parent.is_some_and(|it| !root::above_child(root, it).is_identity())
+            && parent.is_some_and(|parent| !root::above_child(root, parent).is_identity())
 }
 
 /// Converts the root's transform from its shared value, just before it is added to `parent`.

@@ -19,8 +19,8 @@ fn is_node_name(name: &str) -> bool {
 
 /// A node's parent as the session sees it: the tree's root for a level, unless that was spawned.
 pub(crate) fn parent_of(state: &SessionState, node: &Gd<Node>) -> Option<Gd<Node>> {
-    let is_spawned = |it: Gd<Node>| {
-        let id = state.directory.id_of(it.instance_id());
+    let is_spawned = |ancestor: Gd<Node>| {
+        let id = state.directory.id_of(ancestor.instance_id());
         id.is_some_and(|id| !id.is_derived())
     };
     if state.roots.is_root(node) && !self_and_ancestors(node).any(is_spawned) {
@@ -52,7 +52,9 @@ pub(super) fn path_from(
         }
         current = parent_of(state, &node);
         if current.is_some() {
-            let is_first = current.as_ref().is_some_and(|it| it.get_parent().is_none());
+            let is_first = current
+                .as_ref()
+                .is_some_and(|current| current.get_parent().is_none());
             names.push(if is_first {
                 state.roots.name_of(&node)
             } else {
@@ -96,9 +98,9 @@ pub(crate) fn resolve_parent(
     parent.path.split('/').try_fold(anchor, |node, name| {
         let child = is_node_name(name).then(|| node.get_node_or_null(name))?;
         let child = if node == *tree_root {
-            let child = child.filter(|it| state.roots.name_of(it) == name);
+            let child = child.filter(|child| state.roots.name_of(child) == name);
             let root = state.roots.named(name);
-            root.filter(|it| parent_of(state, it).as_ref() == Some(tree_root))
+            root.filter(|root| parent_of(state, root).as_ref() == Some(tree_root))
                 .or(child)?
         } else {
             child?
@@ -143,7 +145,7 @@ pub(super) fn synced_ancestors(state: &SessionState, id: NodeId) -> Vec<NodeId> 
     let Some(root) = state.directory.root(id) else {
         return Vec::new();
     };
-    let ancestors = std::iter::successors(Some(root), |it| parent_of(state, it)).skip(1);
+    let ancestors = std::iter::successors(Some(root), |node| parent_of(state, node)).skip(1);
     ancestors
         .filter_map(|node| state.directory.id_of(node.instance_id()))
         .collect()

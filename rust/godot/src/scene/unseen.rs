@@ -30,7 +30,10 @@ pub(crate) fn keep(state: &SessionState, at: PropertyKey, edited: &mut Value) {
         let written = state.references.written(at);
         written.map(|(value, missing)| (value, missing.clone()))
     } else {
-        state.replicated.value(at).map(|it| (it, BTreeSet::new()))
+        state
+            .replicated
+            .value(at)
+            .map(|value| (value, BTreeSet::new()))
     };
     let Some((base, mut unseen)) = base else {
         return;
@@ -47,13 +50,19 @@ pub(crate) fn keep(state: &SessionState, at: PropertyKey, edited: &mut Value) {
 
 /// Reconciles a property with the write that was just proposed for it. The script's value can have
 /// freed nodes or null where the write has references, and would count as changed again.
-pub(crate) fn read_back(session: &SessionHandle, at: PropertyKey) -> Option<()> {
-    let write = session.with(|state| {
+pub(crate) fn read_back(session: &SessionHandle, at: PropertyKey) {
+    let Some(write) = session.with(|state| {
         // Nothing is proposed while the world still arrives, so the change must be found again.
-        state.connection.is_joined().then_some(())?;
+        if !state.connection.is_joined() {
+            return None;
+        }
         state.scene.property_mut(at)?.shown()
-    })?;
-    let local = write.target.read().filter(|it| *it != write.value)?;
+    }) else {
+        return;
+    };
+    let Some(local) = write.target.read().filter(|local| *local != write.value) else {
+        return;
+    };
     let lacks_node = session.with(|state| {
         let [local, shown] = [&local, &write.value].map(|value| {
             let mut count = 0;
@@ -68,13 +77,15 @@ pub(crate) fn read_back(session: &SessionHandle, at: PropertyKey) -> Option<()> 
     if lacks_node {
         write.apply();
     }
-    let local = write.target.read()?;
+    let Some(local) = write.target.read() else {
+        return;
+    };
     session.with(|state| {
         state
             .scene
             .property_mut(at)
-            .map(|it| it.set_read_back(local))
-    })
+            .map(|property| property.set_read_back(local))
+    });
 }
 
 /// The nodes that a script has seen as null.
@@ -112,7 +123,7 @@ impl Unseen {
             match value {
                 Value::Array(items) => stack.extend(items),
                 Value::Dictionary(pairs) => {
-                    stack.extend(pairs.iter().flat_map(|it| [&it.0, &it.1]))
+                    stack.extend(pairs.iter().flat_map(|pair| [&pair.0, &pair.1]))
                 }
                 _ if is_null(value) || self.hides(value) => Value::Nil.encode(&mut bytes),
                 _ => value.encode(&mut bytes),
@@ -149,7 +160,7 @@ impl Unseen {
         };
         // Equal items are matched from the front, from the back, and then wherever they are.
         let mut from_front = unused.iter_mut().zip(&mut open);
-        _ = from_front.all(|it| pair_up(it) || keeps_indices);
+        _ = from_front.all(|pair| pair_up(pair) || keeps_indices);
         let mut from_back = unused.iter_mut().rev().zip(open.iter_mut().rev());
         _ = from_back.all(pair_up);
         let mut alike: HashMap<_, VecDeque<_>> = HashMap::new();
@@ -162,19 +173,25 @@ impl Unseen {
             }
         }
         for new in &mut open {
-            if let Some(key) = new.as_deref().map(|it| self.appearance(it))
+            if let Some(key) = new.as_deref().map(|value| self.appearance(value))
                 && let Some(indices) = alike.get_mut(&key)
                 && let Some(at) = indices
                     .iter()
-                    .position(|it| pair_up((&mut unused[*it], &mut *new)))
+                    .position(|index| pair_up((&mut unused[*index], &mut *new)))
             {
                 indices.remove(at);
             }
         }
         // The remaining containers were edited themselves.
-        let is_container = |it: &Value| matches!(it, Value::Array(_) | Value::Dictionary(_));
-        let unused = unused.into_iter().flatten().filter(|it| is_container(it));
-        let open = open.into_iter().flatten().filter(|it| is_container(it));
+        let is_container = |value: &Value| matches!(value, Value::Array(_) | Value::Dictionary(_));
+        let unused = unused
+            .into_iter()
+            .flatten()
+            .filter(|value| is_container(value));
+        let open = open
+            .into_iter()
+            .flatten()
+            .filter(|value| is_container(value));
         unused
             .zip(open)
             .for_each(|(old, new)| self.restore(old, new));
@@ -182,14 +199,14 @@ impl Unseen {
 
     fn restore_pairs(&self, base: &[(Value, Value)], edited: &mut Vec<(Value, Value)>) {
         // All unseen keys appear as one null key, which has the value of the last.
-        let is_merged = |it: &&(Value, Value)| is_null(&it.0) || self.hides(&it.0);
+        let is_merged = |pair: &&(Value, Value)| is_null(&pair.0) || self.hides(&pair.0);
         let mut merged: VecDeque<_> = base.iter().filter(is_merged).collect();
         let by_key: HashMap<_, _> = base
             .iter()
             .rev()
-            .map(|it| (self.appearance(&it.0), it))
+            .map(|pair| (self.appearance(&pair.0), pair))
             .collect();
-        let mut null_keys = edited.iter().filter(|it| is_null(&it.0)).count();
+        let mut null_keys = edited.iter().filter(|pair| is_null(&pair.0)).count();
         for (key, mut value) in std::mem::take(edited) {
             let old = if is_null(&key) && !merged.is_empty() {
                 null_keys -= 1;
@@ -199,12 +216,12 @@ impl Unseen {
                 merged.pop_front()
             } else {
                 let old = by_key.get(&self.appearance(&key)).copied();
-                old.filter(|it| self.is_same(&it.0, &key))
+                old.filter(|pair| self.is_same(&pair.0, &key))
             };
             if let Some((_, old)) = old {
                 self.restore(old, &mut value);
             }
-            edited.push((old.map_or(key, |it| it.0.clone()), value));
+            edited.push((old.map_or(key, |pair| pair.0.clone()), value));
         }
     }
 }
@@ -229,7 +246,7 @@ mod tests {
 
     #[test]
     fn an_edit_keeps_the_unseen_references_that_it_has_not_removed() {
-        let unseen = Unseen(['a', 'b'].map(|it| NodeId(it.into())).into());
+        let unseen = Unseen(['a', 'b'].map(|letter| NodeId(letter.into())).into());
         for case in [
             ["[ab]", "[__x]", "[abx]"],
             ["[ab]", "[x__]", "[xab]"],
@@ -245,7 +262,7 @@ mod tests {
             ["{a1b2}", "{_2x3}", "{a1b2x3}"],
             ["{a1b2}", "{x3}", "{x3}"],
         ] {
-            let [base, mut edited, wanted] = case.map(|it| parse(&mut it.chars()).unwrap());
+            let [base, mut edited, wanted] = case.map(|text| parse(&mut text.chars()).unwrap());
             unseen.restore(&base, &mut edited);
             assert_eq!(edited, wanted, "{case:?}");
         }

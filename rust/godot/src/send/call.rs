@@ -130,8 +130,8 @@ impl OutgoingCall {
     }
 
     /// Sends the call as a message, if the method is unreliable and no server needs to see the
-    /// call.
-    fn send_unreliably(&self, state: &mut SessionState, node: NodeId) -> Option<()> {
+    /// call. Returns whether it did.
+    fn send_unreliably(&self, state: &mut SessionState, node: NodeId) -> bool {
         let me = state.connection.me();
         // Only the server knows who has a node that is private or has a radius.
         let is_everywhere = |node: &ReplicatedNode| {
@@ -147,7 +147,10 @@ impl OutgoingCall {
             method: self.rpc.name.to_string(),
             arguments: self.arguments.clone(),
         });
-        let bytes = control::encode(&call.filter(UnreliableCall::is_within_limits)?).ok()?;
+        let call = call.filter(UnreliableCall::is_within_limits);
+        let Some(Ok(bytes)) = call.map(|call| control::encode(&call)) else {
+            return false;
+        };
         state.connection.send_message(OutgoingMessage {
             to: match self.receivers {
                 Receivers::Everyone | Receivers::Others => Recipients::Others,
@@ -160,16 +163,12 @@ impl OutgoingCall {
             delivery: self.rpc.delivery,
             bytes,
         });
-        Some(())
+        true
     }
 
     fn propose(self, session: &SessionHandle, node: &NodeHandle, api: &str) -> i64 {
         let id = node.class().id();
-        if let Some(id) = id.filter(|id| {
-            session
-                .with(|state| self.send_unreliably(state, *id))
-                .is_some()
-        }) {
+        if let Some(id) = id.filter(|id| session.with(|state| self.send_unreliably(state, *id))) {
             let me = session.with(|state| state.connection.me());
             if self.rpc.is_call_local && self.receivers.include(me, me) {
                 rpc_call::invoke(session, id, &self.rpc.name, &self.arguments, me);

@@ -132,8 +132,8 @@ impl ChangeDetector {
         let mut far = read.clone().skip(2 * PREFETCH_DISTANCE);
         let mut near = read.clone().skip(PREFETCH_DISTANCE);
         self.values.extend(read.map(|watched| {
-            far.next().inspect(|it| it.target.prefetch());
-            near.next().inspect(|it| it.target.prefetch_node());
+            far.next().inspect(|ahead| ahead.target.prefetch());
+            near.next().inspect(|ahead| ahead.target.prefetch_node());
             watched.target.read()
         }));
         let now = clock::now();
@@ -241,25 +241,12 @@ impl Comparison<'_> {
         value: Option<&EngineValue>,
         found: &mut Findings,
     ) {
-        let WatchedProperty {
-            at,
-            target,
-            is_read,
-            has_turns,
-            ..
-        } = watched;
-        let WriteRights {
-            may_write,
-            is_held,
-            is_simulated,
-            is_frozen,
-            ..
-        } = self.rights;
-        let is_body = property.is_body();
+        let (at, target, rights) = (watched.at, &watched.target, &self.rights);
+        let (may_write, is_body) = (rights.may_write, property.is_body());
         // A script may have frozen the body since the last physics tick.
-        let is_held = is_held && !(is_body && is_simulated && !is_frozen);
-        *is_read = property.is_watched(may_write, is_held);
-        *has_turns = !property.is_moved_by_others(is_held);
+        let is_held = rights.is_held && !(is_body && rights.is_simulated && !rights.is_frozen);
+        watched.is_read = property.is_watched(may_write, is_held);
+        watched.has_turns = !property.is_moved_by_others(is_held);
         let Some(value) = value.filter(|_| !property.is_suspended()) else {
             return;
         };
@@ -270,69 +257,48 @@ impl Comparison<'_> {
             let target = target.clone();
             found.reverts.push(PropertyWrite { target, value });
         };
-        let refused = |reason| RefusedWrite {
-            at: *at,
-            reason,
-            is_excused: self.has_just_lost && !matches!(reason, WriteRefusal::Unsupported(_)),
-        };
+        let has_ended = |shown: &EngineValue| target.has_ended(shown, value);
         match property.state_mut() {
             PropertyState::Confirmed(_) if !is_written => property.drop_stale_read_back(value),
-            PropertyState::Confirmed(slot)
-                if !may_write && target.has_ended(slot.shown(), value) =>
-            {
+            PropertyState::Confirmed(slot) if !may_write && has_ended(slot.shown()) => {
                 // Reverting the value would restart the effect.
                 property.set_read_back(value.clone());
             }
             PropertyState::Confirmed(_) if !may_write && is_tolerated => {
                 property.set_diverged_at(diverged_at);
-                *is_read = true;
+                watched.is_read = true;
             }
             PropertyState::Confirmed(slot) => match self.check(value) {
-                Ok(ended) if slot.pending().is_none() && target.has_ended(slot.shown(), value) => {
+                Ok(ended) if slot.pending().is_none() && has_ended(slot.shown()) => {
                     found.ended.push((at.property, ended, slot.version()));
                 }
                 Ok(value) => found.changed.push((at.property, value)),
                 Err(reason) => {
                     revert(slot.shown().clone());
-                    found.refused.push(refused(reason));
+                    found.refused.push(self.refused(at, reason));
                 }
             },
             PropertyState::Live(live) if is_held => {
-                self.compare_live(live, *at, value, is_body, found)
+                self.compare_live(live, at, value, is_body, found)
             }
-            PropertyState::Live(live) if is_body && is_frozen && live.is_moved_to(value) => {
+            PropertyState::Live(live) if is_body && rights.is_frozen && live.is_moved_to(value) => {
                 let (value, is_moved_again) = live.set_back();
                 revert(value);
                 if is_moved_again {
-                    found.refused.push(refused(WriteRefusal::NotOwned));
+                    found.refused.push(self.refused(at, WriteRefusal::NotOwned));
                 }
-            }
-            PropertyState::Live(live)
-                if live.is_guarded()
-                    && (self.rights.is_awake
-                        || (self.rights.is_held && live.is_moved_to(value))) =>
-            {
-                live.left_to_others();
             }
             PropertyState::Live(live) if live.is_guarded() => {
-                if let Some(value) = live.guard(value) {
-                    let target = target.clone();
-                    let write = PropertyWrite { target, value };
-                    if is_body {
-                        found.exact.push((at.node, write));
-                    } else {
-                        found.reverts.push(write);
-                    }
-                }
+                self.guard(live, watched, value, is_body, found)
             }
             PropertyState::Live(live) => match live.overwritten(value).filter(|_| !is_body) {
                 Some(_) if is_tolerated => {
                     property.set_diverged_at(diverged_at);
-                    *is_read = true;
+                    watched.is_read = true;
                 }
                 Some(value) => {
                     revert(value);
-                    found.refused.push(refused(WriteRefusal::NotOwned));
+                    found.refused.push(self.refused(at, WriteRefusal::NotOwned));
                 }
                 None => {}
             },
@@ -346,6 +312,36 @@ impl Comparison<'_> {
             Err(WriteRefusal::RoleMissing)
         } else {
             Err(WriteRefusal::NotPermitted)
+        }
+    }
+
+    /// Restores a guarded value, unless the physics or a holder has moved the node.
+    fn guard(
+        &self,
+        live: &mut LiveProperty,
+        watched: &WatchedProperty,
+        value: &EngineValue,
+        is_body: bool,
+        found: &mut Findings,
+    ) {
+        if self.rights.is_awake || (self.rights.is_held && live.is_moved_to(value)) {
+            live.left_to_others();
+        } else if let Some(value) = live.guard(value) {
+            let target = watched.target.clone();
+            let write = PropertyWrite { target, value };
+            if is_body {
+                found.exact.push((watched.at.node, write));
+            } else {
+                found.reverts.push(write);
+            }
+        }
+    }
+
+    fn refused(&self, at: PropertyKey, reason: WriteRefusal) -> RefusedWrite {
+        RefusedWrite {
+            at,
+            reason,
+            is_excused: self.has_just_lost && !matches!(reason, WriteRefusal::Unsupported(_)),
         }
     }
 

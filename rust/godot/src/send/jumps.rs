@@ -121,7 +121,12 @@ pub(crate) fn held_ancestor(state: &SessionState, node: NodeId) -> Option<NodeId
     let anchor = |id: &NodeId| Some(state.replicated.get(*id)?.spawn().parent.anchor);
     let mut ancestors = std::iter::successors(anchor(&node), anchor).take(MAX_TREE_DEPTH);
     let me = state.connection.me();
-    ancestors.find(|id| state.scene.get(*id).is_some_and(|it| it.is_streamed_by(me)))
+    ancestors.find(|id| {
+        state
+            .scene
+            .get(*id)
+            .is_some_and(|node| node.is_streamed_by(me))
+    })
 }
 
 #[cfg(test)]

@@ -55,7 +55,7 @@ pub(crate) fn kick(
 ) -> Result<i64, String> {
     let ban_s = u32::try_from(ban_seconds)
         .ok()
-        .filter(|it| *it <= MAX_BAN_S)
+        .filter(|seconds| *seconds <= MAX_BAN_S)
         .ok_or_else(|| format!("ban_seconds is {ban_seconds}: choose 0 to {MAX_BAN_S}"))?;
     let mut ban = None;
     let sequence = change_player(session, player_id, |state, player| {
@@ -104,7 +104,7 @@ pub(crate) fn unban(session: &SessionHandle, player_id: i64) -> Result<i64, Stri
             return Err("only the host and moderators can lift a ban".to_owned());
         }
         change_saved_bans(state, |bans| {
-            bans.retain(|it| !it.is_lifted_by(rank, player))
+            bans.retain(|ban| !ban.is_lifted_by(rank, player))
         });
         let change = OptimisticChange::Visibility(NodeId::ROOT);
         let sequence = state.propose(Proposal::new(Mutation::Unban { player }, change));
@@ -113,7 +113,11 @@ pub(crate) fn unban(session: &SessionHandle, player_id: i64) -> Result<i64, Stri
 }
 
 fn change_saved_bans(state: &mut SessionState, change: impl FnOnce(&mut Vec<RoomBan>)) {
-    if let Some(bans) = state.connection.threads_mut().and_then(|it| it.bans_mut()) {
+    if let Some(bans) = state
+        .connection
+        .threads_mut()
+        .and_then(|threads| threads.bans_mut())
+    {
         change(bans);
     }
 }

@@ -35,21 +35,30 @@ pub(crate) fn run(state: &mut SessionState) {
 }
 
 /// Streams the offset of a loose attachment while it changes, and proposes it when it rests.
-fn measure(state: &mut SessionState, id: NodeId) -> Option<()> {
-    let (frame, config) = (
-        state.clock.frame_time(clock::now()),
-        state.scene.alive(id)?.config(),
-    );
-    let mounted = state.attachments.mounted_mut(id).filter(|mounted| {
+fn measure(state: &mut SessionState, id: NodeId) {
+    let frame = state.clock.frame_time(clock::now());
+    let Some(config) = state.scene.alive(id).map(|node| node.config()) else {
+        return;
+    };
+    let Some(mounted) = state.attachments.mounted_mut(id).filter(|mounted| {
         mounted.role.is_measured && !mounted.is_dropped && mounted.root.is_instance_valid()
-    })?;
-    let first = mounted.holders.first_mut()?;
-    let [node, holder] = [&mounted.root, first.frame()?].map(space::root::shared_pose);
-    let before = mounted.measured.replace(Measurement {
+    }) else {
+        return;
+    };
+    let Some(first) = mounted.holders.first_mut() else {
+        return;
+    };
+    let Some(holder) = first.frame() else {
+        return;
+    };
+    let [node, holder] = [&mounted.root, holder].map(space::root::shared_pose);
+    let Some(before) = mounted.measured.replace(Measurement {
         node,
         holder,
         streamed_at: None,
-    })?;
+    }) else {
+        return;
+    };
     let measured = mounted.measured.insert(Measurement {
         node,
         holder,
@@ -71,15 +80,15 @@ fn measure(state: &mut SessionState, id: NodeId) -> Option<()> {
         .any(|offset| separation_m(*offset, first.mount.offset.into()) < TOLERANCE_M);
     if !is_kept && (node != before.node || frame.tick.is_some()) {
         (first.mount.offset, measured.streamed_at) = (offset.into(), Some(frame.now));
-        let property = (0..config.properties.len())
-            .find(|index| config.position_is_global(*index).is_some())?;
-        state.connection.channel()?.set_live(
-            id,
-            PropertyId(property as u8),
-            frame.now,
-            Offset::from(offset).to_value(),
-        );
-    } else if frame.now.since(measured.streamed_at?) >= config.rest_time {
+        let property =
+            (0..config.properties.len()).find(|index| config.position_is_global(*index).is_some());
+        if let Some((property, channel)) = property.zip(state.connection.channel()) {
+            let value = Offset::from(offset).to_value();
+            channel.set_live(id, PropertyId(property as u8), frame.now, value);
+        }
+    } else if let Some(streamed_at) = measured.streamed_at
+        && frame.now.since(streamed_at) >= config.rest_time
+    {
         let rested = (first.mount.offset, state.clock.session_time(frame.now));
         state
             .attachments
@@ -88,14 +97,15 @@ fn measure(state: &mut SessionState, id: NodeId) -> Option<()> {
                 (held.mount.offset, held.mount.since) = rested
             });
     }
-    Some(())
 }
 
 /// An offset has no scale, so a node that a script scales needs its own stream again.
-fn stream_if_scaled(state: &mut SessionState, id: NodeId) -> Option<()> {
-    let mounted = state.attachments.mounted(id).filter(|mounted| {
+fn stream_if_scaled(state: &mut SessionState, id: NodeId) {
+    let Some(mounted) = state.attachments.mounted(id).filter(|mounted| {
         mounted.role.is_suspended && !mounted.role.is_seated && mounted.root.is_instance_valid()
-    })?;
+    }) else {
+        return;
+    };
     if mounted.root.is_inside_tree()
         && !mounted
             .root
@@ -108,15 +118,18 @@ fn stream_if_scaled(state: &mut SessionState, id: NodeId) -> Option<()> {
             .entry(id)
             .adjust(state.connection.me(), |held| held.mount.is_streamed = true);
     }
-    Some(())
 }
 
 /// Removes a partner whose hand is not at the node. Servers have no geometry to check that.
-fn shake_off_partner(state: &mut SessionState, node: NodeId) -> Option<()> {
-    let [own, partner] = &state.attachments.mounted(node)?.holders[..] else {
-        return None;
+fn shake_off_partner(state: &mut SessionState, node: NodeId) {
+    let mounted = state.attachments.mounted(node);
+    let Some([own, partner]) = mounted.map(|mounted| &mounted.holders[..]) else {
+        return;
     };
-    let (own, change) = (attachments::grip(own)?, OptimisticChange::Attachment(node));
+    let Some(own) = attachments::grip(own) else {
+        return;
+    };
+    let change = OptimisticChange::Attachment(node);
     if attachments::grip(partner).is_none_or(|partner| own.is_torn_from(partner))
         && !state.proposals.has(&change)
     {
@@ -128,5 +141,4 @@ fn shake_off_partner(state: &mut SessionState, node: NodeId) -> Option<()> {
             change,
         ));
     }
-    Some(())
 }

@@ -86,10 +86,10 @@ impl RoomParts {
         if self.parts.iter().any(|part| !part.password.0.is_empty()) {
             session.with(|state| {
                 let threads = state.connection.threads();
-                threads.map_or(Ok(()), |it| it.route().check_secret("a password"))
+                threads.map_or(Ok(()), |threads| threads.route().check_secret("a password"))
             })?;
         }
-        for operation in self.parts.iter_mut().flat_map(|it| &mut it.operations) {
+        for operation in self.parts.iter_mut().flat_map(|part| &mut part.operations) {
             operation.path = session.with(|state| state.roots.to_session(&operation.path));
         }
         let mut labels: Vec<_> = self.parts.iter().map(label).collect();

@@ -4,7 +4,7 @@ use std::fmt;
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::PlayerId,
+    id::{ClientSeq, PlayerId},
     mutation::{Lane, Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
 };
 
@@ -341,7 +341,7 @@ fn propose(
     instance: &SceneInstance,
     origin: Origin,
     initial: Vec<PropertySpec>,
-) -> Option<()> {
+) -> Option<ClientSeq> {
     if let Some(exposed) = session.with(|state| audience::exposed_part(state, instance)) {
         let message = "the node is public, but is below a private node of the same spawned \
             scene, which cannot hide it. Disable Public Visibility here too, or sync these \
@@ -402,7 +402,7 @@ fn propose_all(
     state: &mut SessionState,
     spawns: Vec<Spawn>,
     change: OptimisticChange,
-) -> Option<()> {
+) -> Option<ClientSeq> {
     let guards = Vec::new();
     let mut steps = spawns.iter().cloned().map(Mutation::Spawn).collect();
     audience::add_steps(
@@ -411,7 +411,7 @@ fn propose_all(
         audience::Settings::Current,
         &mut steps,
     );
-    state.propose(Proposal {
+    let seq = state.propose(Proposal {
         transaction: Transaction { guards, steps },
         changes: vec![change],
     })?;
@@ -429,5 +429,5 @@ fn propose_all(
         }
         state.replicated.add_proposed(spawn);
     }
-    Some(())
+    Some(seq)
 }

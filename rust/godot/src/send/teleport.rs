@@ -41,7 +41,7 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
     };
     // An unbound node is not visible to other players.
     let is_held = node.ownership().is_none() || node.is_streamed_by(me);
-    let is_free = node.ownership().map(|it| it.owner()) == Some(PlayerId::SERVER);
+    let is_free = node.ownership().map(|ownership| ownership.owner()) == Some(PlayerId::SERVER);
     let is_loose = node.body().is_some_and(|body| !body.is_held_still());
     let is_claimed = !is_held && is_free && is_loose;
     if !is_held && !is_claimed {

@@ -83,7 +83,8 @@ pub(crate) fn data_folder(options: Option<&Options>, folder: &Path) -> PathBuf {
 
 /// Returns the name of the profile, which is empty for this instance's own.
 fn chosen_name(options: Option<&Options>) -> Result<Option<String>, &'static str> {
-    let given = options.and_then(|it| Some((it, it.value("identity")?.try_to::<bool>())));
+    let given =
+        options.and_then(|options| Some((options, options.value("identity")?.try_to::<bool>())));
     match given {
         Some((_, Ok(false))) => Ok(None),
         None | Some((_, Ok(true))) => Ok(Some(env::var(PROFILE_VARIABLE).unwrap_or_default())),

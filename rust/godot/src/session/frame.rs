@@ -269,7 +269,9 @@ fn announce_holders(session: &SessionHandle, features: &Features) {
 /// Runs wherever the passes take over from the game's scripts.
 fn follow_world_root(session: &SessionHandle, features: &Features) {
     shift::follow(session);
-    features.rig_shift.with(|it| it.follow(&features.xr_tools));
+    features
+        .rig_shift
+        .with(|rig_shift| rig_shift.follow(&features.xr_tools));
 }
 
 /// Measures the main-thread cost of part of a frame.

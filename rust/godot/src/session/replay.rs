@@ -96,7 +96,10 @@ impl Reader {
                 continue;
             }
             let time = start + self.wanted.position;
-            if self.played.is_none_or(|it| it.seeks != self.wanted.seeks) {
+            if self
+                .played
+                .is_none_or(|played| played.seeks != self.wanted.seeks)
+            {
                 recording.seek(time, || self.is_stopped())?;
                 self.jump(recording, time);
             } else if let Some(entry) = recording.next_until(time)? {

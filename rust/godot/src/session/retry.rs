@@ -47,7 +47,10 @@ fn retry_parent(session: &SessionHandle, id: NodeId, time: BindingTime) {
         return;
     };
     let bound = session.with(|state| {
-        let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
+        let node = state
+            .scene
+            .alive(id)
+            .filter(|node| node.binding().is_some())?;
         let wanted = &state.replicated.get(id)?.spawn().parent;
         let wanted = tree::resolve_parent(state, wanted, &tree_root);
         let rehomes = tree::rehomes(state, id);

@@ -127,9 +127,11 @@ impl RoomStore for RoomFiles {
 
     fn load(&mut self, room: Option<RoomCode>) -> Option<CachedRoom> {
         let (path, label) = self.file(room);
-        drop(WRITTEN.wait_timeout_while(writes(), WRITE_WAIT_MAX, |it| {
-            it.pending.iter().any(|other| path.starts_with(other))
-        }));
+        drop(
+            WRITTEN.wait_timeout_while(writes(), WRITE_WAIT_MAX, |writes| {
+                writes.pending.iter().any(|other| path.starts_with(other))
+            }),
+        );
         let (file, mut bytes) = (File::open(&path).ok()?, Vec::new());
         // The limit may have been lowered since the file was written.
         file.take(self.bytes_max as u64 + 1)
@@ -166,7 +168,7 @@ impl RoomStore for RoomFiles {
         write_later(path, move |path| {
             // A save that outlasts its session is the last owner of the world, which goes first.
             let (_memory, copy) = (memory, copy);
-            replace(path, |write| copy.encode(&label, bytes_max, write).ok())?;
+            replace(path, |write| copy.encode(&label, bytes_max, write).is_ok())?;
             evict(&folder, bytes_max as u64)
         });
     }
@@ -200,25 +202,25 @@ fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Sen
     all.last = thread.ok().inspect(|_| all.pending.push(path));
 }
 
-/// Replaces a file atomically with what `encode` writes, or removes it if that returns `None`. It
+/// Replaces a file atomically with what `encode` writes, or removes it if that returns false. It
 /// is not synced, because the checksum reveals a lost write.
-fn replace(
-    path: &Path,
-    encode: impl FnOnce(&mut dyn FnMut(&[u8])) -> Option<()>,
-) -> io::Result<()> {
+fn replace(path: &Path, encode: impl FnOnce(&mut dyn FnMut(&[u8])) -> bool) -> io::Result<()> {
     let unique = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
     let draft = path.with_extension(format!("{unique:016x}.draft"));
     // A room that is too small to be stored creates no file.
     let mut file = None;
-    let encoded = encode(&mut |bytes| {
+    let is_encoded = encode(&mut |bytes| {
         let open = file.take().unwrap_or_else(|| create_private(&draft));
         file = Some(open.and_then(|mut open| open.write_all(bytes).map(|()| open)));
     });
     let closed = file.transpose().map(drop);
     closed
-        .and_then(|()| match encoded {
-            Some(()) => allow_missing(fs::rename(&draft, path)),
-            None => remove(&draft).and_then(|()| remove(path)),
+        .and_then(|()| {
+            if is_encoded {
+                allow_missing(fs::rename(&draft, path))
+            } else {
+                remove(&draft).and_then(|()| remove(path))
+            }
         })
         .inspect_err(|_| _ = fs::remove_file(&draft))
 }
@@ -288,7 +290,7 @@ mod tests {
             (0..50).all(|_| {
                 let replaced = replace(shared, |write| {
                     write(&[byte; 50_000]);
-                    Some(())
+                    true
                 });
                 let read = replaced.and_then(|()| fs::read(shared));
                 read.map_or(cfg!(windows), |bytes| bytes == [bytes[0]; 50_000])
@@ -297,7 +299,7 @@ mod tests {
         assert!(thread::scope(|scope| [1, 2, 3]
             .map(|byte| scope.spawn(move || write(byte)))
             .into_iter()
-            .all(|it| it.join().is_ok_and(|is_whole| is_whole))));
+            .all(|writer| writer.join().is_ok_and(|is_whole| is_whole))));
 
         for (name, age) in [("old.room", 30), ("crashed.draft", 20), ("recent.room", 10)] {
             let mut file = File::create(folder.join(name))?;

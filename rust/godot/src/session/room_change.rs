@@ -186,7 +186,7 @@ fn destination(room: &str, password: Password) -> RoomRequest {
 
 /// Advances the room change. Runs once per frame, after the game's scripts.
 pub(super) fn run(session: &SessionHandle, features: &Features) {
-    match session.with(|state| state.room_requests.change().map(|it| it.stage())) {
+    match session.with(|state| state.room_requests.change().map(|change| change.stage())) {
         Some(ChangeStage::Committed) => {
             written::flush(session, None);
             session.with(|state| {
@@ -215,7 +215,10 @@ pub(super) fn run(session: &SessionHandle, features: &Features) {
 }
 
 fn join(state: &mut SessionState) -> Result<(), StartFault> {
-    let route = state.room_requests.change().map(|it| it.route().clone());
+    let route = state
+        .room_requests
+        .change()
+        .map(|change| change.route().clone());
     state.room_requests.advance_change(ChangeStage::Failed);
     // A handler of `session_left` may have started another session.
     let Some(mut route) = route.filter(|_| state.connection.is_idle()) else {

@@ -138,7 +138,10 @@ impl SessionState {
     pub(crate) fn collect_messages(&mut self) {
         while self.inbox.len() < INBOX_MAX
             && self.inbox.memory_bytes() < MESSAGES_COLLECTED_BYTES_MAX
-            && let Some(message) = self.connection.channel().and_then(|it| it.next_message())
+            && let Some(message) = self
+                .connection
+                .channel()
+                .and_then(|channel| channel.next_message())
         {
             match message.channel.service {
                 Service::Peer => self.peer().receive(message),
@@ -221,7 +224,7 @@ impl SessionState {
 
     /// A node's playout time in this frame.
     pub(crate) fn shown_at(&self, node: &SceneNode) -> Micros {
-        if let Some(lag) = node.body().and_then(|it| it.logic().lag()) {
+        if let Some(lag) = node.body().and_then(|body| body.logic().lag()) {
             return self.clock.now() - lag;
         }
         let me = self.connection.me();
@@ -391,7 +394,10 @@ impl SessionState {
             left.unbind();
             left.apply_authority(PlayerId::SERVER);
         }
-        if left.as_ref().is_some_and(|it| it.spawned_with().is_none()) {
+        if left
+            .as_ref()
+            .is_some_and(|node| node.spawned_with().is_none())
+        {
             self.roots.mark_stale();
         }
         self.directory.remove(id);

@@ -159,11 +159,8 @@ impl ActiveSource {
                 writer,
             } => {
                 from_xr = tracker.sample(time.now);
-                let InputFrame {
-                    controls,
-                    is_jump: is_regained,
-                    ..
-                } = from_xr.unwrap_or_default();
+                let input = from_xr.unwrap_or_default();
+                let (controls, is_regained) = (input.controls, input.is_jump);
                 // XR Tools detaches the nodes that it moves in physics ticks.
                 let is_jump = jump.follow(is_jump || is_regained, node.is_set_as_top_level());
                 let sample = motion.sample(root_motion::seen_pose(root, node), time, is_jump);

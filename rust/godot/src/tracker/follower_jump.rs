@@ -19,7 +19,7 @@ impl FollowerJump {
             return true;
         }
         self.tick
-            .take_if(|it| !moves_in_ticks || *it != tick())
+            .take_if(|jumped_in| !moves_in_ticks || *jumped_in != tick())
             .is_some()
     }
 }

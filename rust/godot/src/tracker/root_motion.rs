@@ -113,10 +113,10 @@ mod tests {
     fn steady_motion_has_a_steady_velocity_that_ends_with_it() {
         for (fps, moves_in_ticks) in [(72, true), (90, true), (144, true), (90, false)] {
             for (now, sample) in run(fps, moves_in_ticks) {
-                let speed = sample.map(|it| it.linear_velocity.x);
+                let speed = sample.map(|sample| sample.linear_velocity.x);
                 if now <= STOP {
                     assert!(
-                        speed.is_none_or(|it| (it - 1.0).abs() < 0.01),
+                        speed.is_none_or(|speed| (speed - 1.0).abs() < 0.01),
                         "{fps}: {speed:?}"
                     );
                 } else if now > STOP + Micros(2 * TICK_US) {
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn a_node_that_moves_in_each_frame_is_sampled_in_that_frame() {
         for (now, sample) in run(90, false).into_iter().filter(|(now, _)| *now <= STOP) {
-            assert_eq!(sample.map(|it| it.sampled_at), Some(now));
+            assert_eq!(sample.map(|sample| sample.sampled_at), Some(now));
         }
     }
 }

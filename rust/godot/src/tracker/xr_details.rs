@@ -94,9 +94,9 @@ impl DetailCapture {
                 let had_face = self.details.face.is_some();
                 details.face = reader
                     .face()
-                    .filter(|it| had_face || it.iter().any(|it| *it > 0.0));
+                    .filter(|face| had_face || face.iter().any(|weight| *weight > 0.0));
                 let eyes = reader.pose(&reader.eyes, relative(root, area));
-                details.gaze = eyes.map(|it| it.orientation);
+                details.gaze = eyes.map(|eyes| eyes.orientation);
             }
         }
         if details == none {
@@ -131,10 +131,10 @@ impl HandReader {
 
     /// The grip pose of an imaginary controller in a bare hand, in the game's units.
     pub(super) fn bare_grip(&self) -> Option<Pose> {
-        let tracker = self.tracker().filter(|it| {
-            let flags = it.get_hand_joint_flags(HandJoint::WRIST);
+        let tracker = self.tracker().filter(|tracker| {
+            let flags = tracker.get_hand_joint_flags(HandJoint::WRIST);
             flags.is_set(HandJointFlags::POSITION_VALID)
-                && it.get_hand_tracking_source() != HandTrackingSource::CONTROLLER
+                && tracker.get_hand_tracking_source() != HandTrackingSource::CONTROLLER
                 && !openxr::is_lost()
         })?;
         let (area, scale) = play_area();
@@ -150,7 +150,7 @@ impl HandReader {
     }
 
     fn tracker(&self) -> Option<Gd<XrHandTracker>> {
-        find::<XrHandTracker>(&self.name).filter(|it| it.get_has_tracking_data())
+        find::<XrHandTracker>(&self.name).filter(|tracker| tracker.get_has_tracking_data())
     }
 
     fn read(&self, space: Pose) -> Option<Hand> {
@@ -228,10 +228,12 @@ impl HeadReader {
 
     fn pose(&self, name: &StringName, space: Pose) -> Option<Pose> {
         let tracker = find::<XrPositionalTracker>(name)?;
-        let mut poses = self.poses.iter().filter_map(|it| tracker.get_pose(it));
+        let mut poses = self.poses.iter().filter_map(|name| tracker.get_pose(name));
         placed(
             space,
-            poses.find(|it| it.get_has_tracking_data())?.get_transform(),
+            poses
+                .find(|pose| pose.get_has_tracking_data())?
+                .get_transform(),
         )
     }
 }

@@ -167,7 +167,7 @@ impl XrTrackerReader {
             controls: self
                 .inputs
                 .as_ref()
-                .map_or_else(Controls::default, |it| it.read(&tracker)),
+                .map_or_else(Controls::default, |inputs| inputs.read(&tracker)),
             is_jump: self.tracked != tracked_before,
         })
     }

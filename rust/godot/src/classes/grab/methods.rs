@@ -17,7 +17,7 @@ impl SyncedGrab {
     #[func(rename = _is_holding)]
     fn is_holding(hand: Gd<SyncedNode>) -> bool {
         let grabs = context::features().grabs;
-        grabs.with(|it| it.is_holding(hand.instance_id()))
+        grabs.with(|grabs| grabs.is_holding(hand.instance_id()))
     }
 
     /// Attaches the node to one of this player's hands, at its current offset from the hand. If

@@ -226,7 +226,8 @@ impl SyncedNode {
                 .map(|fault| fault.to_string()),
         );
         let paths = properties.iter().map(|(path, _)| path);
-        let requests = paths.filter(|it| it.contains("parameters/") && it.ends_with("request"));
+        let requests =
+            paths.filter(|path| path.contains("parameters/") && path.ends_with("request"));
         warnings.extend(requests.map(|path| {
             format!(
                 "An AnimationTree resets \"{path}\" before it can be synced. Set it in a method, \

@@ -105,10 +105,9 @@ impl SyncedNode {
             let root = math::transform(root.position, root.orientation);
             let details = tracker.details();
             let joints = details.hand.as_ref()?.joints;
-            Some(
-                joints
-                    .map(|it| root * math::transform(it.position * details.scale, it.orientation)),
-            )
+            Some(joints.map(|joint| {
+                root * math::transform(joint.position * details.scale, joint.orientation)
+            }))
         });
         joints.into_iter().flatten().collect()
     }

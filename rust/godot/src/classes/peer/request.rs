@@ -73,7 +73,10 @@ impl Request {
     }
 
     pub(super) fn room(name: GString, mut options: VarDictionary) -> Result<Self, Fault> {
-        let wish = match options.remove("server").map(|it| it.try_to::<bool>()) {
+        let wish = match options
+            .remove("server")
+            .map(|server| server.try_to::<bool>())
+        {
             None => Wish::Either,
             Some(Ok(true)) => Wish::Server,
             Some(Ok(false)) => Wish::Guest,
@@ -97,7 +100,10 @@ impl Request {
         let (Target::Listen(listen), false) = (&self.target, state.connection.is_offline()) else {
             return false;
         };
-        let hosted = state.connection.threads().filter(|it| it.is_hosting());
+        let hosted = state
+            .connection
+            .threads()
+            .filter(|threads| threads.is_hosting());
         let own = hosted.and_then(|threads| threads.invite().hosts().first());
         if own.is_some_and(|own| own.port() == listen.port()) {
             return state.peer().ends_session();

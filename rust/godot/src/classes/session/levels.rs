@@ -26,8 +26,8 @@ impl SyncedSession {
     #[func(gd_self)]
     fn change_level(_this: Gd<Self>, scene_path: GString) -> Error {
         let listed = level_list::find(&level_list::file_of(&scene_path.to_string()));
-        let listed = listed.filter(|it| ResourceLoader::singleton().exists(it));
-        let Some(file) = listed.and_then(|it| LevelText::whole(&it)) else {
+        let listed = listed.filter(|file| ResourceLoader::singleton().exists(file));
+        let Some(file) = listed.and_then(|file| LevelText::whole(&file)) else {
             godot_error!(
                 "SyncedSession.change_level: \"{scene_path}\" is not a level. It must exist, be \
                  listed in the project setting {}, and have a path of at most {MAX_LEVEL_BYTES} \
@@ -57,7 +57,9 @@ impl SyncedSession {
     fn get_player_level(&self, #[opt(default = 0)] player_id: i64) -> GString {
         read_player(&self.state.borrow(), player_id, |player| {
             let known = player.whereabouts.as_ref();
-            known.map_or("", |it| it.level_file.as_str()).into()
+            known
+                .map_or("", |whereabouts| whereabouts.level_file.as_str())
+                .into()
         })
     }
 
@@ -77,7 +79,10 @@ impl SyncedSession {
             return;
         };
         let parts = SyncedParts::of(&session, &scene);
-        parts.nodes.iter().for_each(|it| it.class().derive_id());
-        parts.spawners.iter().for_each(|it| it.class().derive_id());
+        parts.nodes.iter().for_each(|node| node.class().derive_id());
+        parts
+            .spawners
+            .iter()
+            .for_each(|spawner| spawner.class().derive_id());
     }
 }

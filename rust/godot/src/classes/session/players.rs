@@ -88,6 +88,6 @@ pub(super) fn other_player(state: &SessionState, player_id: i64) -> Result<&Play
     let id = PlayerId(player_id.try_into().unwrap_or_default());
     let player = state.roster.players().get(&id);
     player
-        .filter(|it| !it.is_game_server() && !state.connection.is_mine(id))
+        .filter(|player| !player.is_game_server() && !state.connection.is_mine(id))
         .ok_or_else(|| format!("{player_id} is not the id of another player in the session"))
 }

@@ -263,8 +263,8 @@ impl SyncedSession {
     #[func]
     fn set_token(&self, token: GString) {
         let checked = self.state.with(|state| {
-            let next = state.room_requests.change().map(|it| it.route());
-            let route = next.or(state.connection.threads().map(|it| it.route()));
+            let next = state.room_requests.change().map(|change| change.route());
+            let route = next.or(state.connection.threads().map(|threads| threads.route()));
             route.map_or(Ok(()), |route| route.check_secret("a token"))
         });
         if let Err(message) = checked {

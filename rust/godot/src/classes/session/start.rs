@@ -213,9 +213,9 @@ impl SyncedSession {
     /// Starts to read the blocks and the data of the profile that the options select.
     pub(super) fn open_blocks(&self, options: Option<&Options>) {
         let path = device_key::block_file(options, &identity_dir());
-        self.features.blocks.with(|it| it.open(path));
+        self.features.blocks.with(|blocks| blocks.open(path));
         // The device's data stays with its profile until the game names another.
-        if options.is_some_and(|it| it.value("identity").is_some()) {
+        if options.is_some_and(|options| options.value("identity").is_some()) {
             let folder = device_key::data_folder(options, &identity_dir());
             self.state
                 .with(|state| state.player_data.set_folder(folder));

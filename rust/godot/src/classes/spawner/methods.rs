@@ -164,8 +164,8 @@ impl SyncedSpawner {
         {
             let this = self.to_gd().instance_id_unchecked();
             let successor = context::session().with(|state| {
-                let known = state.scene.spawner(id).map(|it| it.instance_id());
-                let successor = known.filter(|it| *it != this);
+                let known = state.scene.spawner(id).map(|spawner| spawner.instance_id());
+                let successor = known.filter(|spawner| *spawner != this);
                 if successor.is_none() {
                     state.scene.remove_spawner(id);
                 }

@@ -172,7 +172,9 @@ impl INode3D for SyncedVoice {
                 let this = self.to_gd();
                 driver::add_to_tree(&mut SyncedSession::singleton());
                 let handle = VoiceHandle::new(&this, std::rc::Rc::new(this.clone()));
-                context::features().voices.with(|it| it.entered(handle));
+                context::features()
+                    .voices
+                    .with(|voices| voices.entered(handle));
             }
             Node3DNotification::EXIT_TREE => {
                 let this = self.to_gd();

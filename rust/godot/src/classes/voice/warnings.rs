@@ -64,7 +64,7 @@ impl SyncedVoice {
         if FileAccess::file_exists(PRESETS_PATH) {
             let presets = FileAccess::get_file_as_string(PRESETS_PATH).to_string();
             let faults = PRESET_FAULTS.iter();
-            let faults = faults.filter(|(line, _)| presets.lines().any(|it| it == *line));
+            let faults = faults.filter(|(line, _)| presets.lines().any(|setting| setting == *line));
             warnings.extend(faults.map(|(_, warning)| (*warning).to_owned()));
         }
         warnings

@@ -76,7 +76,9 @@ impl SyncedXrTools {
             .spawner
             .as_ref()
             .filter(|_| is_first && self.show_hands);
-        spawner.filter(|it| it.is_instance_valid()).cloned()
+        spawner
+            .filter(|spawner| spawner.is_instance_valid())
+            .cloned()
     }
 
     pub(super) const fn shown_hands(&self) -> Option<NodeId> {

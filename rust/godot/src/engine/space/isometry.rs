@@ -46,12 +46,13 @@ impl Isometry {
 
     /// `None` for a pure translation.
     pub(crate) fn rotation(self) -> Option<Quat> {
-        Some(self.0?.0.as_quat()).filter(|it| *it != Quat::IDENTITY)
+        Some(self.0?.0.as_quat()).filter(|rotation| *rotation != Quat::IDENTITY)
     }
 
     /// The rotation about the Z axis, in radians.
     pub(super) fn angle(self) -> f32 {
-        self.rotation().map_or(0.0, |it| 2.0 * it.z.atan2(it.w))
+        self.rotation()
+            .map_or(0.0, |rotation| 2.0 * rotation.z.atan2(rotation.w))
     }
 
     pub(crate) fn point(self, point: Vec3) -> Vec3 {
@@ -61,16 +62,18 @@ impl Isometry {
     }
 
     pub(crate) fn vector(self, vector: Vec3) -> Vec3 {
-        self.rotation().map_or(vector, |it| it * vector)
+        self.rotation().map_or(vector, |rotation| rotation * vector)
     }
 
     pub(super) fn basis(self, basis: Basis) -> Basis {
-        self.rotation()
-            .map_or(basis, |it| math::transform(Vec3::ZERO, it).basis * basis)
+        self.rotation().map_or(basis, |rotation| {
+            math::transform(Vec3::ZERO, rotation).basis * basis
+        })
     }
 
     pub(crate) fn orientation(self, orientation: Quat) -> Quat {
-        self.rotation().map_or(orientation, |it| it * orientation)
+        self.rotation()
+            .map_or(orientation, |rotation| rotation * orientation)
     }
 
     pub(crate) fn transform(self, from: Transform3D) -> Transform3D {

@@ -39,7 +39,7 @@ impl SpatialProperty {
                 .try_cast::<Node3D>()
                 .ok()
                 .filter(|_| global.is_none());
-            node.map_or(EulerOrder::YXZ, |it| it.get_rotation_order())
+            node.map_or(EulerOrder::YXZ, |node| node.get_rotation_order())
         };
         let nodes = ["Node3D", "Node2D"];
         let (quantity, classes) = match (global.unwrap_or(name), global) {
@@ -96,19 +96,22 @@ impl SpatialProperty {
     }
 
     /// Writes a shared value. May run a script.
-    pub(crate) fn write(&self, value: &Variant) -> Option<()> {
-        let whole = replaced(self.read_whole()?, &self.subnames, value)?;
+    pub(crate) fn write(&self, value: &Variant) {
+        let Some(whole) = self
+            .read_whole()
+            .and_then(|whole| replaced(whole, &self.subnames, value))
+        else {
+            return;
+        };
         let pose = root::around(&self.node);
         let global = self.quantity.convert(&whole, pose);
         // A huge value from the network can overflow.
-        self.quantity
-            .distance(&global, &global)
-            .is_finite()
-            .then_some(())?;
+        if !self.quantity.distance(&global, &global).is_finite() {
+            return;
+        }
         self.pinned
             .replace((!pose.is_identity()).then(|| (value.clone(), self.error(&whole, pose))));
         NodeRef::new(&self.node).set(&self.name, &global);
-        Some(())
     }
 
     /// The shared value that the property would have if a script assigned `value`.
@@ -132,7 +135,7 @@ impl SpatialProperty {
         let Some(whole) = self.read_whole().filter(|_| self.node.is_instance_valid()) else {
             return false;
         };
-        let errors = [before, root::pose()].map(|it| self.error(&whole, it.around(&self.node)));
+        let errors = [before, root::pose()].map(|pose| self.error(&whole, pose.around(&self.node)));
         let earlier = self.pinned.take().map_or(0.0, |(_, error)| error);
         let error = earlier.max(errors[0]).max(errors[1]);
         let is_kept = self.distance(&whole, value) <= error;
@@ -162,7 +165,7 @@ impl SpatialProperty {
     fn part_of(&self, whole: Variant) -> Option<Variant> {
         self.subnames
             .iter()
-            .try_fold(whole, |it, name| raw::member(&it, name))
+            .try_fold(whole, |value, name| raw::member(&value, name))
     }
 
     fn distance(&self, whole: &Variant, part: &Variant) -> f32 {

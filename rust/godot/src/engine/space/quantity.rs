@@ -22,11 +22,11 @@ impl Quantity {
     /// Applies `by` to a value. A value of any other type is returned as it is.
     pub(crate) fn convert(self, value: &Variant, by: Isometry) -> Variant {
         use VariantType as T;
-        let apply = |it| {
+        let apply = |vector| {
             if self == Self::Pose {
-                by.point(it)
+                by.point(vector)
             } else {
-                by.vector(it)
+                by.vector(vector)
             }
         };
         match (self, value.get_type()) {
@@ -69,8 +69,22 @@ impl Quantity {
 
     fn columns(self, value: &Variant) -> Option<[Vec3; 4]> {
         use VariantType as T;
-        let of = |it: Basis, origin| [vec3(it.col_a()), vec3(it.col_b()), vec3(it.col_c()), origin];
-        let turned = |it: Quat| [it * Vec3::X, it * Vec3::Y, it * Vec3::Z, Vec3::ZERO];
+        let of = |basis: Basis, origin| {
+            [
+                vec3(basis.col_a()),
+                vec3(basis.col_b()),
+                vec3(basis.col_c()),
+                origin,
+            ]
+        };
+        let turned = |rotation: Quat| {
+            [
+                rotation * Vec3::X,
+                rotation * Vec3::Y,
+                rotation * Vec3::Z,
+                Vec3::ZERO,
+            ]
+        };
         Some(match (self, value.get_type()) {
             (Self::Angles(order, unit), T::VECTOR3) => of(
                 Basis::from_euler(order, value.to::<Vector3>() * unit),
@@ -99,7 +113,9 @@ impl Quantity {
 
 fn number(value: &Variant) -> f32 {
     let number = value.try_to_relaxed::<f32>().ok();
-    number.filter(|it| it.is_finite()).unwrap_or_default()
+    number
+        .filter(|number| number.is_finite())
+        .unwrap_or_default()
 }
 
 /// Another player may send a quaternion of any length.

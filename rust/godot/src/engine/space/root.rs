@@ -82,25 +82,25 @@ impl RootPose {
 /// Records the present root, which is in the tree. Returns the previous pose if it was different.
 pub(crate) fn update(root: Option<&Gd<Node>>) -> Option<RootPose> {
     if root.map(Gd::instance_id_unchecked) != id() {
-        let root = root.map(|it| RootNode {
-            node: it.clone(),
-            spatial: it.clone().try_cast().ok(),
-            planar: it.clone().try_cast().ok(),
+        let root = root.map(|root| RootNode {
+            node: root.clone(),
+            spatial: root.clone().try_cast().ok(),
+            planar: root.clone().try_cast().ok(),
         });
-        NODE.with_borrow_mut(|it| **it = root);
+        NODE.with_borrow_mut(|slot| **slot = root);
     }
-    let pose = NODE.with_borrow(|it| it.as_ref().map_or(RootPose::ORIGIN, RootPose::of));
+    let pose = NODE.with_borrow(|root| root.as_ref().map_or(RootPose::ORIGIN, RootPose::of));
     IS_DISPLACED.set(pose != RootPose::ORIGIN);
     Some(POSE.replace(pose)).filter(|before| *before != pose)
 }
 
 pub(crate) fn id() -> Option<InstanceId> {
-    NODE.with_borrow(|it| Some(it.as_ref()?.node.instance_id_unchecked()))
+    NODE.with_borrow(|root| Some(root.as_ref()?.node.instance_id_unchecked()))
 }
 
 pub(crate) fn node() -> Option<Gd<Node>> {
-    NODE.with_borrow(|it| {
-        let node = &it.as_ref()?.node;
+    NODE.with_borrow(|root| {
+        let node = &root.as_ref()?.node;
         (node.is_instance_valid() && node.is_inside_tree()).then(|| node.clone())
     })
 }
@@ -180,5 +180,5 @@ fn shares_world(one: &Gd<Node>, other: &Gd<Node>) -> bool {
 
 fn canvas_owner(node: &Gd<Node>) -> Option<Gd<Node>> {
     let classes = ["CanvasLayer", "Viewport"].map(GString::from);
-    self_and_ancestors(node).find(|it| classes.iter().any(|class| it.is_class(class)))
+    self_and_ancestors(node).find(|ancestor| classes.iter().any(|class| ancestor.is_class(class)))
 }

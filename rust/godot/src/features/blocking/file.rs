@@ -64,7 +64,7 @@ impl BlockFile {
     }
 
     fn write(&mut self) {
-        if let Some(writer) = self.writer.take_if(|it| it.is_finished()) {
+        if let Some(writer) = self.writer.take_if(|writer| writer.is_finished()) {
             self.join(writer);
         }
         if self.writer.is_some() || self.unwritten.is_empty() {
@@ -88,11 +88,18 @@ impl BlockFile {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<JoinHandle<T>> {
         let builder = thread::Builder::new().name("synced-blocks".to_owned());
-        builder.spawn(work).map_err(|it| self.fault = Some(it)).ok()
+        builder
+            .spawn(work)
+            .map_err(|error| self.fault = Some(error))
+            .ok()
     }
 
     fn join<T>(&mut self, thread: JoinHandle<io::Result<T>>) -> Option<T> {
-        thread.join().ok()?.map_err(|it| self.fault = Some(it)).ok()
+        thread
+            .join()
+            .ok()?
+            .map_err(|error| self.fault = Some(error))
+            .ok()
     }
 }
 

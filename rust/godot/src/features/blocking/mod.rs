@@ -79,10 +79,14 @@ impl Blocks {
     pub(crate) fn set_identity(&mut self, state: &SessionState, who: PlayerIdentity, to: bool) {
         if self.file.names().contains_key(&who) != to {
             let mut players = state.roster.players().values();
-            let player = players.find(|it| it.identity == Some(who));
-            let recent = self.recent.iter().find(|it| it.0 == who).map(|it| &it.1);
+            let player = players.find(|player| player.identity == Some(who));
+            let recent = self
+                .recent
+                .iter()
+                .find(|entry| entry.0 == who)
+                .map(|entry| &entry.1);
             let name = player
-                .map(|it| &it.name)
+                .map(|player| &player.name)
                 .or(recent)
                 .map_or("", String::as_str);
             self.file.set(who, to.then_some(name));
@@ -121,14 +125,14 @@ impl Blocks {
 
 /// Applies the blocks to the session's players. Runs once per frame, and may run scripts.
 pub(crate) fn run(session: &SessionHandle, blocks: &Shared<Blocks>) {
-    if let Some(fault) = blocks.with(|it| it.file.poll()) {
+    if let Some(fault) = blocks.with(|blocks| blocks.file.poll()) {
         let path = blocks.borrow().file.path().display().to_string();
         godot_warn!(
             "SyncedSession: blocks last only until the game exits, because {path} cannot be \
              used: {fault}. Make that file and its folder writable"
         );
     }
-    for (player, is_blocked) in session.with(|state| blocks.with(|it| it.update(state))) {
+    for (player, is_blocked) in session.with(|state| blocks.with(|blocks| blocks.update(state))) {
         let player_id = i64::from(player.0);
         session
             .part("moderation")

@@ -89,8 +89,10 @@ impl DebugFeed {
             if traffic.is_none() && entry.is_none() && !self.list_next(state, &mut nodes) {
                 break;
             }
-            nodes.extend(traffic.map(|it| rows::node(state, it.node, Some(it.bytes))));
-            timeline.extend(entry.map(|it| rows::entry(state, it)));
+            nodes.extend(
+                traffic.map(|traffic| rows::node(state, traffic.node, Some(traffic.bytes))),
+            );
+            timeline.extend(entry.map(|entry| rows::entry(state, entry)));
         }
         let has_rows = !nodes.is_empty() || !timeline.is_empty();
         has_rows.then(|| vdict! { "nodes" => &nodes, "timeline" => &timeline })

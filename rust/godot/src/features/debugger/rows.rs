@@ -44,7 +44,10 @@ pub(super) fn sample(
     inspection: &Inspection,
     apply: Option<f64>,
 ) -> VarDictionary {
-    let live = state.client_stats().map(|it| it.live).unwrap_or_default();
+    let live = state
+        .client_stats()
+        .map(|stats| stats.live)
+        .unwrap_or_default();
     let [capture, to_server, from_server, confirm] = inspection.stages;
     let (link, playout) = (&state.link, state.clock.delay_max());
     let room = state.connection.room();
@@ -84,17 +87,17 @@ fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
     let mut entries: Vec<_> = state.roster.players().values().collect();
     entries.sort_by_cached_key(|entry| {
         let is_me = entry.player == state.connection.me();
-        std::cmp::Reverse((is_me, link(entry).map(|it| (it.loss, it.delay))))
+        std::cmp::Reverse((is_me, link(entry).map(|link| (link.loss, link.delay))))
     });
     let row = |entry: &PlayerEntry| {
         let link = link(entry);
         let percent = |loss: Loss| 100.0 * f64::from(loss.ratio());
-        let loss = link.and_then(|it| it.loss).map_or(f64::NAN, percent);
-        let delay = link.and_then(|it| it.delay).map_or(f64::NAN, |_| {
+        let loss = link.and_then(|link| link.loss).map_or(f64::NAN, percent);
+        let delay = link.and_then(|link| link.delay).map_or(f64::NAN, |_| {
             msec(state.clock.now() - state.clock.shown_at(entry.player))
         });
-        let jitter = link.map_or(f64::NAN, |it| msec(it.jitter));
-        let age = link.and_then(|it| age(state, &it)).unwrap_or_default();
+        let jitter = link.map_or(f64::NAN, |link| msec(link.jitter));
+        let age = link.and_then(|link| age(state, &link)).unwrap_or_default();
         varray![
             entry.player.0,
             &text(&entry.name),
@@ -249,9 +252,13 @@ const fn kind_name(kind: EntryKind) -> &'static str {
 
 /// Shortens a text from the network, and keeps it on one line.
 fn text(text: &str) -> GString {
-    let mut characters = text
-        .chars()
-        .map(|it| if it.is_control() { ' ' } else { it });
+    let mut characters = text.chars().map(|character| {
+        if character.is_control() {
+            ' '
+        } else {
+            character
+        }
+    });
     let mut short: String = characters.by_ref().take(TEXT_MAX).collect();
     short.extend(characters.next().map(|_| '…'));
     GString::from(&short)

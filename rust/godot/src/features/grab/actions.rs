@@ -101,8 +101,9 @@ pub(crate) fn let_go(
     hand: InstanceId,
 ) {
     shift::follow(session);
-    let is_last =
-        |hold: &mut Hold| !hold.remove_hands(|it| it.node().instance_id_unchecked() == hand);
+    let is_last = |hold: &mut Hold| {
+        !hold.remove_hands(|holding| holding.node().instance_id_unchecked() == hand)
+    };
     if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(is_last)) {
         end(session, grabs, sockets, grab);
     } else {
@@ -187,20 +188,16 @@ fn emit_grabbed(grab: &GrabHandle, hand: &NodeHandle) {
 }
 
 /// Emits `grabbed` and `released` for the hands of other players.
-pub(crate) fn announce(
-    session: &SessionHandle,
-    grabs: &Shared<Grabs>,
-    change: &HolderChange,
-) -> Option<()> {
+pub(crate) fn announce(session: &SessionHandle, grabs: &Shared<Grabs>, change: &HolderChange) {
     let is_remote =
         |holder: &&Holder| holder.mount.is_hand() && !holder.is_own && holder.node.is_some();
-    change
-        .before
-        .iter()
-        .chain(&change.now)
-        .find(is_remote)
-        .filter(|_| change.root.is_instance_valid())?;
-    let grab = grabs.borrow().of_root(&change.root)?;
+    let mut holders = change.before.iter().chain(&change.now);
+    if !holders.any(|holder| is_remote(&holder)) || !change.root.is_instance_valid() {
+        return;
+    }
+    let Some(grab) = grabs.borrow().of_root(&change.root) else {
+        return;
+    };
     for gone in change.removed().filter(is_remote) {
         if grab.is_instance_valid()
             && change
@@ -213,10 +210,9 @@ pub(crate) fn announce(
         }
     }
     for holder in change.added().filter(is_remote) {
-        emit_grabbed(
-            &grab,
-            &session.with(|state| state.synced_node(holder.mount.holder.anchor))?,
-        );
+        let Some(hand) = session.with(|state| state.synced_node(holder.mount.holder.anchor)) else {
+            return;
+        };
+        emit_grabbed(&grab, &hand);
     }
-    Some(())
 }

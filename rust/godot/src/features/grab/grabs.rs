@@ -126,7 +126,11 @@ impl Grabs {
         let mut holds = self.holds.iter_mut().filter(|hold| hold.has_root());
         holds.find_map(|hold| {
             let grab = hold.grab().clone();
-            Some((grab, hold.hands_mut().find(|it| it.node().is_same(hand))?))
+            Some((
+                grab,
+                hold.hands_mut()
+                    .find(|holding| holding.node().is_same(hand))?,
+            ))
         })
     }
 

@@ -110,7 +110,7 @@ impl HoldingHand {
     pub(super) fn follow_jumps(&mut self, state: &SessionState, jumps: &Jumps) -> bool {
         let id = self.node.class().id();
         let tracker = id.and_then(|id| state.scene.get(id)?.tracker());
-        let has_jumped = tracker.is_some_and(|it| it.has_jumped())
+        let has_jumped = tracker.is_some_and(|tracker| tracker.has_jumped())
             || jumps.carries(&self.root.clone().upcast())
             || jumps.is_recentered()
             || (jumps.was_recentered() && self.root.is_class("XRNode3D"));
@@ -142,7 +142,7 @@ impl HoldingHand {
     pub(super) fn record(&mut self, now: Micros) {
         let to_shared = space::root::pose().spatial.inverse();
         let [hand, parent] =
-            [self.transform(), self.parent_transform()].map(|it| to_shared.transform(it));
+            [self.transform(), self.parent_transform()].map(|pose| to_shared.transform(pose));
         let simulated = Micros(Engine::singleton().get_physics_frames() * tick_length().0);
         self.history.record(now, simulated, &hand);
         self.parent_history.record(now, simulated, &parent);

@@ -52,13 +52,8 @@ impl GrabPass {
     }
 }
 
-fn grab_again(
-    session: &SessionHandle,
-    grabs: &Shared<Grabs>,
-    id: NodeId,
-    trigger: Trigger,
-) -> Option<()> {
-    let (mut root, hand, pose) = session.with(|state| {
+fn grab_again(session: &SessionHandle, grabs: &Shared<Grabs>, id: NodeId, trigger: Trigger) {
+    let Some((mut root, hand, pose)) = session.with(|state| {
         let (root, journey) = (
             holders::root(state, state.travelers.arrived(id)?)?,
             state.travelers.journey(id)?,
@@ -68,17 +63,22 @@ fn grab_again(
             holders::pose(&holders::root(state, hand)?) * journey.attachment.mount.offset.into();
         state.travelers.finish(id);
         Some((root, state.synced_node(hand)?, pose))
-    })?;
+    }) else {
+        return;
+    };
     // A script may have grabbed the node already.
-    let grab = grabs
+    let Some(grab) = grabs
         .borrow()
         .of_root(&root)
-        .filter(|grab| grabs.borrow().holder(grab.instance_id()).is_none())?;
+        .filter(|grab| grabs.borrow().holder(grab.instance_id()).is_none())
+    else {
+        return;
+    };
     let scale = root.get_global_basis().get_scale();
     root.set_global_transform(math::transform(pose.position, pose.orientation).scaled_local(scale));
-    actions::begin(session, grabs, &grab, &hand, trigger).ok()?;
-    grabs.with(|grabs| grabs.await_grip(&grab));
-    Some(())
+    if actions::begin(session, grabs, &grab, &hand, trigger).is_ok() {
+        grabs.with(|grabs| grabs.await_grip(&grab));
+    }
 }
 
 /// Applies an update, which may run scripts. Checks each node first, because an earlier update may

@@ -104,7 +104,7 @@ impl Face {
             for shape in self
                 .shapes
                 .iter_mut()
-                .filter(|it| it.mesh.is_instance_valid())
+                .filter(|shape| shape.mesh.is_instance_valid())
             {
                 let weight = expression.weight(shape.entry).clamp(0.0, 1.0) * shape.full_weight;
                 shape.mesh.set_blend_shape_value(shape.index, weight);

@@ -53,13 +53,13 @@ impl Figure {
         let posture = Posture::new(&Proportions {
             eyes: eyes[0].position.midpoint(eyes[1].position),
             hips: hips.position,
-            spine: spine.map(|it| it.position),
+            spine: spine.map(|bone| bone.position),
             neck: neck.position,
             head: head.position,
-            shoulders: shoulders.map(|it| it.position),
+            shoulders: shoulders.map(|bone| bone.position),
             arms: arms.each_ref().map(Limb::joints),
             legs: legs.each_ref().map(Limb::joints),
-            toes: toes.map(|it| it.position),
+            toes: toes.map(|bone| bone.position),
         })?;
         Some(Self {
             posture,

@@ -15,7 +15,7 @@ pub(crate) struct Ground {
 
 impl Ground {
     pub(crate) fn replace(&mut self, node: Option<Gd<Node3D>>, play_area: Transform3D) {
-        let id = |it: &Option<Gd<Node3D>>| it.as_ref().map(Gd::instance_id_unchecked);
+        let id = |node: &Option<Gd<Node3D>>| node.as_ref().map(Gd::instance_id_unchecked);
         if id(&node) == id(&self.node) {
             return;
         }

@@ -67,7 +67,7 @@ impl Limb {
         ik.set_pole_node(chain, &pole_path);
         Self {
             bones,
-            rests: [1, 2].map(|it| skeleton.get_bone_rest(bones[it].index)),
+            rests: [1, 2].map(|joint| skeleton.get_bone_rest(bones[joint].index)),
             straight: Quat::from_rotation_y(roll),
             twist: 0.0,
             target,
@@ -77,7 +77,7 @@ impl Limb {
     }
 
     pub(super) fn joints(&self) -> [Vec3; 3] {
-        self.bones.map(|it| it.position)
+        self.bones.map(|bone| bone.position)
     }
 
     pub(super) const fn end_bone(&self) -> &Bone {

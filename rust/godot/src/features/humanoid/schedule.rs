@@ -88,14 +88,14 @@ impl Schedule {
 
     fn take_turn(&mut self, crowd: &mut Crowd, points: [Vector3; 3], scale: f32) -> bool {
         let before = mem::replace(&mut self.points, points);
-        let steps = (0..3).map(|it| (points[it] - before[it]).length() / scale);
+        let steps = (0..3).map(|point| (points[point] - before[point]).length() / scale);
         let step = steps.fold(STEPS[0], f32::max).min(STEPS[1]);
-        let waited = self.solved.map_or(u64::MAX, |it| crowd.frame - it);
+        let waited = self.solved.map_or(u64::MAX, |solved| crowd.frame - solved);
         // The number spreads the humanoids over the frames.
         let is_due = (crowd.frame + self.number).is_multiple_of(PERIOD_MAX)
             || waited > PERIOD_MAX
             || self.age >= AGE_MAX
-            || self.claim.is_some_and(|it| crowd.grants(it));
+            || self.claim.is_some_and(|claim| crowd.grants(claim));
         if is_due {
             (self.solved, self.lag) = (Some(crowd.frame), 0.0);
         } else {
@@ -121,7 +121,7 @@ impl Crowd {
     }
 
     fn grants(&self, claim: Claim) -> bool {
-        self.ranking.get(TURNS).is_none_or(|it| claim < *it)
+        self.ranking.get(TURNS).is_none_or(|rival| claim < *rival)
     }
 
     /// The distance from the nearest viewer in units of `scale`, and the weight of a delay there.
@@ -140,9 +140,9 @@ impl Crowd {
 
 fn viewers() -> [Option<Transform3D>; 2] {
     let head = viewpoint::head(None);
-    let window = hierarchy::tree_root().and_then(|it| it.get_viewport()?.get_camera_3d());
-    let window = window.filter(|it| Some(it) != head.as_ref());
-    [head, window].map(|it| Some(it?.get_global_transform()))
+    let window = hierarchy::tree_root().and_then(|root| root.get_viewport()?.get_camera_3d());
+    let window = window.filter(|camera| Some(camera) != head.as_ref());
+    [head, window].map(|camera| Some(camera?.get_global_transform()))
 }
 
 #[cfg(test)]
@@ -162,9 +162,9 @@ mod tests {
                 *turns += u32::from(schedule.take_turn(&mut crowd, points, 1.0) && frame >= 20);
             }
         }
-        let turns = members.map(|it| it.1);
+        let turns = members.map(|member| member.1);
         assert_eq!([turns[0], turns[26], turns[29]], [80; 3], "{turns:?}");
-        assert!(turns.iter().all(|it| *it >= 10), "{turns:?}");
+        assert!(turns.iter().all(|count| *count >= 10), "{turns:?}");
         assert!(turns.iter().sum::<u32>() < 14 * 80, "{turns:?}");
     }
 }

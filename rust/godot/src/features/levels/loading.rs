@@ -43,7 +43,7 @@ impl LevelLoading {
 
     fn begin(&mut self, session: &SessionHandle, wanted: &str) {
         let listed = level_list::find(wanted);
-        let Some(file) = listed.filter(|it| ResourceLoader::singleton().exists(it)) else {
+        let Some(file) = listed.filter(|file| ResourceLoader::singleton().exists(file)) else {
             let advice = format!(
                 "is not in this game, or not in its project setting {}. Check that all players \
                  run the same version of the game",
@@ -72,7 +72,9 @@ fn open(session: &SessionHandle, file: &str, scene: &Gd<PackedScene>) -> bool {
     }
     let level = session.with(|state| state.roots.level());
     let wrapped = level.filter(level_list::is_wrapped);
-    let Some((mut viewport, mut old)) = wrapped.and_then(|it| Some((it.get_parent()?, it))) else {
+    let Some((mut viewport, mut old)) =
+        wrapped.and_then(|level| Some((level.get_parent()?, level)))
+    else {
         let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
         return tree.is_some_and(|mut tree| tree.change_scene_to_packed(scene) == Error::OK);
     };

@@ -8,7 +8,9 @@ use crate::state::SessionHandle;
 
 pub(super) fn warn(session: &SessionHandle) {
     let found = session.with(|state| {
-        state.levels.take_comparison(clock::now()).then_some(())?;
+        if !state.levels.take_comparison(clock::now()) {
+            return None;
+        }
         let own = state.roster.whereabouts(state.connection.me())?;
         let (player, other) = state.roster.players().iter().find_map(|(id, entry)| {
             let other = entry.whereabouts.as_deref()?;
@@ -27,6 +29,7 @@ pub(super) fn warn(session: &SessionHandle) {
 }
 
 fn are_apart(one: &Whereabouts, other: &Whereabouts) -> bool {
-    let [names, others] = [one, other].map(|it| it.scope.as_str().split_terminator('/'));
+    let [names, others] =
+        [one, other].map(|whereabouts| whereabouts.scope.as_str().split_terminator('/'));
     one.scope_file == other.scope_file && names.zip(others).any(|(a, b)| a != b)
 }

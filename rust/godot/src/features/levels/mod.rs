@@ -56,15 +56,15 @@ pub(crate) fn watch_tree(session: SessionHandle) {
         stack.extend(
             node.get_children()
                 .iter_shared()
-                .filter(|it| it.is_inside_tree()),
+                .filter(|child| child.is_inside_tree()),
         );
         notice(&node);
     }
     let on_added = Callable::from_fn("notice_level", move |arguments| {
         let node = arguments
             .first()
-            .and_then(|it| it.try_to::<Gd<Node>>().ok());
-        if let Some(node) = node.filter(|it| !it.get_scene_file_path().is_empty()) {
+            .and_then(|argument| argument.try_to::<Gd<Node>>().ok());
+        if let Some(node) = node.filter(|node| !node.get_scene_file_path().is_empty()) {
             notice(&node);
         }
     });

@@ -23,11 +23,11 @@ impl AreaListener {
         let queue = entries.clone();
         let on_entry = Callable::from_fn("on_body_entered", move |arguments| {
             // An earlier handler may have freed either node.
-            let id = |it: &Variant| Some(object_id(&it.try_to().ok()?));
+            let id = |argument: &Variant| Some(object_id(&argument.try_to().ok()?));
             if let [body, area] = arguments
                 && let Some((body, area)) = id(body).zip(id(area))
             {
-                queue.with(|it| it.push(AreaEntry { area, body }));
+                queue.with(|queue| queue.push(AreaEntry { area, body }));
             }
         });
         if let Some((mut tree, root)) = hierarchy::scene_tree().zip(hierarchy::tree_root()) {
@@ -37,7 +37,10 @@ impl AreaListener {
                 listen(node, &on_entry);
             }
             let on_added = Callable::from_fn("on_node_added", move |arguments| {
-                if let Some(node) = arguments.first().and_then(|it| it.try_to().ok()) {
+                if let Some(node) = arguments
+                    .first()
+                    .and_then(|argument| argument.try_to().ok())
+                {
                     listen(node, &on_entry);
                 }
             });
@@ -49,7 +52,7 @@ impl AreaListener {
     /// Replaces `entries` with those since the last call.
     pub(super) fn take(&self, entries: &mut Vec<AreaEntry>) {
         entries.clear();
-        self.entries.with(|it| std::mem::swap(it, entries));
+        self.entries.with(|queued| std::mem::swap(queued, entries));
     }
 }
 

@@ -84,7 +84,9 @@ fn decide(state: &mut SessionState, id: NodeId) -> Option<Action> {
         return Some(Action::Free(parked));
     }
     let Some(known) = state.replicated.get(id) else {
-        state.travelers.take_visitor(id).then_some(())?;
+        if !state.travelers.take_visitor(id) {
+            return None;
+        }
         return present
             .filter(|root| state.roots.has_home(root))
             .map(Action::Free);

@@ -21,7 +21,7 @@ pub(crate) fn advance(session: &SessionHandle) {
         let end = match &journey.stage {
             Stage::ChangingRoom => None,
             Stage::Arrived(now, until) => {
-                if put_back(session, *now, &journey).is_some() {
+                if put_back(session, *now, &journey) {
                     session.with(|state| state.travelers.finish(id));
                     continue;
                 }
@@ -127,10 +127,13 @@ fn destination(session: &SessionHandle, origin: &Origin) -> Option<Gd<Node>> {
     (!parts.has_own && parts.nodes.len() + parts.spawners.len() > 0).then_some(newest)
 }
 
-/// Attaches a node to the new instance of a holder that is no hand.
-fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> Option<()> {
-    let mount = Some(&journey.attachment.mount).filter(|mount| !mount.is_hand())?;
-    let holder = session.with(|state| {
+/// Attaches a node to the new instance of a holder that is no hand. Returns whether it did.
+fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> bool {
+    let mount = &journey.attachment.mount;
+    if mount.is_hand() {
+        return false;
+    }
+    let Some(holder) = session.with(|state| {
         let anchor = journey
             .key
             .as_ref()
@@ -145,14 +148,14 @@ fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> Option<()
         )?
         .try_cast()
         .ok()
-    })?;
+    }) else {
+        return false;
+    };
     let target = Target {
         holder,
         kind: mount.kind,
         offset: mount.offset.into(),
         is_loose: mount.is_loose,
     };
-    attach::to_node(session, id, &target, Caller::Addon)
-        .ok()
-        .map(drop)
+    attach::to_node(session, id, &target, Caller::Addon).is_ok()
 }

@@ -78,16 +78,19 @@ impl LevelSearch {
         });
     }
 
-    fn examine(&mut self, session: &SessionHandle, scene: &Gd<PackedScene>) -> Option<()> {
+    fn examine(&mut self, session: &SessionHandle, scene: &Gd<PackedScene>) {
         let name = level_list::name_in(scene);
-        session
-            .with(|state| {
-                self.wanted
-                    .iter()
-                    .any(|id| home(state, *id) == Some(SceneKey::of(&name)))
-            })
-            .then_some(())?;
-        let level = scene.instantiate()?;
+        let is_wanted = session.with(|state| {
+            self.wanted
+                .iter()
+                .any(|id| home(state, *id) == Some(SceneKey::of(&name)))
+        });
+        if !is_wanted {
+            return;
+        }
+        let Some(level) = scene.instantiate() else {
+            return;
+        };
         let nodes = level.find_children_ex("*").owned(false).done();
         let path_of = |node: &Gd<Node>| format!("{name}/{}", level.get_path_to(node));
         let mut taken = Vec::new();
@@ -138,7 +141,6 @@ impl LevelSearch {
             }
         }
         level.free();
-        Some(())
     }
 }
 

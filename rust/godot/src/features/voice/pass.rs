@@ -77,7 +77,7 @@ impl VoicePass {
         let is_used = !voices.borrow().is_empty();
         let online = session.with(|state| {
             let number = online_session(state)?;
-            listening.with(|it| it.report(state, blocks.borrow().present(), is_used));
+            listening.with(|listening| listening.report(state, blocks.borrow().present(), is_used));
             Some(number)
         });
         if !is_used && self.worker.is_none() {
@@ -108,7 +108,7 @@ impl VoicePass {
             // Speech can overtake the event that tells who its speaker is.
             let is_known = state.roster.players().contains_key(&player);
             if is_known && !blocks.borrow().present().contains(&player) {
-                listening.with(|it| it.volume(state, player))
+                listening.with(|listening| listening.volume(state, player))
             } else {
                 0.0
             }
@@ -226,7 +226,7 @@ impl VoicePass {
             match event {
                 Event::Opened(stream) => {
                     self.speakers
-                        .retain(|it| it.stream.speaker() != stream.speaker());
+                        .retain(|speaker| speaker.stream.speaker() != stream.speaker());
                     self.speakers.push(Speaker {
                         stream,
                         output: None,
@@ -242,7 +242,7 @@ impl VoicePass {
                 Event::Failed(error) => godot_error!("SyncedVoice: {error}"),
             }
         }
-        self.speakers.retain(|it| !it.stream.has_ended());
+        self.speakers.retain(|speaker| !speaker.stream.has_ended());
     }
 
     fn play(
@@ -260,10 +260,12 @@ impl VoicePass {
                 None if stream.is_radio() => radio_placement(session, voices),
                 None => None,
             };
-            if !(output.as_ref().zip(placement.as_ref())).is_some_and(|(it, at)| it.is_at(at)) {
+            if !(output.as_ref().zip(placement.as_ref()))
+                .is_some_and(|(output, at)| output.is_at(at))
+            {
                 // Both may use the same audio player, so the old one stops first.
                 *output = None;
-                *output = placement.and_then(|it| Output::start(it, stream.slot()));
+                *output = placement.and_then(|placement| Output::start(placement, stream.slot()));
             }
             if let Some(output) = output {
                 output.follow_in_2d();
@@ -301,7 +303,9 @@ fn online_session(state: &SessionState) -> Option<u64> {
 
 /// In a 2D scene, the voice is where its parent is.
 fn position(voice: &VoiceHandle) -> [f32; 3] {
-    let parent = voice.get_parent().filter(|it| it.is_class("Node2D"));
+    let parent = voice
+        .get_parent()
+        .filter(|parent| parent.is_class("Node2D"));
     viewpoint::position(parent.as_ref().unwrap_or(voice.node())).unwrap_or_default()
 }
 

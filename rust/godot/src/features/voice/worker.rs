@@ -250,7 +250,7 @@ impl VoiceThread {
                 self.report(outcome);
             }
             self.decode(&mut block);
-            let is_ticking = self.decoders.iter().any(|it| it.stream.is_some());
+            let is_ticking = self.decoders.iter().any(|decoder| decoder.stream.is_some());
             self.gauges.is_ticking.store(is_ticking, Relaxed);
             if let Ok(command) = self.commands.pop() {
                 let outcome = self.handle(command);
@@ -292,7 +292,8 @@ impl VoiceThread {
     fn take_block(&mut self, count: usize) {
         self.block.clear();
         let samples = self.samples.read_chunk(count).into_iter().flatten();
-        self.block.extend(samples.map(|it| [it.x, it.y]));
+        self.block
+            .extend(samples.map(|sample| [sample.x, sample.y]));
     }
 
     fn encode(&mut self, rate: u32, time: Micros, speaking: Speaking) -> Result<(), VoiceError> {
@@ -341,12 +342,17 @@ impl VoiceThread {
 
     /// Returns `None` if all decoders are busy.
     fn decoder_of(&mut self, speaker: PlayerId) -> Result<Option<usize>, VoiceError> {
-        if let Some(index) = self.decoders.iter().position(|it| it.speaker == speaker) {
+        if let Some(index) = self
+            .decoders
+            .iter()
+            .position(|decoder| decoder.speaker == speaker)
+        {
             return Ok(Some(index));
         }
         if self.decoders.len() == DECODERS_MAX {
             let all = self.decoders.iter().enumerate();
-            let idle = all.filter(|(_, it)| it.stream.is_none() || it.playout.is_idle());
+            let idle =
+                all.filter(|(_, decoder)| decoder.stream.is_none() || decoder.playout.is_idle());
             let Some((oldest, _)) = idle.min_by_key(|(_, decoder)| decoder.heard_at) else {
                 return Ok(None);
             };

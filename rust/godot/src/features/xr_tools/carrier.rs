@@ -52,9 +52,9 @@ impl Carrier {
 
     /// Returns the node if it may have jumped in this frame. Must be called once per frame.
     pub(super) fn follow(&mut self, jumps: &Jumps) -> Option<Gd<Node>> {
-        let controller =
-            self_and_ancestors(&self.node).find_map(|it| it.try_cast::<XrNode3D>().ok());
-        let is_tracked = controller.is_none_or(|it| it.get_has_tracking_data());
+        let controller = self_and_ancestors(&self.node)
+            .find_map(|ancestor| ancestor.try_cast::<XrNode3D>().ok());
+        let is_tracked = controller.is_none_or(|controller| controller.get_has_tracking_data());
         let is_regained = !std::mem::replace(&mut self.is_tracked, is_tracked) && is_tracked;
         let is_jump = is_regained || jumps.is_recentered() || jumps.carries(&self.node);
         self.jump.follow(is_jump, true).then(|| self.node.clone())
@@ -65,7 +65,10 @@ impl Carrier {
 /// frames, including jumps, and has no public way to reset them.
 pub(super) fn forget_motion(carrier: &Gd<Node>) {
     let averager = script::get(carrier, "_velocity_averager").try_to::<Gd<RefCounted>>();
-    if let Some(averager) = averager.ok().filter(|it| it.has_method("clear")) {
+    if let Some(averager) = averager
+        .ok()
+        .filter(|averager| averager.has_method("clear"))
+    {
         script::call(&averager, "clear", &[]);
     }
 }

@@ -42,7 +42,11 @@ impl Companion {
         }
         let path = format!("res://addons/synced_node/xr_tools/{}.gd", self.0);
         let loaded = ResourceLoader::singleton().load(&path);
-        match loaded.and_then(|it| script::call(&it, "new", &[]).try_to::<Gd<Node>>().ok()) {
+        match loaded.and_then(|resource| {
+            script::call(&resource, "new", &[])
+                .try_to::<Gd<Node>>()
+                .ok()
+        }) {
             Some(companion) => parent.clone().add_child(&companion),
             None => report::error(
                 parent,

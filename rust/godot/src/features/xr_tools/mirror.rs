@@ -31,12 +31,11 @@ pub(crate) fn announce(session: &SessionHandle, tools: &Shared<XrTools>, change:
 }
 
 /// Gives a pickable the holder that its attachment has. Runs scripts.
-pub(super) fn run(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    pickable: &Pickable,
-) -> Option<()> {
-    let (id, node, present) = (pickable.id()?, &*pickable.node, pickable.holder());
+pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable) {
+    let Some(id) = pickable.id() else {
+        return;
+    };
+    let (node, present) = (&*pickable.node, pickable.holder());
     let is_for_tools = |holder: &Holder| match holder.mount.kind {
         HolderKind::Hand => !holder.is_own,
         HolderKind::Socket => holder.frame().is_some_and(snap_zones::is_zone),
@@ -61,20 +60,25 @@ pub(super) fn run(
                 HolderKind::Rack => wanted.frame() == snap_zones::path_of(&present).as_ref(),
             });
         if is_right || wanted.is_none() && reclaim(session, id, node, &present) {
-            return None;
+            return;
         }
         drop(session, tools, node);
     }
-    let wanted = wanted.filter(|_| pickable.id().is_some())?;
+    let Some(wanted) = wanted.filter(|_| pickable.id().is_some()) else {
+        return;
+    };
     let holder = match wanted.mount.kind {
         HolderKind::Hand => {
             Companion::REMOTE_HAND.add_to(&node.clone().upcast());
-            Companion::REMOTE_HAND.get(node)?
+            Companion::REMOTE_HAND.get(node)
         }
-        HolderKind::Socket | HolderKind::Node => wanted.frame()?.clone(),
-        HolderKind::Rack => snap_zones::add_to_path(&wanted, node)?,
+        HolderKind::Socket | HolderKind::Node => wanted.frame().cloned(),
+        HolderKind::Rack => snap_zones::add_to_path(&wanted, node),
     };
-    let transform = node.is_instance_valid().then(|| node.get_transform())?;
+    let Some(holder) = holder.filter(|_| node.is_instance_valid()) else {
+        return;
+    };
+    let transform = node.get_transform();
     pick_up(session, tools, node, &holder);
     // The attachment moves the pickable, so XR Tools' driver must not.
     if let Ok(mut driver) = script::get(node, "_grab_driver").try_to::<Gd<Node>>() {
@@ -82,9 +86,9 @@ pub(super) fn run(
         script::set(&driver, "remote_path", &NodePath::default().to_variant());
         node.clone().set_transform(transform);
     }
-    (!tools.borrow().was_joined() || matches!(pickable.stage, Stage::New { .. }))
-        .then(|| snap_zones::silence(&holder));
-    Some(())
+    if !tools.borrow().was_joined() || matches!(pickable.stage, Stage::New { .. }) {
+        snap_zones::silence(&holder);
+    }
 }
 
 /// Puts a pickable back into its zone if a node that this game lacks has pushed it out.
@@ -129,16 +133,13 @@ pub(super) fn give(node: &Gd<Node3D>, holder: &Gd<Node3D>) {
 }
 
 /// Takes a pickable from its holders, which does not count as an act of this player.
-pub(super) fn drop(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    node: &Gd<Node3D>,
-) -> Option<()> {
-    node.is_instance_valid().then(|| {
-        as_session(tools, node, || {
-            snap_zones::unheard(node, || _ = script::call(node, "drop", &[]))
-        })
-    })?;
+pub(super) fn drop(session: &SessionHandle, tools: &Shared<XrTools>, node: &Gd<Node3D>) {
+    if !node.is_instance_valid() {
+        return;
+    }
+    as_session(tools, node, || {
+        snap_zones::unheard(node, || _ = script::call(node, "drop", &[]))
+    });
     for velocity in ["linear_velocity", "angular_velocity"] {
         script::set(node, velocity, &Vector3::ZERO.to_variant());
     }
@@ -151,7 +152,7 @@ pub(super) fn drop(
             && !known.ownership()?.is_interrupted()
             && !state.proposals.has_node(id);
         is_resting.then(|| known.tell_body(BodyEvent::JumpConfirmed))
-    })
+    });
 }
 
 /// Makes a local holder drop a pickable that this player could not get.
@@ -174,24 +175,26 @@ pub(super) fn deny(
 }
 
 /// Presses or releases the action of a pickable in another player's hand.
-pub(super) fn act(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    id: NodeId,
-    is_pressed: bool,
-) -> Option<()> {
-    let node = session.with(|state| attachments::holders::root(state, id))?;
-    let method = Some(if is_pressed {
+pub(super) fn act(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId, is_pressed: bool) {
+    let Some(node) = session.with(|state| attachments::holders::root(state, id)) else {
+        return;
+    };
+    let method = if is_pressed {
         "action"
     } else {
         "action_release"
-    })
-    .filter(|method| node.has_method(*method))?;
-    let pickable = tools.borrow().acted_on(&node)?;
+    };
+    if !node.has_method(method) {
+        return;
+    }
+    let Some(pickable) = tools.borrow().acted_on(&node) else {
+        return;
+    };
     as_session(tools, &node, || _ = script::call(&node, method, &[]));
     // The same code has used the pickable up in its holder's game, which despawns it.
-    (pickable.is_alive() && node.is_queued_for_deletion())
-        .then(|| pickable.synced.class().mark_despawned())
+    if pickable.is_alive() && node.is_queued_for_deletion() {
+        pickable.synced.class().mark_despawned();
+    }
 }
 
 fn as_session(tools: &Shared<XrTools>, node: &Gd<Node3D>, change: impl FnOnce()) {

@@ -36,8 +36,11 @@ impl XrToolsPass {
         self.follow_grips(session, tools);
         self.follow_pickables(session, tools, sockets);
         tools.with(|tools| {
-            self.carriers
-                .extend(tools.carriers().filter_map(|it| it.follow(&jumps.borrow())));
+            self.carriers.extend(
+                tools
+                    .carriers()
+                    .filter_map(|carrier| carrier.follow(&jumps.borrow())),
+            );
         });
         for holder in self.carriers.drain(..) {
             carrier::forget_motion(&holder);
@@ -47,12 +50,12 @@ impl XrToolsPass {
             self.carriers.extend(
                 tools
                     .carriers()
-                    .filter_map(|it| it.follow_root(&jumps.borrow())),
+                    .filter_map(|carrier| carrier.follow_root(&jumps.borrow())),
             );
         });
         self.carriers
             .drain(..)
-            .for_each(|it| carrier::forget_motion(&it));
+            .for_each(|moved| carrier::forget_motion(&moved));
 
         self.watch_hands(session, tools);
         spawn_hands(session, tools);
@@ -68,7 +71,11 @@ impl XrToolsPass {
     /// was rejected is not repeated.
     fn watch_hands(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
         let tools = tools.borrow();
-        let Some(node) = tools.nodes().first().filter(|it| it.is_instance_valid()) else {
+        let Some(node) = tools
+            .nodes()
+            .first()
+            .filter(|node| node.is_instance_valid())
+        else {
             return;
         };
         let Some(shown) = node.class().shown_hands() else {
@@ -78,7 +85,7 @@ impl XrToolsPass {
             let hands = state.replicated.get(shown);
             (
                 state.connection.is_joined_explicitly(),
-                hands.map(|it| it.is_confirmed()),
+                hands.map(|hands| hands.is_confirmed()),
             )
         });
         match is_confirmed {

@@ -28,16 +28,24 @@ use crate::{
 };
 
 /// Handles XR Tools picking up a pickable, which it now holds and freezes.
+/// Returns whether the session follows the new holder.
 pub(super) fn picked_up(
     session: &SessionHandle,
     tools: &Shared<XrTools>,
     node: &Gd<Node3D>,
-) -> Option<()> {
-    let pickable = tools.borrow().acted_on(node)?;
-    let by = pickable
+) -> bool {
+    let Some(pickable) = tools.borrow().acted_on(node) else {
+        return false;
+    };
+    let Some(by) = pickable
         .holder()
-        .filter(|by| !duplicates::refuse(session, tools, &pickable, by))?;
-    let id = pickable.id()?;
+        .filter(|by| !duplicates::refuse(session, tools, &pickable, by))
+    else {
+        return false;
+    };
+    let Some(id) = pickable.id() else {
+        return false;
+    };
     tools.with(|tools| tools.traveling().retain(|old| old.held != id));
     session.with(|state| state.attachments.set_dropped(id, false));
     let target = snap_zones::is_zone(&by).then(|| snap_zones::target(node, &by));
@@ -57,12 +65,10 @@ pub(super) fn picked_up(
             {
                 tools.with(|tools| tools.set_initial_zone(node.instance_id(), by));
             }
-            return None;
+            return false;
         }
         tools.with(|tools| tools.set_stage(node, Stage::Mirrored));
-        return attach::to_node(session, id, &target, Caller::Addon)
-            .ok()
-            .map(drop);
+        return attach::to_node(session, id, &target, Caller::Addon).is_ok();
     }
     let holder = OwnHolder::new(id, node, by);
     tools.with(|tools| tools.set_stage(node, Stage::Held(holder.clone())));
@@ -71,7 +77,7 @@ pub(super) fn picked_up(
     } else if session.with(|state| attach::keeper(state, id)).is_none() {
         hold(session, tools, &pickable, &holder);
     }
-    Some(())
+    true
 }
 
 fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, holder: &OwnHolder) {
@@ -128,22 +134,23 @@ fn synced_hand(state: &SessionState, pickup: &Gd<Node3D>, shown: Option<NodeId>)
 }
 
 /// Handles XR Tools dropping and unfreezing a pickable.
-pub(super) fn dropped(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    node: &Gd<Node3D>,
-) -> Option<()> {
-    let pickable = tools
+pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, node: &Gd<Node3D>) {
+    let Some(pickable) = tools
         .borrow()
         .acted_on(node)
-        .filter(|pickable| !matches!(pickable.stage, Stage::New { .. }))?;
+        .filter(|pickable| !matches!(pickable.stage, Stage::New { .. }))
+    else {
+        return;
+    };
     tools.with(|tools| {
         tools.set_stage(
             node,
             Stage::Dropped(Engine::singleton().get_process_frames()),
         )
     });
-    let id = pickable.id()?;
+    let Some(id) = pickable.id() else {
+        return;
+    };
     session.with(|state| state.attachments.set_dropped(id, true));
     // XR Tools moves a pickable only in ticks, and games time their zones' animations by that.
     if let Some(transform) = session.with(|state| state.attachments.mounted(id)?.in_last_tick) {
@@ -154,7 +161,7 @@ pub(super) fn dropped(
             .scene
             .get_mut(id)
             .map(|node| node.body_let_go(state.connection.me()))
-    })
+    });
 }
 
 /// Tells the other games of the action of a pickable in this player's hand.
@@ -163,12 +170,15 @@ pub(super) fn acted(
     tools: &Shared<XrTools>,
     node: &Gd<Node3D>,
     is_pressed: bool,
-) -> Option<()> {
-    let node = tools
+) {
+    let Some(node) = tools
         .borrow()
         .acted_on(node)
-        .filter(|pickable| !pickable.is_handle)?
-        .id()?;
+        .filter(|pickable| !pickable.is_handle)
+        .and_then(|pickable| pickable.id())
+    else {
+        return;
+    };
     let call = Mutation::Call {
         node,
         method: Attachments::ACTION.to_owned(),
@@ -180,10 +190,8 @@ pub(super) fn acted(
             .attachments
             .shown(node)?
             .hand_of(state.connection.me())?;
-        state
-            .propose(Proposal::new(call, OptimisticChange::Contacts))
-            .map(drop)
-    })
+        state.propose(Proposal::new(call, OptimisticChange::Contacts))
+    });
 }
 
 /// Takes the next step for a pickable. Returns whether it must be checked in the next frame too.
@@ -252,22 +260,20 @@ pub(super) fn follow(
     false
 }
 
-fn fill_initial_zone(
-    session: &SessionHandle,
-    tools: &Shared<XrTools>,
-    pickable: &Pickable,
-) -> Option<()> {
+fn fill_initial_zone(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable) {
     let is_empty = |zone: &&Gd<Node3D>| {
         zone.is_instance_valid()
             && session
                 .with(|state| sockets::content(state, zone))
                 .is_none()
     };
-    let zone = pickable.initial_zone.as_deref().filter(is_empty)?;
+    let Some(zone) = pickable.initial_zone.as_deref().filter(is_empty) else {
+        return;
+    };
     if pickable.holder().is_none() {
         mirror::pick_up(session, tools, &pickable.node, zone);
     }
-    picked_up(session, tools, &pickable.node)
+    picked_up(session, tools, &pickable.node);
 }
 
 fn keep_holding(
@@ -328,22 +334,26 @@ pub(super) fn reach_over(
     tools: &Shared<XrTools>,
     hand: &Gd<Node3D>,
     has_closed: bool,
-) -> Option<()> {
-    session
-        .with(|state| {
-            state
-                .attachments
-                .all_shown()
-                .any(|(_, held)| held.mount.is_hand())
-        })
-        .then_some(())?;
+) {
+    let is_any_held = session.with(|state| {
+        state
+            .attachments
+            .all_shown()
+            .any(|(_, held)| held.mount.is_hand())
+    });
+    if !is_any_held {
+        return;
+    }
     let is_empty = script::get(hand, "picked_up_object")
         .try_to::<Gd<Node>>()
         .is_err();
-    let reach: f32 = script::get(hand, "grab_distance")
-        .try_to()
+    let Some(reach) = script::get(hand, "grab_distance")
+        .try_to::<f32>()
         .ok()
-        .filter(|_| is_empty && hand.is_inside_tree())?;
+        .filter(|_| is_empty && hand.is_inside_tree())
+    else {
+        return;
+    };
     let touched: VarArray = script::get(hand, "_object_in_grab_area")
         .try_to()
         .unwrap_or_default();
@@ -364,7 +374,9 @@ pub(super) fn reach_over(
             .filter(|root| distance(root) <= reach || touched.contains(&root.to_variant()))
             .min_by(|one, other| distance(one).total_cmp(&distance(other)))
     });
-    let nearest = nearest.filter(|node| script::get(node, "enabled").booleanize())?;
+    let Some(nearest) = nearest.filter(|node| script::get(node, "enabled").booleanize()) else {
+        return;
+    };
     // XR Tools does not offer a held pickable, and would choose any other one nearby.
     if let Ok(other) = script::get(hand, "closest_object").try_to::<Gd<Node3D>>()
         && other.is_inside_tree()
@@ -373,27 +385,31 @@ pub(super) fn reach_over(
         script::call(&other, "request_highlight", vslice![*hand, false]);
         script::set(hand, "closest_object", &Variant::nil());
     }
-    has_closed.then_some(())?;
-    mirror::drop(session, tools, &nearest);
-    mirror::give(&nearest, hand);
-    Some(())
+    if has_closed {
+        mirror::drop(session, tools, &nearest);
+        mirror::give(&nearest, hand);
+    }
 }
 
 /// Makes the pickable of a hand or a snap zone jump with it.
-pub(super) fn jumped(session: &SessionHandle, holder: &Gd<Node>) -> Option<()> {
-    let pickable = script::get(holder, "picked_up_object").object_id()?;
+pub(super) fn jumped(session: &SessionHandle, holder: &Gd<Node>) {
+    let Some(pickable) = script::get(holder, "picked_up_object").object_id() else {
+        return;
+    };
     session.with(|state| {
         state
             .scene
             .get_mut(state.directory.id_of(pickable)?)
             .map(|node| node.jumped_with(state.connection.me()))
-    })
+    });
 }
 
 /// Verifies a holder's `has_picked_up` signal. If another player has taken the pickable in the
 /// meantime, the holder must drop it, or it could never pick up anything else.
-pub(super) fn check_hold(by: &Gd<Node>, pickable: &Gd<Node3D>) -> Option<()> {
-    let remote = Companion::REMOTE_HAND.get(pickable)?;
-    (script::call(pickable, "get_picked_up_by", &[]) == remote.to_variant())
-        .then(|| _ = script::call(by, "drop_object", &[]))
+pub(super) fn check_hold(by: &Gd<Node>, pickable: &Gd<Node3D>) {
+    if let Some(remote) = Companion::REMOTE_HAND.get(pickable)
+        && script::call(pickable, "get_picked_up_by", &[]) == remote.to_variant()
+    {
+        script::call(by, "drop_object", &[]);
+    }
 }

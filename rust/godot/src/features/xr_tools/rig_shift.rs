@@ -20,14 +20,31 @@ pub(crate) struct RigShift(Option<(InstanceId, Isometry)>);
 
 impl RigShift {
     /// May run scripts.
-    pub(crate) fn follow(&mut self, tools: &Shared<XrTools>) -> Option<()> {
+    pub(crate) fn follow(&mut self, tools: &Shared<XrTools>) {
         let known = self.0.take();
-        let hand = tools.borrow().hands().any_hand()?.clone().upcast::<Node>();
-        let (world, pose) = (root::node()?, root::pose().spatial);
+        let Some(hand) = tools
+            .borrow()
+            .hands()
+            .any_hand()
+            .map(|hand| hand.clone().upcast::<Node>())
+        else {
+            return;
+        };
+        let Some(world) = root::node() else {
+            return;
+        };
+        let pose = root::pose().spatial;
         self.0 = Some((world.instance_id(), pose));
-        let (_, before) = known.filter(|it| it.0 == world.instance_id() && it.1 != pose)?;
-        let origin = ancestor(&hand, |it| it.is_class("XROrigin3D"))
-            .filter(|it| world.is_ancestor_of(it))?;
+        let Some((_, before)) =
+            known.filter(|known| known.0 == world.instance_id() && known.1 != pose)
+        else {
+            return;
+        };
+        let Some(origin) = ancestor(&hand, |node| node.is_class("XROrigin3D"))
+            .filter(|origin| world.is_ancestor_of(origin))
+        else {
+            return;
+        };
         let parts = origin
             .find_children_ex("")
             .type_("Node3D")
@@ -37,19 +54,22 @@ impl RigShift {
         for part in parts {
             carry(part, pose.since(before));
         }
-        Some(())
     }
 }
 
-fn carry(mut part: Gd<Node3D>, step: Isometry) -> Option<()> {
-    (part.is_instance_valid() && part.is_inside_tree() && part.is_set_as_top_level())
-        .then_some(())?;
-    let parent = part.get_parent()?.try_cast::<Node3D>().ok()?;
-    let error = |it: Transform3D| it.origin.distance_to(parent.get_global_position());
+fn carry(mut part: Gd<Node3D>, step: Isometry) {
+    if !(part.is_instance_valid() && part.is_inside_tree() && part.is_set_as_top_level()) {
+        return;
+    }
+    let Some(Ok(parent)) = part.get_parent().map(Gd::try_cast::<Node3D>) else {
+        return;
+    };
+    let error = |pose: Transform3D| pose.origin.distance_to(parent.get_global_position());
     let from = part.get_global_transform();
     if !space::has_followed(error(from), error(step.transform(from))) {
         part.set_global_transform(step.transform(from));
     }
-    part.is_instance_valid()
-        .then(|| placement::shift(&part.upcast(), step))
+    if part.is_instance_valid() {
+        placement::shift(&part.upcast(), step);
+    }
 }

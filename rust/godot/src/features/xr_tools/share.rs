@@ -173,7 +173,15 @@ fn share_pickable(
         }
     }
     drop_when_unloaded(session, tools, &pickable);
-    connect(session, tools, &node, "picked_up", pickables::picked_up);
+    connect(
+        session,
+        tools,
+        &node,
+        "picked_up",
+        |session, tools, node| {
+            pickables::picked_up(session, tools, node);
+        },
+    );
     connect(session, tools, &node, "dropped", pickables::dropped);
     if script::call(&node, "is_picked_up", &[]).booleanize() {
         pickables::picked_up(session, tools, &pickable);
@@ -184,7 +192,8 @@ fn share_pickable(
 /// parts.
 fn is_in_spawned_scene(session: &SessionHandle, node: &Gd<Node>) -> bool {
     session.with(|state| {
-        let mut ids = self_and_ancestors(node).map(|it| state.directory.id_of(it.instance_id()));
+        let mut ids =
+            self_and_ancestors(node).map(|ancestor| state.directory.id_of(ancestor.instance_id()));
         ids.any(|id| id.is_some_and(|id| id.spawner().is_some()))
     })
 }
@@ -309,7 +318,7 @@ fn connect(
     tools: &Shared<XrTools>,
     node: &Gd<Node>,
     signal: &'static str,
-    handler: impl Fn(&SessionHandle, &Shared<XrTools>, &Gd<Node3D>) -> Option<()> + 'static,
+    handler: impl Fn(&SessionHandle, &Shared<XrTools>, &Gd<Node3D>) + 'static,
 ) {
     let (session, tools) = (session.clone(), tools.clone());
     let callable = Callable::from_fn(signal, move |arguments: &[&Variant]| {

@@ -34,7 +34,7 @@ pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>) {
         mirror::drop(session, tools, &root);
         mirror::pick_up(session, tools, &root, &holder);
         tools.with(|tools| tools.traveling().retain(|other| other.held != old.held));
-        if pickables::picked_up(session, tools, &root).is_some() {
+        if pickables::picked_up(session, tools, &root) {
             session.with(|state| state.travelers.finish(old.held));
             tools.with(|tools| tools.traveling().push(now));
         }

@@ -87,7 +87,11 @@ impl HeadTrackers {
                     orientation: head.orientation * gaze,
                 });
             if std::mem::replace(shown, pose) != pose || is_new {
-                output.set_pose(tracker, DEFAULT_POSE, pose.map(|it| Motion::still(it, 1.0)));
+                output.set_pose(
+                    tracker,
+                    DEFAULT_POSE,
+                    pose.map(|pose| Motion::still(pose, 1.0)),
+                );
             }
         }
     }
@@ -120,7 +124,7 @@ impl HeadTrackers {
         if let Some(body) = &mut self.body {
             body.tracker.set_has_tracking_data(false);
         }
-        output.remove(self.body.map(|it| it.tracker));
+        output.remove(self.body.map(|body| body.tracker));
         output.remove(self.face.map(|(tracker, _)| tracker));
         output.remove(self.eyes.map(|(tracker, _)| tracker));
     }
@@ -134,7 +138,7 @@ impl BodyTracker {
             if pose != before {
                 let joint = Joint::from_ord(BODY_JOINTS[index]);
                 let is_strapped =
-                    (0..3).any(|it| body.is_strapped[it] && HIPS_AND_FEET[it] == index);
+                    (0..3).any(|strap| body.is_strapped[strap] && HIPS_AND_FEET[strap] == index);
                 self.tracker
                     .set_joint_flags(joint, flags(pose.is_some(), is_strapped));
                 if let Some(pose) = pose {
@@ -153,14 +157,14 @@ impl BodyTracker {
                 | part(HANDS[0], BodyFlags::HANDS_SUPPORTED),
         ));
         for (name, joint) in [0].into_iter().chain(HIPS_AND_FEET).enumerate() {
-            let motion = body.joints[joint].map(|it| Motion::still(it, details.scale));
+            let motion = body.joints[joint].map(|pose| Motion::still(pose, details.scale));
             output.set_pose(&self.tracker, name, motion);
         }
     }
 
     fn attach_fingers(&mut self, side: usize, hand: &Hand) {
         let (wrist, shown) = (self.shown.joints[HANDS[side]], &mut self.fingers[side]);
-        if shown.as_ref().map(|(wrist, hand)| (*wrist, hand)) == wrist.map(|it| (it, hand)) {
+        if shown.as_ref().map(|(wrist, hand)| (*wrist, hand)) == wrist.map(|wrist| (wrist, hand)) {
             return;
         }
         let root = compose(
@@ -175,7 +179,7 @@ impl BodyTracker {
                     .set_joint_flags(joint, flags(wrist.is_some(), false));
             }
         }
-        *shown = wrist.map(|it| (it, *hand));
+        *shown = wrist.map(|wrist| (wrist, *hand));
     }
 }
 

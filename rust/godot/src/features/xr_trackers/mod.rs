@@ -75,7 +75,8 @@ impl XrTrackerPass {
             let trackers = self.players.entry(player).or_default();
             trackers.supply(player, id, tracker, &mut self.output);
         }
-        self.players.retain(|_, it| it.finish(&mut self.output));
+        self.players
+            .retain(|_, trackers| trackers.finish(&mut self.output));
     }
 }
 

@@ -117,7 +117,7 @@ impl Output {
                 );
             } else if tracker
                 .get_pose(name)
-                .is_some_and(|it| it.get_has_tracking_data())
+                .is_some_and(|pose| pose.get_has_tracking_data())
             {
                 tracker.invalidate_pose(name);
             }

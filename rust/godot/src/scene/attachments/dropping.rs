@@ -92,7 +92,10 @@ fn assume_pose(session: &SessionHandle, detached: &mut DetachedNode, id: NodeId)
         return false;
     }
     let bound = session.with(|state| {
-        let node = state.scene.alive(id).filter(|it| it.binding().is_some())?;
+        let node = state
+            .scene
+            .alive(id)
+            .filter(|node| node.binding().is_some())?;
         let listed = &node.config().properties;
         let mut targets = confirm::targets(state, id);
         targets.retain(|(property, _)| {

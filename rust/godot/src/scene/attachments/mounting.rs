@@ -82,7 +82,8 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
     );
     let has_changed = advance(state, id)?;
     if !has_changed && is_current(state, id) {
-        return maintain(state, id).and(None);
+        maintain(state, id);
+        return None;
     }
     let (root, shown) = (instance(state, id), state.attachments.shown(id).cloned());
     let mut old = state.attachments.take_mounted(id);
@@ -105,7 +106,8 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
                 && !was_pending
                 && state.attachments.just_bound().all(|bound| bound != id);
             let holders = find_holders(state, &root, &shown, old.as_ref(), is_witnessed);
-            mount(state, id, root, (&shown, holders), old, was_pending).and(None)
+            mount(state, id, root, (&shown, holders), old, was_pending);
+            None
         }
         (Some(_), None) => unmount(state, id, old?, was_pending),
         (None, shown) => (has_changed && shown?.mount.player != me && is_missing(state, id))
@@ -221,8 +223,11 @@ fn mount(
     (shown, now): (&Attachment, Vec<Holder>),
     old: Option<Mounted>,
     is_own: bool,
-) -> Option<()> {
-    let (me, node) = (state.connection.me(), state.scene.get(id)?);
+) {
+    let Some(node) = state.scene.get(id) else {
+        return;
+    };
+    let me = state.connection.me();
     let is_in_own_hand = shown.hand_of(me).is_some();
     let role = if node.is_attachable() || is_in_own_hand {
         Role::of(shown, me)
@@ -272,7 +277,7 @@ fn mount(
         now,
     });
     state.attachments.put_mounted(id, mounted);
-    maintain(state, id)
+    maintain(state, id);
 }
 
 fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool) -> Option<Sequel> {
@@ -318,39 +323,37 @@ fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool)
 
 /// Undoes what the former role has done and the new one does not. `id` is `None` for an instance
 /// that is no longer in the scene.
-fn set_role(
-    state: &mut SessionState,
-    id: Option<NodeId>,
-    mounted: &mut Mounted,
-    role: Role,
-) -> Option<()> {
+fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted, role: Role) {
     let (me, before) = (
         state.connection.me(),
         std::mem::replace(&mut mounted.role, role),
     );
     placement::set_ignored(mounted, Vec::new());
-    let mut body = RigidBody::of(
-        &mounted
-            .root
-            .is_instance_valid()
-            .then(|| mounted.root.clone().upcast())?,
-    )?;
+    if !mounted.root.is_instance_valid() {
+        return;
+    }
+    let Some(mut body) = RigidBody::of(&mounted.root.clone().upcast()) else {
+        return;
+    };
     if before.is_placed && !role.is_placed {
         body.set_frozen(false);
     }
-    let node = state.scene.get_mut(id?)?;
-    let mover = node.mover(me).unwrap_or(Mover::Nobody);
-    node.body_mut()?.change_role(
-        [before, role],
-        state.attachments.get(id?)?.is_pending(),
-        mover,
-    );
-    Some(())
+    if let Some(id) = id
+        && let Some(node) = state.scene.get_mut(id)
+        && let Some(attachment) = state.attachments.get(id)
+    {
+        let mover = node.mover(me).unwrap_or(Mover::Nobody);
+        if let Some(body) = node.body_mut() {
+            body.change_role([before, role], attachment.is_pending(), mover);
+        }
+    }
 }
 
 /// Puts the role into effect. A new binding and a change of owner undo that.
-fn maintain(state: &mut SessionState, id: NodeId) -> Option<()> {
-    let mounted = state.attachments.mounted(id)?;
+fn maintain(state: &mut SessionState, id: NodeId) {
+    let Some(mounted) = state.attachments.mounted(id) else {
+        return;
+    };
     let role = mounted.role;
     if role.is_placed
         && !mounted.is_dropped
@@ -359,23 +362,23 @@ fn maintain(state: &mut SessionState, id: NodeId) -> Option<()> {
     {
         body.set_frozen(true);
     }
-    if role.is_seated {
-        state.scene.get_mut(id)?.tell_body(BodyEvent::Seated);
+    if role.is_seated
+        && let Some(node) = state.scene.get_mut(id)
+    {
+        node.tell_body(BodyEvent::Seated);
     }
-    suspend(state, id, role.is_suspended)
+    suspend(state, id, role.is_suspended);
 }
 
-fn suspend(state: &mut SessionState, id: NodeId, is_suspended: bool) -> Option<()> {
-    state
-        .scene
-        .get_mut(id)?
-        .suspend_pose(is_suspended)
-        .then_some(())?;
+fn suspend(state: &mut SessionState, id: NodeId, is_suspended: bool) {
+    let node = state.scene.get_mut(id);
+    if !node.is_some_and(|node| node.suspend_pose(is_suspended)) {
+        return;
+    }
     state.scene.recheck(id);
     for at in pose_keys(state, id).into_iter().filter(|_| is_suspended) {
         state.streams.end(at);
     }
-    Some(())
 }
 
 fn pose_keys(state: &SessionState, id: NodeId) -> Vec<PropertyKey> {
@@ -397,8 +400,11 @@ fn show_confirmed_pose(session: &SessionHandle, id: NodeId, mut mounted: Mounted
         }
     }
     session.with(|state| {
-        let to = holders::pose(&holders::root(state, id).filter(|_| mounted.returns_to.is_none())?);
-        (separation_m(from, to) > UNNOTICED_M).then_some(())?;
+        let root = holders::root(state, id).filter(|_| mounted.returns_to.is_none());
+        let to = root.map(|root| holders::pose(&root));
+        let Some(to) = to.filter(|to| separation_m(from, *to) > UNNOTICED_M) else {
+            return;
+        };
         mounted.role = Role {
             is_placed: true,
             is_suspended: true,
@@ -409,6 +415,6 @@ fn show_confirmed_pose(session: &SessionHandle, id: NodeId, mut mounted: Mounted
             Blend::new(from, to, clock::now()),
         );
         state.attachments.put_mounted(id, mounted);
-        maintain(state, id)
+        maintain(state, id);
     });
 }

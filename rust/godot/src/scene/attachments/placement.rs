@@ -58,12 +58,16 @@ pub(crate) fn place(session: &SessionHandle, moment: Moment) {
     }
 }
 
-fn note_tick(state: &mut SessionState, id: NodeId) -> Option<()> {
-    let mounted = state.attachments.mounted_mut(id)?;
-    let is_in_socket = mounted.holders.first()?.mount.kind == HolderKind::Socket;
+fn note_tick(state: &mut SessionState, id: NodeId) {
+    let Some(mounted) = state.attachments.mounted_mut(id) else {
+        return;
+    };
+    let Some(holder) = mounted.holders.first() else {
+        return;
+    };
+    let is_in_socket = holder.mount.kind == HolderKind::Socket;
     mounted.in_last_tick =
         (is_in_socket && mounted.root.is_instance_valid()).then(|| mounted.root.get_transform());
-    Some(())
 }
 
 /// Returns a node that has to move, with its new global transform.
@@ -183,7 +187,7 @@ pub(crate) fn receive(
 }
 
 /// Keeps a node from colliding with the bodies that carry it. It would push them forever.
-fn ignore_carriers(state: &mut SessionState, id: NodeId) -> Option<()> {
+fn ignore_carriers(state: &mut SessionState, id: NodeId) {
     let chain = state
         .attachments
         .chain(id, &state.replicated)
@@ -195,27 +199,25 @@ fn ignore_carriers(state: &mut SessionState, id: NodeId) -> Option<()> {
     let bodies = above
         .filter_map(|node| Some(node.try_cast::<PhysicsBody3D>().ok()?.get_rid()))
         .collect();
-    set_ignored(
-        state
-            .attachments
-            .mounted_mut(id)
-            .filter(|mounted| mounted.role.is_placed)?,
-        bodies,
-    )
+    if let Some(mounted) = state.attachments.mounted_mut(id)
+        && mounted.role.is_placed
+    {
+        set_ignored(mounted, bodies);
+    }
 }
 
-pub(super) fn set_ignored(mounted: &mut Mounted, bodies: Vec<Rid>) -> Option<()> {
-    let root =
-        Some(&mounted.root).filter(|root| root.is_instance_valid() && mounted.ignored != bodies)?;
-    let (own, mut server) = (
-        root.clone().try_cast::<PhysicsBody3D>().ok()?.get_rid(),
-        PhysicsServer3D::singleton(),
-    );
+pub(super) fn set_ignored(mounted: &mut Mounted, bodies: Vec<Rid>) {
+    if !mounted.root.is_instance_valid() || mounted.ignored == bodies {
+        return;
+    }
+    let Ok(body) = mounted.root.clone().try_cast::<PhysicsBody3D>() else {
+        return;
+    };
+    let (own, mut server) = (body.get_rid(), PhysicsServer3D::singleton());
     for other in std::mem::replace(&mut mounted.ignored, bodies) {
         server.body_remove_collision_exception(own, other);
     }
     for &other in &mounted.ignored {
         server.body_add_collision_exception(own, other);
     }
-    Some(())
 }

@@ -34,12 +34,9 @@ pub(crate) fn send(
             }
             _ => true,
         };
-        outgoing
-            .transaction
-            .steps
-            .iter()
-            .all(is_known)
-            .then_some(())?;
+        if !outgoing.transaction.steps.iter().all(is_known) {
+            return None;
+        }
         proposal
             .transaction
             .guards

@@ -37,7 +37,7 @@ impl DebugLog {
     pub(crate) fn rejected(&mut self, node: Option<NodeId>, code: &str, message: &str) {
         let text = format!("{code}: {message}");
         let mut known = self.rejections.iter_mut();
-        if let Some(known) = known.find(|it| it.node == node && it.text == text) {
+        if let Some(known) = known.find(|known| known.node == node && known.text == text) {
             known.count += 1;
         } else if self.rejections.len() < REJECTIONS_MAX {
             self.rejections.push(LoggedRejection {

@@ -28,12 +28,12 @@ impl LinkMeter {
             count(&counters).saturating_sub(count(&before)) as f64
         };
         self.rates = (
-            added(|it| it.bytes_sent) / seconds,
-            added(|it| it.bytes_received) / seconds,
+            added(|counters| counters.bytes_sent) / seconds,
+            added(|counters| counters.bytes_received) / seconds,
         );
         self.packets = (
-            LOSS_DECAY * self.packets.0 + added(|it| it.packets_lost),
-            LOSS_DECAY * self.packets.1 + added(|it| it.packets_sent),
+            LOSS_DECAY * self.packets.0 + added(|counters| counters.packets_lost),
+            LOSS_DECAY * self.packets.1 + added(|counters| counters.packets_sent),
         );
     }
 
@@ -54,6 +54,9 @@ impl LinkMeter {
 
     /// QUIC's smoothed round-trip time, or zero without a network.
     pub(crate) fn round_trip(&self) -> Micros {
-        Micros(self.before.map_or(0, |(_, it)| it.round_trip_us))
+        Micros(
+            self.before
+                .map_or(0, |(_, counters)| counters.round_trip_us),
+        )
     }
 }

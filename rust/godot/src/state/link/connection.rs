@@ -420,7 +420,7 @@ impl SessionConnection {
 
     /// Frees the worlds and the queues of earlier sessions whose threads have exited.
     pub(crate) fn release_retired(&mut self) {
-        for threads in self.retired.extract_if(.., |it| it.is_finished()) {
+        for threads in self.retired.extract_if(.., |threads| threads.is_finished()) {
             threads.finish(|| {});
         }
         self.retired_replays.retain(|thread| !thread.is_finished());

@@ -119,7 +119,10 @@ impl RoomRequests {
 
     /// Takes a list whose thread has finished.
     pub(crate) fn take_list(&mut self) -> Option<(RoomAnswer, Result<Vec<RoomInfo>, EndReason>)> {
-        let index = self.lists.iter().position(|(_, it)| it.is_finished())?;
+        let index = self
+            .lists
+            .iter()
+            .position(|(_, request)| request.is_finished())?;
         let (answer, browser) = self.lists.remove(index);
         let browser = browser
             .join()
@@ -153,10 +156,11 @@ impl RoomRequests {
             return Some((answer, outcome.unwrap_or(ReportOutcome::Unavailable)));
         }
         let mut reports = self.reports.iter().enumerate();
-        let (index, outcome) = reports.find_map(|(index, (_, it))| match it.try_recv() {
-            Err(TryRecvError::Empty) => None,
-            received => Some((index, received.unwrap_or(ReportOutcome::Unavailable))),
-        })?;
+        let (index, outcome) =
+            reports.find_map(|(index, (_, receiver))| match receiver.try_recv() {
+                Err(TryRecvError::Empty) => None,
+                received => Some((index, received.unwrap_or(ReportOutcome::Unavailable))),
+            })?;
         Some((self.reports.remove(index).0, outcome))
     }
 

@@ -153,7 +153,8 @@ impl SessionRoster {
 
     /// The first of the [simulators](Self::simulators) who is in a player's level.
     pub(crate) fn first_near(&self, player: PlayerId) -> Option<PlayerId> {
-        self.simulators().find(|it| self.shares_level(player, *it))
+        self.simulators()
+            .find(|simulator| self.shares_level(player, *simulator))
     }
 
     pub(crate) fn whereabouts(&self, player: PlayerId) -> Option<&Whereabouts> {

@@ -80,7 +80,10 @@ impl Arrivals {
 
     /// Records a streamed value. Returns whether the node has been waiting for it.
     pub(crate) fn streamed(&mut self, id: NodeId, stamp: Micros) -> bool {
-        let waiting = self.waiting.get_mut(&id).filter(|it| it.first.is_none());
+        let waiting = self
+            .waiting
+            .get_mut(&id)
+            .filter(|arrival| arrival.first.is_none());
         let Some(arrival) = waiting else { return false };
         (arrival.first, arrival.ticks_left) = (Some(stamp), TICKS_MAX);
         true

@@ -121,7 +121,7 @@ impl AuthoredScene {
     /// Takes all nodes, parents first and siblings in their order.
     pub(crate) fn take(&mut self) -> Vec<AuthoredNode> {
         let mut nodes: Vec<_> = mem::take(&mut self.nodes).into_values().collect();
-        nodes.sort_by_cached_key(|it| (it.parent_path.get_name_count(), it.index));
+        nodes.sort_by_cached_key(|node| (node.parent_path.get_name_count(), node.index));
         nodes
     }
 }

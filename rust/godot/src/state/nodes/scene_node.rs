@@ -400,7 +400,10 @@ impl SceneNode {
     /// Has the matching live properties streamed when they are next read, even if they are
     /// unchanged.
     pub(crate) fn outdate_live(&mut self, wanted: impl Fn(&SyncedProperty) -> bool) {
-        let properties = self.binding.iter_mut().flat_map(|it| &mut it.properties);
+        let properties = self
+            .binding
+            .iter_mut()
+            .flat_map(|binding| &mut binding.properties);
         let properties = properties.filter(|property| wanted(property));
         for live in properties.filter_map(SyncedProperty::live_mut) {
             live.outdate();
@@ -411,7 +414,10 @@ impl SceneNode {
     /// only once per frame, because the marks repeat.
     pub(crate) fn jumped_with(&mut self, me: PlayerId) {
         let frame = Engine::singleton().get_process_frames();
-        if self.is_streamed_by(me) && !self.binding().is_some_and(|it| it.was_teleported_in(frame))
+        if self.is_streamed_by(me)
+            && !self
+                .binding()
+                .is_some_and(|binding| binding.was_teleported_in(frame))
         {
             self.teleported();
         }
@@ -422,7 +428,7 @@ impl SceneNode {
         let body = self
             .body
             .as_ref()
-            .filter(|it| it.logic().lag().is_some() && self.is_alive())?;
+            .filter(|body| body.logic().lag().is_some() && self.is_alive())?;
         let is_global = self.config.position_is_global(property.0.into())?;
         body.engine_body().position_at(value, is_global)
     }

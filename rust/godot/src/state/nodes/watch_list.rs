@@ -132,7 +132,8 @@ impl WatchList {
     }
 
     fn close_gaps(&mut self) {
-        self.properties.retain(|it| it.at.node != NodeId::ROOT);
+        self.properties
+            .retain(|watched| watched.at.node != NodeId::ROOT);
         self.gaps = 0;
         let mut start = 0;
         for properties in self.properties.chunk_by(|a, b| a.at.node == b.at.node) {

@@ -75,7 +75,7 @@ impl PlayerData {
         let binding = self
             .bindings
             .iter()
-            .find(|it| it.node().instance_id_unchecked() == node)?;
+            .find(|binding| binding.node().instance_id_unchecked() == node)?;
         Some(binding.section())
     }
 
@@ -97,9 +97,14 @@ impl PlayerData {
         spec: SectionSpec,
         folder: impl FnOnce() -> PathBuf,
     ) -> Option<usize> {
-        let mut known = self.sections.iter().map(|(it, _)| it.spec()).enumerate();
-        if let Some((index, known)) = known.find(|(_, it)| it.name == spec.name) {
-            let [one, other] = [known, &spec].map(|it| it.properties.iter().map(|(path, _)| path));
+        let mut known = self
+            .sections
+            .iter()
+            .map(|(section, _)| section.spec())
+            .enumerate();
+        if let Some((index, known)) = known.find(|(_, known)| known.name == spec.name) {
+            let [one, other] =
+                [known, &spec].map(|spec| spec.properties.iter().map(|(path, _)| path));
             return (known.write == spec.write && one.eq(other)).then_some(index);
         }
         let file = DataFile::open(self.folder.get_or_insert_with(folder), &spec.name);
@@ -118,14 +123,14 @@ impl PlayerData {
 
     pub(crate) fn unbind(&mut self, node: InstanceId) {
         for list in [Rc::make_mut(&mut self.bindings), &mut self.entered] {
-            list.retain(|it| it.node().instance_id_unchecked() != node);
+            list.retain(|binding| binding.node().instance_id_unchecked() != node);
         }
     }
 
     /// Returns the new nodes whose section is loaded. The others hear of it later.
     pub(crate) fn take_entered(&mut self) -> Vec<Rc<DataBinding>> {
         let mut entered = std::mem::take(&mut self.entered);
-        entered.retain(|it| self.section(it.section()).is_loaded());
+        entered.retain(|binding| self.section(binding.section()).is_loaded());
         entered
     }
 
@@ -178,7 +183,7 @@ impl PlayerData {
                 player,
                 self.sections
                     .iter()
-                    .position(|(it, _)| it.spec().name == name)?,
+                    .position(|(section, _)| section.spec().name == name)?,
             ))
         })
     }
@@ -222,7 +227,10 @@ impl PlayerData {
     /// Returns whether `session_joined` must wait, so that its scripts find the data.
     pub(crate) fn postpone_join(&mut self, now: Micros) -> bool {
         let due = self.join_due.unwrap_or(now + JOIN_WAIT_MAX);
-        let is_loading = self.sections.iter().any(|(it, _)| it.is_loading());
+        let is_loading = self
+            .sections
+            .iter()
+            .any(|(section, _)| section.is_loading());
         self.join_due = (is_loading && now < due).then_some(due);
         self.join_due.is_some()
     }
@@ -236,6 +244,6 @@ impl PlayerData {
         self.join_due = None;
         self.sections
             .iter_mut()
-            .for_each(|(it, _)| it.end_session(&mirrors));
+            .for_each(|(section, _)| section.end_session(&mirrors));
     }
 }

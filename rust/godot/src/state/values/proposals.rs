@@ -220,16 +220,17 @@ impl PendingProposals {
     /// Records that a transaction between rooms is certain to commit. Returns whether that is news
     /// for a script.
     pub(crate) fn decide(&mut self, seq: ClientSeq) -> bool {
-        let is_automatic = |(it, changes): &(_, Vec<_>)| {
-            *it == seq && changes[..] == [OptimisticChange::PlayerData]
+        let is_automatic = |(proposed, changes): &(_, Vec<_>)| {
+            *proposed == seq && changes[..] == [OptimisticChange::PlayerData]
         };
         self.decided.replace(seq) != Some(seq) && !self.queue.iter().any(is_automatic)
     }
 
     /// Returns the pending proposals that open or write players' data.
     pub(crate) fn of_player_data(&self) -> Vec<ClientSeq> {
-        let is_data =
-            |it: &OptimisticChange| *it == OptimisticChange::PlayerData || it.node().is_mirror();
+        let is_data = |change: &OptimisticChange| {
+            *change == OptimisticChange::PlayerData || change.node().is_mirror()
+        };
         let found = self
             .queue
             .iter()

@@ -22,14 +22,16 @@ impl Peer<'_> {
         }
         if peer == SERVER_ID && self.unique_id() != SERVER_ID {
             let threads = self.connection.threads().filter(|_| self.is_tied());
-            if let Some(server) = threads.and_then(|it| it.invite().hosts().first()) {
+            if let Some(server) = threads.and_then(|threads| threads.invite().hosts().first()) {
                 (end.host, end.port) = (server.host().to_owned(), server.port());
             }
             return Some(end);
         }
         let guest = self.linked_player(peer)?;
         let threads = self.connection.threads_mut();
-        if let Some((address, round_trip)) = threads.and_then(|it| it.guests()?.get(guest)) {
+        if let Some((address, round_trip)) =
+            threads.and_then(|threads| threads.guests()?.get(guest))
+        {
             end = RemoteEnd {
                 host: address.ip().to_string(),
                 port: address.port(),

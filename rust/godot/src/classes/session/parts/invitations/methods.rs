@@ -20,7 +20,7 @@ impl SyncedSessionInvitations {
     fn create(&self) -> GString {
         let invitation = Invitation::to_session(&context::state().borrow().connection);
         invitation
-            .map(|it| GString::from(&it.to_string()))
+            .map(|invitation| GString::from(&invitation.to_string()))
             .unwrap_or_default()
     }
 
@@ -59,7 +59,7 @@ impl SyncedSessionInvitations {
             Os::singleton().get_cmdline_user_args(),
         ];
         let mut arguments = lists.iter().flat_map(PackedStringArray::as_slice);
-        match arguments.find(|it| it.to_string().starts_with(Invitation::PREFIX)) {
+        match arguments.find(|argument| argument.to_string().starts_with(Invitation::PREFIX)) {
             Some(invitation) if is_first => Self::accept(this, invitation.clone(), options),
             _ => Error::ERR_DOES_NOT_EXIST,
         }

@@ -43,7 +43,7 @@ impl SyncedSessionModeration {
         let (state, blocks) = (context::state(), context::features().blocks);
         let state = state.borrow();
         read_player(&state, player_id, |player| {
-            blocks.with(|it| it.contains(&state, player))
+            blocks.with(|blocks| blocks.contains(&state, player))
         })
     }
 
@@ -206,12 +206,12 @@ impl SyncedSessionModeration {
         let state = state.borrow();
         if let Ok(player_id) = player.try_to::<i64>() {
             let player = other_player(&state, player_id)?;
-            blocks.with(|it| it.set_player(&state, player, is_blocked));
+            blocks.with(|blocks| blocks.set_player(&state, player, is_blocked));
         } else {
             let text = player.try_to_relaxed::<GString>().unwrap_or_default();
             let identity = parse_identity(&text.to_string())
                 .ok_or("pass a player id, or an identity of 32 hexadecimal digits")?;
-            blocks.with(|it| it.set_identity(&state, identity, is_blocked));
+            blocks.with(|blocks| blocks.set_identity(&state, identity, is_blocked));
         }
         Ok(())
     }

@@ -31,7 +31,9 @@ impl SyncedSessionVoice {
         let player = PlayerId(player_id.try_into().unwrap_or_default());
         let (state, listening) = (context::state(), context::features().listening);
         let state = state.borrow();
-        listening.with(|it| it.volume(&state, player)).into()
+        listening
+            .with(|listening| listening.volume(&state, player))
+            .into()
     }
 }
 
@@ -47,7 +49,7 @@ impl SyncedSessionVoice {
         let (state, listening) = (context::state(), context::features().listening);
         let state = state.borrow();
         let player = other_player(&state, player_id)?.player;
-        listening.with(|it| it.set_volume(&state, player, volume as f32));
+        listening.with(|listening| listening.set_volume(&state, player, volume as f32));
         Ok(())
     }
 }
