@@ -62,6 +62,72 @@ fn the_physics_guides_body_can_be_thrown_in_either_window() -> Outcome {
     end(both)
 }
 
+/// Builds a main scene with avatars, a spawner and a cup that has the script `cup_code`.
+const KITCHEN_SCENE: &str = "var main := scripted(Node3D.new(), code)
+        var avatars := SyncedAvatar.new()
+        avatars.name = 'SyncedAvatar'
+        avatars.voice_enabled = false
+        var spawner := SyncedSpawner.new()
+        spawner.spawnable_scenes = ['res://docs/ball.tscn', 'res://things/thing.tscn']
+        var cup := scripted(RigidBody3D.new(), cup_code)
+        cup.name = 'Cup'
+        cup.gravity_scale = 0.0
+        var shared := SyncedNode.new()
+        shared.live_properties = ['transform']
+        shared.confirmed_properties = ['cuts']
+        shared.players_can_despawn = true
+        for child: Node in [shared, SyncedGrab.new()]: cup.add_child(child, true)
+        for child: Node in [Camera3D.new(), avatars, spawner, cup]: main.add_child(child, true)
+        add_synced('Main', main, {})
+        SyncedSession.debug.set_network_conditions({round_trip_msec = 80, loss_percent = 2})";
+
+#[test]
+fn spawned_things_can_be_unowned_and_a_call_changes_what_another_player_holds() -> Outcome {
+    let block = |page: &str, text| -> Outcome<String> {
+        Ok(CodeBlock::find(&format!("addons/synced_node/docs/{page}.md"), text)?.code)
+    };
+    let script = format!(
+        "extends Node3D\n{}{}{}",
+        block("spawning", "func drop_ball")?.replace("res://", "res://docs/"),
+        block("spawning", "func add_crate")?.replace("res://crate", "res://things/thing"),
+        block("hands", "func pick_up")?
+    );
+    let cup_code = block("calls", "func cut")? + &block("attachments", "func stick_in")?;
+    let build = format!("var cup_code := {}\n{KITCHEN_SCENE}", literal(&cup_code));
+    let [mut ann, mut ben] = play("kitchen", &script, &build)?;
+    let (main, cup) = ("world.get_node('Main')", "world.get_node('Main/Cup')");
+    for spawn in ["drop_ball", "add_crate"] {
+        let name: String = ben.get(&format!("{main}.{spawn}().name"))?;
+        ann.until(&format!(
+            "{main}.has_node('{name}') and synced('Main/{name}').is_authority()"
+        ))?;
+    }
+
+    ann.run(&format!("{cup}.stick_in({main})"))?;
+    ben.until(&format!("synced('Main/Cup').get_holder() == {main}"))?;
+    ben.run(&format!("{cup}.cut()"))?;
+    ben.until(&format!("{cup}.cuts == 1"))?;
+    let cut_in_hand = |holder: &mut Player, cutter: &mut Player| {
+        holder.until(&format!(
+            "{main}.get_node('SyncedAvatar').get_avatar() != null and \
+             synced('Main/Cup').get_owner_id() == 0"
+        ))?;
+        holder.run(&format!("{main}.pick_up()"))?;
+        cutter.until(&format!(
+            "{cup}.get_node('SyncedGrab').get_holder_id() not in [0, me]"
+        ))?;
+        cutter.run(&format!("{cup}.cut()"))
+    };
+    cut_in_hand(&mut ann, &mut ben)?;
+    ben.until(&format!("{cup}.cuts == 2"))?;
+    ann.run(&format!(
+        "{main}.throw()\n{cup}.linear_velocity = Vector3.ZERO"
+    ))?;
+    cut_in_hand(&mut ben, &mut ann)?;
+    ann.until("not world.has_node('Main/Cup')")?;
+    end([ann, ben])
+}
+
 /// Builds the main scene of the guide to levels.
 const LEVELS_SCENE: &str = "var spawner := SyncedSpawner.new()
         spawner.name = \"SyncedSpawner\"

@@ -9,6 +9,7 @@ use synced_harness::{Failure, Outcome, folder, process::Process, quotes};
 const TIME_MAX: Duration = Duration::from_secs(900);
 const DOCS: &str = "addons/synced_node/docs";
 const TUTORIAL_PAGES_MAX: usize = 10;
+const GAME_MANUAL_WORDS_MAX: usize = 30_000;
 
 /// Returns the target of each link that starts an item of a list.
 fn listed(text: &str) -> Vec<String> {
@@ -59,6 +60,24 @@ fn the_tutorial_has_at_most_ten_pages_and_each_leads_to_the_next() -> Outcome {
             "end the steps of {page} with a link to {next}"
         );
     }
+    Ok(())
+}
+
+#[test]
+fn the_manual_for_making_a_game_has_at_most_30_000_words() -> Outcome {
+    let index = quotes::read(format!("{DOCS}/making_a_game.md"))?;
+    let pages = listed(&index);
+    assert!(pages.len() > TUTORIAL_PAGES_MAX, "{pages:?}");
+    let mut words = index.split_whitespace().count();
+    for page in pages {
+        words += quotes::read(format!("{DOCS}/{page}"))?
+            .split_whitespace()
+            .count();
+    }
+    assert!(
+        words <= GAME_MANUAL_WORDS_MAX,
+        "the manual has {words} words: move details of single methods to the class reference"
+    );
     Ok(())
 }
 
