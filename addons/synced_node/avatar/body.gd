@@ -142,7 +142,10 @@ func _set_hit_layer(layer: int) -> void:
 	if _hit_shapes.is_empty() and layer != 0 and _is_whole():
 		for part: _HitShape.Part in _HitShape.Part.values():
 			_hit_shapes.append(_HitShape.new(part))
-			[head, head, left_hand, right_hand][part].add_child(_hit_shapes[-1])
+			var tracked: Node3D = [head, head, left_hand, right_hand][part]
+			tracked.add_child(_hit_shapes[-1])
+			# The rig takes a hand's last child for something that it carries.
+			tracked.move_child(_hit_shapes[-1], 0)
 	for shape: _HitShape in _hit_shapes.filter(is_instance_valid):
 		shape.collision_layer = layer
 		shape.player_id = player_id
