@@ -1,5 +1,5 @@
 extends "res://addons/synced_node/testing/player_test.gd"
-## Player 2 attacks player 3, and the host is the referee. The swords have the manual's script.
+## Player 2 attacks player 3, and the host is the referee.
 
 const HEADS: Array[Vector3] = [Vector3(5, 1.6, 0), Vector3(0, 1.6, 1.4), Vector3(0, 1.6, 0)]
 const ATTACKING_HAND := Vector3(0, 1.6, 0.9)
@@ -15,7 +15,6 @@ var _ball: RigidBody3D
 func _test() -> void:
 	await _begin()
 	await _expect("a swing hits", _swing, ["HeadShape"])
-	check("the manual's script has counted it", scene.get_node("Sword2").hits.keys() == [3])
 	check("only the two players have predicted it", (_predicted > 0) == (player > 1))
 	await _place(3, Vector3(0.5, 2.25, 0.25), Basis(Vector3.UP, PI / 2))
 	await _expect("a thin blade blocks the whole swing", _swing, ["Sword3"])
@@ -55,6 +54,7 @@ func _listen(thing: RigidBody3D) -> void:
 	_ball = thing
 	thing.get_node("SyncedNode").contact_predicted.connect(func(_contact: Dictionary) -> void: _predicted += 1)
 	thing.get_node("SyncedNode").contact_confirmed.connect(func(contact: Dictionary) -> void:
+		check("the contact names the defender", contact.other_collider is not SyncedAvatar.HitShape or contact.other_player_id == contact.other_collider.player_id)
 		_confirmed.append(str(contact.other_collider.name)))
 
 

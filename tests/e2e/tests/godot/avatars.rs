@@ -18,6 +18,7 @@ use crate::{game_servers, scene_rules};
 const PAGE: &str = "addons/synced_node/docs/avatars.md";
 const CATCH_PAGE: &str = "addons/synced_node/docs/play_catch.md";
 const SCORE_PAGE: &str = "addons/synced_node/docs/keep_score.md";
+const SPAWN_PAGE: &str = "addons/synced_node/docs/spawn_and_call.md";
 const VR_PAGE: &str = "addons/synced_node/docs/play_in_vr.md";
 const LAN_PAGE: &str = "addons/synced_node/docs/local_network.md";
 const ROOM_PAGE: &str = "addons/synced_node/docs/meet_in_a_room.md";
@@ -99,6 +100,35 @@ fn assert_throw_is_caught(thrower: &mut Player, catcher: &mut Player) -> Outcome
     ))?;
     thrower.run("press(\"ui_accept\")")?;
     catcher.until("world.get_node(\"Ball/SyncedGrab\").is_held_locally()")
+}
+
+fn assert_both_spawn_and_call(mut players: [&mut Player; 2]) -> Outcome {
+    let script = CodeBlock::find(SPAWN_PAGE, "func announce")?.code;
+    let script = script.replace("tomato.tscn", "docs/ball.tscn");
+    for player in &mut players {
+        player.run(&format!(
+            "var news := scripted(Label3D.new(), {script:?})\nnews.position.y = 1.95\n\
+             var spawner := SyncedSpawner.new()\n\
+             spawner.spawnable_scenes = ['res://docs/ball.tscn']\n\
+             news.add_child(spawner, true)\nadd_synced('News', news, {{}})"
+        ))?;
+        player.until("synced('News').is_in_view()")?;
+    }
+    for turn in 0..players.len() {
+        let id: u32 = players[turn].get("SyncedSession.get_player_id()")?;
+        players[turn].run(
+            "var key := InputEventKey.new()\nkey.keycode = KEY_T\n\
+             player.get_viewport().push_input(key)",
+        )?;
+        for player in &mut players {
+            player.until(&format!(
+                "world.get_node('News').text == 'Player {id} drops a tomato' and \
+                 world.get_node('News').find_children('*', 'SyncedGrab', true, false).filter(\
+                 func(grab): return grab.can_grab()).size() == {turn} + 1"
+            ))?;
+        }
+    }
+    Ok(())
 }
 
 #[test]
@@ -207,6 +237,7 @@ fn the_guides_friends_meet_by_an_invite_and_play_catch_in_a_room() -> Outcome {
     for player in [&mut cat, &mut dan] {
         player.until("world.get_node(\"Score\").text == \"Catches: 2\"")?;
     }
+    assert_both_spawn_and_call([&mut cat, &mut dan])?;
     session.end([cat, dan])
 }
 

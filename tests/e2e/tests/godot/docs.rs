@@ -220,11 +220,6 @@ fn animations_play_for_everybody() -> Outcome {
     ann.until("synced(\"Actor\").is_owner()")?;
     ann.run("press(\"ui_accept\")")?;
     ben.until(&plays("wave"))?;
-    end([ann, ben])?;
-    let in_step = code(page, "var began_usec")?;
-    let [mut ann, mut ben] = play("animations-in-step", &in_step, &build("\"began_usec\""))?;
-    ann.run("synced(\"Actor\").request_ownership(); world.get_node(\"Actor\").open()")?;
-    ben.until(&plays("open"))?;
     end([ann, ben])
 }
 

@@ -63,6 +63,7 @@ mod player_data;
 mod prediction;
 mod public_api;
 mod quest_guide;
+mod recipes;
 mod recording;
 mod rejections;
 mod release_guide;

@@ -200,6 +200,16 @@ pub(crate) fn empty_project(name: &str) -> Outcome<PathBuf> {
     Ok(project)
 }
 
+/// An empty project whose scripts can name `SyncedAvatar`, as they could after an import.
+pub(crate) fn avatar_project(name: &str) -> Outcome<PathBuf> {
+    let project = empty_project(name)?;
+    let classes = r#"list=[{"class": &"SyncedAvatar", "base": &"SyncedSpawner", "icon": "",
+        "language": &"GDScript", "is_abstract": false, "is_tool": true,
+        "path": "res://addons/synced_node/avatar/synced_avatar.gd"}]"#;
+    write(&project, ".godot/global_script_class_cache.cfg", classes)?;
+    Ok(project)
+}
+
 fn write_project(project: &Path, files: &[(&str, &str)]) -> Outcome {
     folder::make(&project.join("tests"))?;
     folder::make(&project.join("addons"))?;

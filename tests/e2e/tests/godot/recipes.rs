@@ -1,0 +1,29 @@
+//! The manual's recipes, built from their pages and played as one game. The steps are in
+//! `tests/godot/recipes`.
+
+use std::fs;
+
+use synced_harness::{Failure, Outcome, game_session::GameSession, server::ServerOptions};
+
+use crate::{attachments::play_in, testing::avatar_project};
+
+const SOURCE: &str = "tests/godot/recipes";
+
+#[test]
+fn every_recipe_works_for_a_hosting_game_a_guest_and_a_late_joiner() -> Outcome {
+    play_in(&avatar_project("recipes-hosted")?, SOURCE, "play")
+}
+
+#[test]
+fn every_recipe_works_in_a_room_and_the_game_outlasts_its_host() -> Outcome {
+    let options = ServerOptions::new("Recipes", "1").set("host_rights", true);
+    let session = GameSession::begin_with("recipes-server", &options)?;
+    let project = avatar_project("recipes-room")?;
+    let url = session.server().url();
+    let settings = format!(
+        "[synced_node]\nrooms/server_url={url:?}\n[physics]\n3d/physics_engine=\"DEFAULT\"\n"
+    );
+    fs::write(project.join("override.cfg"), settings).map_err(Failure::of("override.cfg"))?;
+    play_in(&project, SOURCE, "play")?;
+    session.end([])
+}

@@ -1,0 +1,5 @@
+extends RigidBody3D
+
+
+func fire() -> void:
+	$SyncedNode.shoot($Muzzle)
