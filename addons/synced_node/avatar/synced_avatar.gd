@@ -37,6 +37,7 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## Another player fades out on this machine while their head or body is within this distance of this
 ## player's head or torso, or an arm within half of it. It grows with this player's
 ## [member XROrigin3D.world_scale]. [code]0[/code] disables it. See [code]docs/safety.md[/code].
+## Everything below the avatar fades, but its voice and its colliders keep working.
 @export_range(0.0, 2.0, 0.05, "or_greater", "suffix:m") var personal_space := 0.45
 ## If any layer is set, each avatar has an [AnimatableBody3D] on these layers for its head, its torso
 ## and each hand. See [code]docs/combat.md[/code].
@@ -65,6 +66,9 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## If [code]true[/code], this player's model keeps its own size, and [member XROrigin3D.world_scale] is
 ## set so that the player's eyes are at the model's. Without a headset, the camera is raised or lowered
 ## instead. If [code]false[/code], the model is scaled to the player.
+## A model that keeps its size must be imported in meters. A script that sets the camera's height
+## must keep it 1.6 m times the avatar's [code]world_scale[/code] above the floor. Set [member
+## follow] if the game has other cameras.
 @export var keep_model_size := false
 ## Disable this if the game draws the hands in another way. The arms then end at the wrists.
 @export var show_hands := true:

@@ -1,6 +1,13 @@
 extends Node
 ## The base class for multiplayer tests. Override [method _test], which runs in every player's game.
 ## See docs/testing.md.
+##
+## The runner's options precede the paths of the tests: [code]--players=2[/code],
+## [code]--timeout=60[/code] in seconds, and [code]--fps=72[/code]. The options
+## [code]--round-trip[/code], [code]--jitter[/code], [code]--stall[/code], [code]--loss[/code],
+## [code]--bandwidth[/code], [code]--outage[/code] and [code]--outage-interval[/code] take the
+## values of [method SyncedSessionDebug.set_network_conditions]. If you start Godot through a
+## wrapper script, name it in the environment variable [code]GODOT[/code].
 
 const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 

@@ -4,6 +4,9 @@ extends Node3D
 ##
 ## Each avatar has one. It needs no session, so it can also show a preview of a model.
 ## See [code]docs/customizing_avatars.md[/code].
+## Within 5 m of the camera, the body is posed in every frame, and less often farther away or in a
+## crowd. The model's [SkeletonModifier3D] nodes run only then. The spring bones of a VRM model are
+## moved by a [SpringBoneSimulator3D] below the skeleton.
 
 ## Emitted when a model has been instantiated, and [member skeleton] is a new node.
 signal model_changed
@@ -45,6 +48,7 @@ var right_hand: Node3D:
 		_configure()
 ## A node that places the hips, for example on a seat. It faces -Z. Without it, the hips follow the
 ## player's tracker, or are estimated.
+## It is not synced, so set it in every game.
 var hips: Node3D:
 	set(value):
 		hips = value
@@ -99,6 +103,7 @@ var color := Color.WHITE:
 		_paint.albedo_color = value
 ## The model's skeleton, with the bone names and axes of [SkeletonProfileHumanoid]. Read the solved
 ## pose with a [BoneAttachment3D], or during [signal Skeleton3D.skeleton_updated].
+## Add the attachment again after [signal model_changed].
 var skeleton: Skeleton3D
 
 var _paint := StandardMaterial3D.new()

@@ -33,6 +33,15 @@ use crate::{
 ///
 /// The settings of this node take effect when it enters the tree. Do not list its properties in a
 /// [SyncedNode] too.
+///
+/// A section has at most 62 properties, whose values in the scene take at most 4 KiB. Assignments
+/// are sent at most ten times per second, and changes take one round trip each.
+/// [method SyncedSession.leave] waits for them, and quitting waits up to a second. During
+/// [method SyncedSession.change_room], assignments follow into the next room, but transactions
+/// fail.
+///
+/// The environment variable `SYNCED_NODE_PLAYER_DATA` selects another folder for the file. The test
+/// runner gives each player an empty one.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedPlayerData {

@@ -54,12 +54,20 @@ pub(crate) struct SyncedGrab {
     /// If `true`, a second player can grab the node while it is held. Both then carry it, and the
     /// second player keeps it when the first one lets go. Nobody can pull it out of another
     /// player's hand. It has no effect with [member keep_ownership].
+    ///
+    /// The second hand loses the node 1 m from its grip.
     #[export]
     #[init(val = true)]
     shareable: bool,
 
     /// If `true`, the node is dropped when its holder leaves the level or the room. If `false`, it
     /// goes along, with everything that is attached to it.
+    ///
+    /// It then becomes a child of the new level's root, and returns to the same hand, which emits
+    /// [signal grabbed] again. After five seconds without that hand, it drops. Its own level lacks
+    /// it until the round ends in the level where it lies. A spawned node is despawned then, and a
+    /// scene node with confirmed properties stays. A game that does not have the result of a
+    /// [member SyncedSpawner.spawn_function] cannot build it in another level.
     #[export]
     stay_in_level: bool,
 

@@ -66,6 +66,10 @@ impl SyncedNode {
 
     /// Transfers ownership to another player. Returns the proposal's sequence number.
     /// The node stands for that player only once it calls [method accept_ownership].
+    ///
+    /// To tell that player which node to accept, let the host call an `@rpc("authority")` method of
+    /// an unowned node whose [member write_access] is Server. A mod sees the acceptance as a
+    /// transfer from the owner to itself, and must allow that.
     #[func(gd_self)]
     fn give_ownership(this: Gd<Self>, player_id: i64) -> i64 {
         let Ok(player) = u32::try_from(player_id) else {

@@ -48,6 +48,18 @@ const FIXED_BYTES: usize = size_of::<SyncedNode>() + size_of::<SceneNode>() + 3_
 ///
 /// Local changes take effect immediately. If the session rejects a change, the property reverts to
 /// its confirmed value and [signal write_rejected] is emitted.
+///
+/// Live floats, vectors, colors and transforms are interpolated, and angles, hues and
+/// `progress_ratio` take the shortest way around. Other types change in steps. A received value of
+/// the wrong type is ignored with an error.
+///
+/// An animation or a tween that runs in every game may change a synced property. A player without
+/// write access keeps that value for three round trips plus 250 ms, and reverts it if the
+/// authority's value has not arrived by then.
+///
+/// Calls, spawns and other requests arrive after this player's earlier confirmed writes to any
+/// node, because each request first reads the writable properties. After 65,536 such reads in one
+/// frame, it reads only its own node and the 32 that were written or spawned last.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedNode {
@@ -76,6 +88,13 @@ pub(crate) struct SyncedNode {
     /// apparent speed changes in between. If `false`, the body always has its natural speed, and
     /// flies past another player before their hit or catch is shown. Set it to the same value for
     /// all players, before the node enters the tree.
+    ///
+    /// A player is where their trackers are, and up to four nodes that they own and move. A
+    /// scripted hit more than 2 m or 200 pixels from the player reaches the others 120 ms later.
+    ///
+    /// Latency is not hidden for a body that is slower than 1.2 m/s, is about to hit a slow shared
+    /// body, is carried or pushed along, or rides a vehicle with the players, nor while
+    /// [member Engine.time_scale] is not `1`.
     #[export]
     #[init(val = true)]
     hide_latency: bool,
@@ -85,6 +104,9 @@ pub(crate) struct SyncedNode {
     /// every player. Any 3D node that moves emits [signal contact_confirmed], and can
     /// [method shoot]. Each contact costs a confirmed call. Set it to the same value for all
     /// players, before the node enters the tree.
+    ///
+    /// [member call_access] must be Anyone, and mods must let the calls `_synced_contacts` and
+    /// `_synced_verdict` pass.
     #[export]
     confirm_contacts: bool,
 
@@ -106,6 +128,10 @@ pub(crate) struct SyncedNode {
     /// ends. The next session starts with them, unless it already has the node. If `false`, the
     /// node returns to the state that it had before the session. It can be changed at any time, up
     /// to a handler of [signal SyncedSession.session_left].
+    ///
+    /// If a hosting game quits or is lost, its guests keep all nodes as they are, so that one of
+    /// them can continue with [method SyncedSession.host]. They are reset when the guest joins
+    /// another session or calls [method SyncedSession.leave].
     #[export]
     carry_over: bool,
 
@@ -174,6 +200,11 @@ pub(crate) struct SyncedNode {
     ///
     /// At run time, only the node's authority can change it. The change takes effect after the
     /// script's earlier writes to confirmed properties, and before its later ones.
+    ///
+    /// A live value can overtake the change, so wait until [method is_pending] is `false` before
+    /// writing a secret one. A part of a spawned scene can be hidden at run time only if it is
+    /// private or has a radius in the inspector, and a part below a private part must be private
+    /// too. If you reparent a secret node, make it private itself.
     #[export_group(name = "Visibility")]
     #[export]
     #[var(set = set_public_visibility)]
@@ -197,6 +228,11 @@ pub(crate) struct SyncedNode {
     /// for any distance. They leave it at 1.2 times that distance. In 2D, a meter is 100 pixels. A
     /// radius saves bandwidth, but keeps no secret. At run time, only the node's authority can
     /// change it. See [method SyncedSession.set_observers].
+    ///
+    /// At any distance, a player receives what they own, a body that they have touched last and
+    /// everything within 4 m of it, and what a visible hand holds. The host receives everything,
+    /// whereas a player without a camera or another observer receives nothing by distance.
+    /// Positions are updated at most five times per second, so leave a margin for fast nodes.
     #[export(range = (0.0, 500.0, 0.01, or_greater, suffix = "m"))]
     #[var(set = set_visibility_radius)]
     visibility_radius: f64,
@@ -204,11 +240,23 @@ pub(crate) struct SyncedNode {
     /// The synced properties that the server sends only to the node's authority, and to a game that
     /// runs the server. For other players, they have the value from the scene file. The list cannot
     /// change at run time.
+    ///
+    /// After [method request_ownership], the real values arrive with [signal ownership_changed]. An
+    /// earlier write is not synced.
     #[export]
     #[var(set = set_owner_only_properties)]
     owner_only_properties: PackedStringArray,
 
     /// The controller to follow: `left_hand`, `right_hand` or `head`. Empty for none.
+    ///
+    /// A hand follows the `grip` pose, or `default` if there is none. An [XRController3D] root
+    /// keeps its own pose, which is sampled at 1 kHz if it is `grip`, `aim`, `default` or
+    /// `palm_pose`. That rate needs a runtime with `XR_KHR_convert_timespec_time`, or on Windows
+    /// `XR_KHR_win32_convert_performance_counter_time`.
+    ///
+    /// A [Node3D] with a live position that your script keeps at a fixed offset of less than 3 m
+    /// from a moving hand stays in that hand for the other players. One player must own both, and a
+    /// rigid body must be frozen.
     #[export]
     #[var(hint = ENUM, hint_string = ",left_hand,right_hand,head")]
     #[export_group(name = "Tracker")]
@@ -218,6 +266,14 @@ pub(crate) struct SyncedNode {
     /// movement. Xr: only the XR tracker, sampled at 1 kHz from an OpenXR session. Synthetic: a
     /// generated trajectory at 1 kHz. Trace: a recorded trajectory. Gamepad and Mouse: a hand in
     /// front of the camera, with one sample per input event.
+    ///
+    /// The mouse moves the hand by 1 mm per pixel, and its wheel sets the distance. The left, right
+    /// and middle buttons are the trigger, the grip and `primary_click`.
+    /// [member Input.use_accumulated_input] is disabled meanwhile.
+    ///
+    /// On a gamepad, a hand uses the stick and the trigger of its side, and the shoulder button as
+    /// its grip. `ax_button`, `by_button` and `menu_button` are A, B and Start for the right hand,
+    /// and X, Y and Back for the left.
     #[export(enum = (Auto, Xr, Synthetic, Trace, Gamepad, Mouse))]
     #[var(get)]
     tracker_source: SourceValue,
@@ -305,12 +361,19 @@ impl SyncedNode {
 
     /// Emitted for every player when a player has struck, pushed or grabbed the body, or has taken
     /// it with [method request_ownership]. Requires [member confirm_contacts].
+    ///
+    /// Touches less than 0.1 s apart count as one, as do a grab and its throw. A collision with an
+    /// owned body emits [signal hit_confirmed] instead. Of two simultaneous touches, both may be
+    /// confirmed, and the winner's is the last.
     #[signal]
     pub(crate) fn touch_confirmed(player_id: i64);
 
     /// Emitted for every player when the body has hit something. `collider` is `null` if this game
     /// has no such node, and `last_toucher` is `0` before the first touch. Requires
     /// [member confirm_contacts].
+    ///
+    /// Rolling or resting on a node is one hit. The collider needs no [SyncedNode], but a name that
+    /// is not generated, unlike `@Area3D@2`. A hit is never revoked, even if a late touch follows.
     #[signal]
     pub(crate) fn hit_confirmed(collider: Option<Gd<Node>>, last_toucher: i64);
 
@@ -326,6 +389,13 @@ impl SyncedNode {
     /// `contact` has this node's `collider` and `player_id`, the `other_collider` and
     /// `other_player_id`, the global `position`, and the session time `time_usec`. A collider is
     /// `null` if this game lacks it, and a player is `0` for something that no player moves.
+    ///
+    /// A stroke through the head and the torso is one contact, and each hand is another. After a
+    /// block, the next 0.6 s of the stroke are no hit. The motion between physics ticks counts too.
+    /// Layers and masks apply, but collision exceptions do not. A despawned node gets no result.
+    ///
+    /// A new or resized collider counts within half a second. A player has at most 48 nodes with 16
+    /// colliders each, and 48 contacts per second.
     #[signal]
     pub(crate) fn contact_confirmed(contact: VarDictionary);
 
@@ -352,6 +422,10 @@ impl SyncedNode {
 
     /// Emitted when the node has left this player's view, or turns out to be outside it. A spawned
     /// scene is then freed, and instantiated again when it returns. Any other node is hidden.
+    ///
+    /// A hidden node cannot be called or grabbed, and scripts should leave its `visible` alone. A
+    /// rigid body stops and does not collide, but other colliders stay. A synced reference to a
+    /// freed scene is set again when the scene returns, also inside an array or a dictionary.
     #[signal]
     pub(crate) fn left_view();
 
@@ -565,11 +639,11 @@ impl SyncedNode {
 class_enums! {
     SyncedNode {
         Access as AccessValue {
-            /// Only the owner.
+            /// The node's authority: its owner, or else the host. See [method is_authority].
             ACCESS_OWNER = access::OWNER,
             /// Every player.
             ACCESS_ANYONE = access::ANYONE,
-            /// The server and the host.
+            /// The host, who acts for the server, and mods.
             ACCESS_SERVER = access::SERVER,
             /// Players with the [member required_role], and a game that runs the server.
             ACCESS_ROLE = access::ROLE,

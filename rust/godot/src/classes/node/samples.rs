@@ -16,6 +16,14 @@ impl SyncedNode {
     /// Returns the buttons and axes of the owner's controller: `buttons` as a bit mask, `trigger`,
     /// `grip`, and `stick` as a [Vector2]. Returns an empty dictionary if no [member tracker] is
     /// set.
+    ///
+    /// From bit 0, the buttons are `trigger_click`, `grip_click`, `primary_click`,
+    /// `secondary_click`, `ax_button`, `by_button`, `menu_button` and `select_button`.
+    ///
+    /// OpenXR updates them once per frame. On Linux, the advanced project setting
+    /// `synced_node/openxr/actions_at_1khz` samples them with the poses, at some cost in CPU time.
+    /// It registers the library as an OpenXR API layer at startup. A script that asks the runtime
+    /// whether an action has changed since the last sync then misses changes.
     #[func]
     fn get_controls(&self) -> VarDictionary {
         self.read_tracker(|_, _, tracker| Some(samples::controls(tracker.latest())))

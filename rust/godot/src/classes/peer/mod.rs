@@ -44,6 +44,10 @@ const HEADER_BYTES: usize = 1;
 ///
 /// [method MultiplayerPeer.disconnect_peer] and [member MultiplayerPeer.refuse_new_connections]
 /// remove the guest from the session. A failover or a short loss of the connection does not show.
+///
+/// Guests reach each other through peer `1`. Only reliable calls on channel 0 keep their order with
+/// spawns. In a room, a disconnected peer `1` loses the host role after a second, but the guests
+/// wait about 13 seconds for it. Show a pause from [signal SyncedSession.host_changed] on.
 #[derive(GodotClass)]
 #[class(init, tool, base = MultiplayerPeerExtension)]
 pub(crate) struct SyncedMultiplayerPeer {

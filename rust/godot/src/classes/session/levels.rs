@@ -23,6 +23,10 @@ impl SyncedSession {
     /// The file must be listed in the project setting [code]synced_node/levels/scenes[/code].
     /// Otherwise, prints an error and returns [constant ERR_INVALID_PARAMETER]. Returns
     /// [constant ERR_UNAUTHORIZED] unless this player is the host and has host rights.
+    ///
+    /// The host also starts the next round by reloading the level, as with
+    /// [method SceneTree.reload_current_scene]. A guest's reload does not, unless the guest is
+    /// alone there, which counts as walking out and back in.
     #[func(gd_self)]
     fn change_level(_this: Gd<Self>, scene_path: GString) -> Error {
         let listed = level_list::find(&level_list::file_of(&scene_path.to_string()));

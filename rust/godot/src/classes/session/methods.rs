@@ -161,6 +161,10 @@ impl SyncedSession {
     /// save has started, and [signal world_saved] is emitted later. Otherwise prints an error and
     /// returns [constant ERR_UNAVAILABLE] if this game does not host, or [constant ERR_BUSY] if the
     /// previous save is still running.
+    ///
+    /// Wait for that signal before [method leave]. The file is a backup of one room, which
+    /// `synced rooms restore` moves to a dedicated server. [method host] returns
+    /// [constant ERR_INVALID_PARAMETER] if it is missing, damaged or from another game.
     #[func(gd_self)]
     fn save_world(_this: Gd<Self>, path: GString) -> Error {
         match saved_world::save(&context::session(), &path.to_string()) {

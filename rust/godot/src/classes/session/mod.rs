@@ -40,6 +40,19 @@ use crate::{
 /// [signal session_joined], every [SyncedNode] in the scene is synchronized, including those in
 /// scenes spawned by a [SyncedSpawner]. A lost connection is resumed automatically: no confirmed
 /// change is lost, and pending changes are still delivered.
+///
+/// Few games need the advanced project settings in `synced_node/tuning`. All but the first take
+/// effect with the next session:
+/// - `apply_budget_usec` (`2000`): the time per frame for applying changes. A transaction is never
+///   split.
+/// - `batch_interval_msec` (`4`): how long controller samples are collected for one datagram, from
+///   `1` to `50`. A longer interval saves bandwidth and adds delay.
+/// - `tracker_redundancy` (`2`): the least number of later datagrams that repeat a sample, from `0`
+///   to `8`.
+/// - `standby_connections` (`2`): idle connections to other servers of a cluster for a faster
+///   failover, from `0` to `4`.
+/// - `local_delta_max_count`, `local_delta_max_age_msec` and `global_data_update_interval_msec`:
+///   see `docs/hybrid_push.md`.
 #[derive(GodotClass)]
 #[class(init, singleton, base = Object)]
 pub(crate) struct SyncedSession {
@@ -63,6 +76,12 @@ pub(crate) struct SyncedSession {
     /// Each game may keep it anywhere in its tree, and move it, but it must have the same name in
     /// all. Set it before the session starts, or in the [code]_ready()[/code] of its scene. See
     /// [code]docs/world_root.md[/code].
+    ///
+    /// Global poses are converted in synced properties, [method SyncedSpawner.spawn] and
+    /// [method SyncedTransaction.set_property], but not in a [member SyncedSpawner.spawn_function].
+    /// Spawned scenes and synced poses move with the root even if they inherit no transform. Move
+    /// any other such node yourself. With several levels side by side, use their common parent. If
+    /// the root is an instance inside another scene, scene rules need its file listed as a level.
     #[var(get = get_world_root, set = set_world_root)]
     world_root: PhantomVar<Option<Gd<Node>>>,
 
@@ -92,6 +111,10 @@ pub(crate) struct SyncedSession {
     /// in milliseconds from `0` to `30`; `30` by default. `0` disables prediction. Physics ticks
     /// and [method SyncedNode.get_trajectory] always use measured poses. Takes effect at the next
     /// [method connect_to_server] or [method host].
+    ///
+    /// Godot emits `physics_frame` and collision signals such as `body_entered` while hands still
+    /// have their predicted poses. In these handlers, pass [method SyncedNode.get_shown_time_usec]
+    /// to [method SyncedNode.sample_at].
     #[var]
     #[init(val = 30.0)]
     max_prediction_msec: f64,
@@ -254,6 +277,9 @@ impl SyncedSession {
     /// Emitted when another player becomes the host, because the previous host has left, has been
     /// disconnected for a second, or is away. Also emitted right after [signal session_joined], so
     /// that one handler can start and stop the host's work. See [method is_host].
+    ///
+    /// The role goes to the connected player with the lowest id who is not away. It does not return
+    /// to a previous host who comes back.
     #[signal]
     pub(crate) fn host_changed(host_id: i64);
 
@@ -282,6 +308,8 @@ impl SyncedSession {
 
     /// Emitted for every player when a player has entered or left a level, including this player.
     /// See [method get_player_level].
+    ///
+    /// It does not report where the others already are when this player joins.
     #[signal]
     pub(crate) fn player_level_changed(player_id: i64, level: GString);
 

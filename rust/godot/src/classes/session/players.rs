@@ -50,6 +50,10 @@ impl SyncedSession {
     /// from the account in the player's token, or else from a key on the player's device. A
     /// `player_id` of `0` means this player. Returns an empty string for an unknown player, and for
     /// a player without an identity.
+    ///
+    /// An account's identity is the start of the SHA-256 hash of `account:` followed by the token's
+    /// `sub`. The device's key is `user://synced_node/device_key`. The environment variable
+    /// `SYNCED_NODE_IDENTITY` selects a profile, like the option `identity`.
     #[func]
     fn get_player_identity(&self, #[opt(default = 0)] player_id: i64) -> GString {
         let state = self.state.borrow();
@@ -64,6 +68,10 @@ impl SyncedSession {
     /// Returns `true` if this game has taken the place of a player with the same identity who was
     /// still in the session, usually because the game was restarted. This player then has the same
     /// id as before, and owns the same nodes.
+    ///
+    /// What the player held with a [SyncedGrab] or XR Tools is released. Release the nodes that
+    /// your own scripts have requested. If the earlier game is still connected, its session fails
+    /// with `superseded`.
     #[func]
     fn has_returned(&self) -> bool {
         self.state.borrow().connection.has_returned()

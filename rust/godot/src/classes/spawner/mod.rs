@@ -25,6 +25,16 @@ use crate::engine::{
 ///
 /// Add the scenes to [member spawnable_scenes]. The list must be the same for all players. Each
 /// scene needs a [SyncedNode] whose root is the scene's root.
+///
+/// The spawning player owns a scene by default. One that players pick up, with a [SyncedGrab] or XR
+/// Tools, becomes unowned at the end of that frame. It stays owned if the player grabs or requests
+/// it, with [member SyncedGrab.keep_ownership], and if its [member SyncedNode.ownership_transfer]
+/// is By Owner.
+///
+/// A scene enters the tree in the pose of its spawn, also for a late joiner, so that joints agree
+/// in every game. Its synced properties are set before `_ready()`. Its current pose, the poses of
+/// its parts and its references to nodes follow afterward. A spawn cannot set the synced properties
+/// of a node that the player may not write, except for the root's transform.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedSpawner {

@@ -34,6 +34,13 @@ const LAST_CHANNEL: i64 = CHANNELS as i64 - 1;
 /// The microphone is opened when this player first has a voice in a session with a network, and
 /// stays open until the game exits. See also [method SyncedSessionVoice.set_player_volume] and
 /// [member SyncedSessionVoice.binaural].
+///
+/// Add an audio player before the player first speaks, and give it its own maximum distance. In 2D,
+/// this node must be a direct child of a [Node2D]. A game without any voice hears nobody.
+///
+/// [member AudioServer.input_device] can change at any time. Do not call
+/// [method AudioServer.get_input_frames] while a voice uses the microphone. The data for noise
+/// suppression and binaural sound is exported only while the addon's plugin is enabled.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node3D)]
 pub(crate) struct SyncedVoice {
@@ -70,6 +77,9 @@ pub(crate) struct SyncedVoice {
 
     /// The players who are addressed. Only the speaker's value matters. Speech to a team or a
     /// channel is played without a position, like a radio, but [member max_distance] still applies.
+    ///
+    /// A listener must also have the speaker's node in view, unless the scope is a team or a
+    /// channel and [member max_distance] is `0`. Teams and channels reach other levels too.
     #[export(enum = (Room, Team, Channel))]
     #[var(get)]
     scope: ScopeValue,
@@ -80,6 +90,9 @@ pub(crate) struct SyncedVoice {
 
     /// If `true`, background noise is suppressed, the more the louder it is. Speech in a quiet room
     /// is left unchanged.
+    ///
+    /// The model is that of RNNoise 0.2. To use a newer one, replace
+    /// `addons/synced_node/voice/rnnoise.bin` with the output of RNNoise's `dump_weights_blob`.
     #[export_group(name = "Audio")]
     #[export]
     #[init(val = true)]

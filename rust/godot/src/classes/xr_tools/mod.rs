@@ -32,6 +32,9 @@ use super::spawner::SyncedSpawner;
 /// Each pickable gets a [SyncedNode] named [code]SyncedNode[/code] for its [code]transform[/code],
 /// unless it already has one. Add your own to synchronize more properties, or to control who can
 /// take the pickable.
+///
+/// Snap paths and `XRToolsReturnToSnapZone` work too. A button is down while any player presses it.
+/// A late joiner gets the present positions, but no press that has ended.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node, rename = SyncedXRTools)]
 pub(crate) struct SyncedXrTools {

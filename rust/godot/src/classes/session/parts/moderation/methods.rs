@@ -85,6 +85,9 @@ impl SyncedSessionModeration {
 
     /// Returns `true` if a player was muted with [method set_player_muted]. A `player_id` of `0`
     /// means this player.
+    ///
+    /// Check it when a player joins, because [signal player_muted_changed] is not repeated. A
+    /// host's mute outlasts an absence of an hour, and that of a higher rank 30 days.
     #[func]
     fn is_player_muted(&self, #[opt(default = 0)] player_id: i64) -> bool {
         read_player(&context::state().borrow(), player_id, |player| {
@@ -122,6 +125,10 @@ impl SyncedSessionModeration {
     /// Bans by a player of a higher rank stay (see [method can_kick_player]). Returns the
     /// proposal's sequence number. Prints an error and returns `0` if this player is neither the
     /// host nor a moderator.
+    ///
+    /// A ban covers the account, or without tokens the device and new players from its IP address.
+    /// It is stored with the room, which keeps up to 256. An operator lifts any of them with
+    /// `synced players unban NAME --room CODE`.
     #[func(gd_self)]
     fn unban_player(_this: Gd<Self>, player_id: i64) -> i64 {
         moderation::unban(&context::session(), player_id).unwrap_or_else(|fault| {
@@ -153,6 +160,9 @@ impl SyncedSessionModeration {
     /// player hosts and before any session, where nothing is sent; `"too_many"` if this address has
     /// used up its reports; `"unknown_player"` for an id of no other present or recent player; or
     /// `"unavailable"` if the session ends first, or no server confirms it within about 15 seconds.
+    ///
+    /// Await the result before [method SyncedSession.leave]. An address has ten reports at once,
+    /// and then one every two minutes.
     #[func(gd_self)]
     fn report_player(
         _this: Gd<Self>,
