@@ -47,6 +47,7 @@ var _lease_seconds := 0
 ## The time of the next request, as a Unix time, because ticks stand still while a device sleeps.
 var _due := INF
 var _fault := ""
+var _printed_fault := ""
 
 
 ## Asks for a mapping of the port that this game hosts on, and returns the game's only instance,
@@ -107,10 +108,10 @@ func _begin(lease_seconds: int) -> void:
 	close()
 	var url := SyncedSession.get_invite_url()
 	if not SyncedSession.is_hosting() or url.is_empty() or url.begins_with("synced://127.") or "[" in url:
-		failed.emit.call_deferred("not_hosting", MESSAGES.not_hosting)
+		_fail.call_deferred("not_hosting")
 		return
 	if not ClassDB.class_exists("UPNP"):
-		failed.emit.call_deferred("unsupported", MESSAGES.unsupported)
+		_fail.call_deferred("unsupported")
 		return
 	_wanted = url
 	_lease_seconds = lease_seconds
@@ -134,6 +135,13 @@ func _report(fault: Variant) -> void:
 		_fault = fault
 		invite_url = _lease.public_url
 		if _fault:
-			failed.emit(_fault, MESSAGES[_fault])
+			_fail(_fault)
 		else:
 			opened.emit(invite_url)
+
+
+func _fail(code: String) -> void:
+	if not failed.has_connections() and code != _printed_fault:
+		_printed_fault = code
+		push_warning("SyncedPortMapping: %s Connect failed to notify the player." % MESSAGES[code])
+	failed.emit(code, MESSAGES[code])

@@ -36,6 +36,8 @@ func _ready() -> void:
 	for child in _driven.get_children():
 		if child is SyncedNode and _position == null:
 			_position = child
+			# Several games may try to center the node, and only one has to succeed.
+			_position.ownership_denied.connect(func(_owner_id: int) -> void: _is_centering = false)
 	_find_moved()
 	if _driven.has_signal(&"grabbed"):
 		_driven.connect(&"grabbed", _on_held.bind(WHOLE, true).unbind(1))

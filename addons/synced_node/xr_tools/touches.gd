@@ -20,6 +20,8 @@ func _init() -> void:
 	_synced.entered_view.connect(_on_entered_view)
 	_synced.left_view.connect(_forget_all)
 	_synced.tree_exiting.connect(_on_exiting)
+	# A report may arrive after the end of its level, which is no mistake of the game.
+	_synced.write_rejected.connect(func(_code: String, _message: String) -> void: pass)
 	add_child(_synced)
 	SyncedSession.player_left.connect(_store.bind(0))
 	SyncedSession.changes_skipped.connect(_send.bind(true))

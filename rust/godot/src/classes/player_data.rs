@@ -117,11 +117,7 @@ impl SyncedPlayerData {
         match Self::find(&this, player_id, &property) {
             Ok(found) => variant::to_variant(&found.value, &NodeDirectory::default()),
             Err(fault) => {
-                report::error_once(
-                    &context::session(),
-                    &this,
-                    &format!("get_player_value: {fault}"),
-                );
+                report::error(&this, &format!("get_player_value: {fault}"));
                 Variant::nil()
             }
         }

@@ -9,8 +9,13 @@ use super::{context, driver, session::SyncedSession};
 use crate::{
     engine::hierarchy::self_and_ancestors,
     features::sockets::{self, Occasion, SocketClass, SocketHandle},
-    scene::{attachments::holders, report},
+    scene::{
+        advice::{self, Goal},
+        attachments::holders,
+        report,
+    },
     send::attach::{self, Caller},
+    state::SessionState,
 };
 
 /// A place that takes one thing, such as a plate, a holster, a lock or a seat.
@@ -93,20 +98,24 @@ impl SyncedSocket {
     }
 
     /// Puts a thing into the socket from any distance, and from this player's hand too. `thing` is
-    /// the root of a [SyncedNode] with a live `transform`. Returns [method can_insert].
+    /// the root of a [SyncedNode] with a live `transform`. Returns [method can_insert], and prints
+    /// the reason if that is `false`.
     #[func(gd_self)]
     fn insert(this: Gd<Self>, thing: Gd<Node3D>) -> bool {
         let (session, target) = (context::session(), sockets::target(&this.clone().upcast()));
         let id = id_of(&thing).ok_or("the thing is not the root of a SyncedNode");
         let result = id.and_then(|id| {
             session.with(|state| attach::check(state, id, &target))?;
-            Self::can_insert(this.clone(), thing)
-                .then(|| attach::to_node(&session, id, &target, Caller::Script))
-                .transpose()
+            if !Self::can_insert(this.clone(), thing) {
+                let fault = session.with(|state| obstacle(state, &target.holder, id));
+                report::warning(&this, &format!("insert: {fault}"));
+                return Ok(false);
+            }
+            attach::to_node(&session, id, &target, Caller::Script).map(|_| true)
         });
         result
             .inspect_err(|fault| report::error(&this, &format!("insert: {fault}")))
-            .is_ok_and(|sent| sent.is_some())
+            .unwrap_or(false)
     }
 
     /// Drops the thing in the socket, if there is one.
@@ -116,6 +125,22 @@ impl SyncedSocket {
         if let Some(id) = session.with(|state| sockets::content(state, &this.upcast())) {
             attach::detach(&session, id, Caller::Script);
         }
+    }
+}
+
+/// Explains why a node cannot be inserted.
+fn obstacle(state: &SessionState, socket: &Gd<Node3D>, id: NodeId) -> String {
+    let is_accepted =
+        holders::root(state, id).is_some_and(|root| holders::is_socket_for(socket, &root));
+    if sockets::content(state, socket).is_some() {
+        "the socket is occupied. Check can_insert(), or call eject() first".to_owned()
+    } else if !is_accepted {
+        "the socket does not accept the thing. Add it to one of the accepted_groups".to_owned()
+    } else if !sockets::takes(state, socket, id) {
+        "another player wears the socket. Let that player's game insert the thing".to_owned()
+    } else {
+        let advice = advice::for_rights(state, id, Goal::Change);
+        format!("another player has the thing. {advice}")
     }
 }
 

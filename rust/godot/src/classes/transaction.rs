@@ -15,7 +15,7 @@ use super::{
 use crate::{
     engine::{
         directory::NodeDirectory,
-        hierarchy,
+        error_log, hierarchy,
         property_path::PropertyPath,
         variant::{self, Unsupported},
     },
@@ -25,7 +25,7 @@ use crate::{
         room_parts::{self, RoomParts},
         written,
     },
-    state::{OptimisticChange, Proposal, Urgency},
+    state::{DataLabel, OptimisticChange, Proposal, Urgency},
 };
 
 /// A group of changes that are applied atomically, and only if all requirements are met.
@@ -344,7 +344,7 @@ impl SyncedTransaction {
         match self.send() {
             Ok(seq) => seq.0.cast_signed(),
             Err(fault) => {
-                godot_error!("SyncedTransaction.commit: {fault}");
+                error_log::error("SyncedTransaction.commit", &fault);
                 0
             }
         }
@@ -400,9 +400,18 @@ impl SyncedTransaction {
     ) -> Gd<Self> {
         match step {
             Ok(step) => {
-                self.proposal
-                    .changes
-                    .extend(step.written_mirror().map(OptimisticChange::Step));
+                if let Some(mirror) = step.written_mirror() {
+                    let (path, property) =
+                        (report::path(&data.clone().upcast()), property.to_string());
+                    let label = Box::new(DataLabel {
+                        mirror,
+                        path,
+                        property,
+                    });
+                    self.proposal
+                        .changes
+                        .push(OptimisticChange::DataStep(label));
+                }
                 self.proposal.transaction.steps.push(step);
                 self.to_gd()
             }
@@ -423,7 +432,6 @@ impl SyncedTransaction {
         let id = node.bind().id();
         if id.is_none() {
             self.fail(format!("{} is not in the tree", node.get_name()));
-            report::error(node, "SyncedTransaction: the node is not in the tree");
         }
         id
     }
@@ -442,9 +450,9 @@ impl SyncedTransaction {
         if !node.is_instance_valid() {
             return self.fail(FREED.to_owned());
         }
-        let name = node.get_name();
+        let path = report::path(&node.clone().upcast());
         self.fail(format!(
-            "{method}: \"{property}\" is not a synced property of {name}"
+            "{method}: \"{property}\" is not a synced property of {path}"
         ))
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod concealment;
 pub(crate) mod directory;
 pub(crate) mod docs_warning;
 pub(crate) mod driven_body;
+pub(crate) mod error_log;
 pub(crate) mod file;
 pub(crate) mod first_import;
 pub(crate) mod game_server;

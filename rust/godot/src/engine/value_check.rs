@@ -4,10 +4,7 @@
 //! the identity transform, for example. An infinite position breaks the physics and rendering
 //! servers.
 
-use std::{
-    cell::{Cell, RefCell},
-    collections::HashSet,
-};
+use std::cell::Cell;
 
 use godot::{
     classes::{ClassDb, Node},
@@ -17,14 +14,7 @@ use godot::{
 
 use super::{raw::EngineValue, typed, variant};
 
-/// The maximum number of printed errors, so that a peer cannot flood the log.
-const ERRORS_MAX: usize = 64;
-
-thread_local! {
-    /// The properties for which an error was reported. Stored globally, because a property may be
-    /// resolved many times.
-    static REPORTED: RefCell<HashSet<(InstanceId, Box<str>)>> = RefCell::default();
-}
+use super::error_log;
 
 /// Decides which values a property accepts.
 #[derive(Debug)]
@@ -81,9 +71,7 @@ impl ValueCheck {
 
     fn report(&self, fault: &str) {
         let key = (self.node.instance_id_unchecked(), self.property.clone());
-        let is_first = REPORTED
-            .with_borrow_mut(|reported| reported.len() < ERRORS_MAX && reported.insert(key));
-        if !is_first || !self.node.is_instance_valid() {
+        if !error_log::admits_remote(key) || !self.node.is_instance_valid() {
             return;
         }
         let path = if self.node.is_inside_tree() {

@@ -6,7 +6,7 @@ use synced_transport::clock;
 
 use super::{jumps::Jumps, xr_tools::XrTools};
 use crate::{
-    engine::hierarchy::self_and_ancestors,
+    engine::{error_log, hierarchy::self_and_ancestors},
     receive::playout,
     scene::report,
     state::{NodeHandle, SceneNode, SessionHandle, SessionState, Shared},
@@ -98,7 +98,7 @@ impl TrackingPass {
         self.switched.extend(switched);
         if let Some(id) = gift
             && state.connection.is_up()
-            && state.reported.unaccepted_tracker()
+            && error_log::is_first("unaccepted tracker")
         {
             self.unaccepted = state.synced_node(id);
         }

@@ -4,14 +4,16 @@ use godot::prelude::*;
 
 use synced_physics::{BodyEvent, Mover};
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId},
-    mutation::{Limit, Rejection},
+    id::{ClientSeq, NodeId},
+    mutation::Rejection,
     value::Value,
 };
 use synced_transport::clock;
 
 use super::{
+    fault::{self, rejection_code},
     nodes::{despawn, discard, leave, reset_live, restore, show_parent},
+    rejections::{self, Rejected},
     rpc_call,
     view::withheld,
 };
@@ -20,10 +22,7 @@ use crate::{
         audience, confirm, confirmed_write::show_confirmed, ending, host_check, levels,
         player_data, report, view,
     },
-    state::{
-        NodeError, NodeHandle, OptimisticChange, PropertyKey, SceneNode, SessionHandle,
-        SessionState,
-    },
+    state::{OptimisticChange, PropertyKey, SceneNode, SessionHandle, SessionState},
 };
 
 pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
@@ -95,28 +94,10 @@ pub(super) fn rejected(
         declare_rejected(session, *node, reason);
         return;
     }
-    if let [OptimisticChange::Grab(node) | OptimisticChange::Attachment(node)] = *changes {
-        session.with(|state| state.attachments.refuse(node));
-    }
-    let code = super::fault::rejection_code(reason);
-    // Only the debugger shows why a grab was denied.
-    if let [OptimisticChange::Grab(node)] = *changes {
-        let described = describe(session, reason, &[node]);
-        report::rejection(session, Some(node), code, |_| described);
-    }
     if changes.iter().all(OptimisticChange::is_automatic) {
-        changes
-            .iter()
-            .for_each(|change| revert(session, change, seq));
-        if let [OptimisticChange::EndRound(level, _)] = *changes
-            && let Some(file) = session.with(|state| state.roots.file_of(level))
-        {
-            session.with(|state| state.levels.end_refused(level));
-            let advice = format!("was not restarted: {}", describe(session, reason, &[]));
-            levels::fail(session, &file, "restart_refused", &advice);
-        }
-        return;
+        return automatic_rejected(session, seq, &changes, reason);
     }
+    let code = rejection_code(reason);
     let is_meant = |change: &&OptimisticChange| !matches!(change, OptimisticChange::FreedBelow(_));
     let meant = changes.iter().filter(is_meant);
     let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
@@ -124,15 +105,23 @@ pub(super) fn rejected(
     let in_other_room = in_other_room(&changes).or_else(|| player_data::explain(reason));
     let is_here = in_other_room.is_none();
     let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
+    let described = with_data_properties(described, &changes, reason);
     let message = GString::from(&described);
     report::rejection(session, nodes.first().copied(), code, |_| described.clone());
-    warn(session, &changes, reason, is_here, &described);
+    let is_spawn = matches!(*changes, [OptimisticChange::Spawn(_)]);
+    if !(is_spawn && session.with(|state| is_of_ended_round(state, reason))) {
+        let (changes, described) = (&changes, &described);
+        rejections::print(
+            session,
+            Rejected {
+                changes,
+                reason,
+                described,
+                is_here,
+            },
+        );
+    }
     for change in &changes {
-        if let OptimisticChange::Spawn(node) = change
-            && !session.with(|state| is_of_ended_round(state, reason))
-        {
-            report_refused_spawn(session, *node, reason, &described);
-        }
         revert(session, change, seq);
     }
     for id in nodes {
@@ -150,10 +139,47 @@ pub(super) fn rejected(
     );
 }
 
+/// Reverts a proposal that the extension has made on its own.
+fn automatic_rejected(
+    session: &SessionHandle,
+    seq: ClientSeq,
+    changes: &[OptimisticChange],
+    reason: Rejection,
+) {
+    if let [OptimisticChange::Grab(node) | OptimisticChange::Attachment(node)] = *changes {
+        session.with(|state| state.attachments.refuse(node));
+    }
+    if let [OptimisticChange::Grab(node)] = *changes {
+        let described = &describe(session, reason, &[node]);
+        rejections::print(
+            session,
+            Rejected {
+                changes,
+                reason,
+                described,
+                is_here: true,
+            },
+        );
+        report::rejection(session, Some(node), rejection_code(reason), |_| {
+            described.clone()
+        });
+    }
+    changes
+        .iter()
+        .for_each(|change| revert(session, change, seq));
+    if let [OptimisticChange::EndRound(level, _)] = *changes
+        && let Some(file) = session.with(|state| state.roots.file_of(level))
+    {
+        session.with(|state| state.levels.end_refused(level));
+        let advice = format!("was not restarted: {}", describe(session, reason, &[]));
+        levels::fail(session, &file, "restart_refused", &advice);
+    }
+}
+
 /// Formats a rejection with node paths instead of ids. `nodes` are the nodes in the proposal; their
 /// spawners' ids are replaced too.
 fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> String {
-    let text = nodes.iter().fold(reason.to_string(), |text, node| {
+    let text = nodes.iter().fold(fault::cause(reason), |text, node| {
         let spawner = session.with(|state| state.spawner_of(*node));
         let id = spawner.as_ref().and_then(|spawner| spawner.class().id());
         match spawner.zip(id) {
@@ -167,32 +193,30 @@ fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> Str
     report::with_paths(session, &text)
 }
 
-/// Reports a rejected spawn. A refusal by a spawner is reported once, because a script may keep
-/// retrying.
-fn report_refused_spawn(session: &SessionHandle, node: NodeId, reason: Rejection, described: &str) {
-    let message = format!("the spawn was rejected, and the instance was removed: {described}");
-    let is_forbidden = matches!(
-        reason,
-        Rejection::RoleMissing { .. }
-            | Rejection::ServerOnly(_)
-            | Rejection::TooLarge(Limit::Spawns)
-    );
-    let spawner = session.with(|state| state.spawner_of(node).filter(|_| is_forbidden));
-    let Some(spawner) = spawner else {
-        report::error_at(session, node, &message);
-        return;
-    };
-    let id = spawner.class().id();
-    let is_first = |state: &mut SessionState| state.reported.forbidden_spawner(id);
-    if session.with(is_first) {
-        report::error(&spawner, &message);
+/// Adds the properties of players' data that may have caused a rejection. The server names none.
+fn with_data_properties(text: String, changes: &[OptimisticChange], reason: Rejection) -> String {
+    let blamed = rejections::blamed(reason);
+    let names = changes.iter().filter_map(|change| match change {
+        OptimisticChange::DataStep(label) if blamed.is_none_or(|id| id == label.mirror) => {
+            Some(format!("\"{}\"", label.property))
+        }
+        _ => None,
+    });
+    let mut names: Vec<_> = names.collect();
+    names.dedup();
+    // A mod's reason is meant for the player.
+    if names.is_empty() || matches!(reason, Rejection::AgainstRules(_)) {
+        return text;
     }
+    format!("{text} (player data: {})", names.join(", "))
 }
 
 /// Handles a proposal whose result was lost with the connection. Keeps the changes that the current
 /// state confirms, and reverts the others.
 pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
-    for change in session.with(|state| state.resolve(seq)) {
+    let changes = session.with(|state| state.resolve(seq));
+    rejections::print_unknown(session, &changes);
+    for change in changes {
         let (is_confirmed, is_granted) = session.with(|state| {
             let node = state.replicated.get(change.node());
             node.map_or((false, false), |node| {
@@ -354,35 +378,13 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         | OptimisticChange::CatchUp
         | OptimisticChange::Contacts
         | OptimisticChange::Kick
-        | OptimisticChange::Call(_)
+        | OptimisticChange::Call(..)
+        | OptimisticChange::DataStep(_)
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)
         | OptimisticChange::InRoom(_)
         | OptimisticChange::GiveAway(_)
         | OptimisticChange::Simulate(..) => {}
-    }
-}
-
-/// Warns if `ownership_denied` is not connected. Otherwise the developer would not learn why the
-/// node cannot be moved.
-fn warn_of_denial(session: &SessionHandle, id: NodeId, node: &NodeHandle, owner: PlayerId) {
-    let has_listeners = !node
-        .get_signal_connection_list("ownership_denied")
-        .is_empty();
-    let is_first =
-        |state: &mut SessionState| state.reported.node_error(id, NodeError::DeniedRequest);
-    if !has_listeners && session.with(is_first) {
-        let message = if owner == PlayerId::SERVER {
-            "request_ownership() was denied: the node's write_access or ownership_transfer does \
-             not let this player take it"
-                .to_owned()
-        } else {
-            format!(
-                "request_ownership() was denied: {owner} owns it. To let players take it from \
-                 each other, set ownership_transfer to Always"
-            )
-        };
-        report::warning(node, &message);
     }
 }
 
@@ -407,7 +409,6 @@ fn ownership_denied(session: &SessionHandle, id: NodeId, is_signaled: bool) {
     reset_live(session, id);
     let node = session.with(|state| state.synced_node(id));
     if let Some((node, owner)) = node.zip(owner).filter(|_| is_signaled) {
-        warn_of_denial(session, id, &node, owner);
         node.emit("ownership_denied", &[i64::from(owner.0).to_variant()]);
     }
     // The signal made the holder drop the body. Freeze the body again, or it would fall until its
@@ -418,33 +419,4 @@ fn ownership_denied(session: &SessionHandle, id: NodeId, is_signaled: bool) {
             node.body_let_go(me);
         }
     });
-}
-
-fn warn(
-    session: &SessionHandle,
-    changes: &[OptimisticChange],
-    reason: Rejection,
-    is_here: bool,
-    described: &str,
-) {
-    if let Rejection::NotDespawnable(node) = reason
-        && is_here
-        && session.with(|state| state.reported.node_error(node, NodeError::RefusedDespawn))
-    {
-        let message = "the node was not despawned: by default only the host can despawn a node \
-            of the scene. Enable players_can_despawn to let other players do so";
-        report::error_at(session, node, message);
-    }
-    if let [OptimisticChange::Step(node), OptimisticChange::Grab(_)] = *changes
-        && !matches!(reason, Rejection::SocketFull(_))
-        && let Some(node) = session
-            .with(|state| {
-                state
-                    .synced_node(node)
-                    .filter(|_| state.reported.node_error(node, NodeError::DeniedRequest))
-            })
-            .filter(|node| node.get_signal_connection_list("write_rejected").is_empty())
-    {
-        report::warning(&node, &format!("the node keeps its holder: {described}"));
-    }
 }

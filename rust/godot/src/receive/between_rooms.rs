@@ -65,7 +65,7 @@ fn describe(part: &PartLabel, reason: Rejection) -> String {
         CannotSpawn, NotANumber, NotTransferable, PathMissing, PropertyMissing, RequirementFailed,
     };
     let mut node = None;
-    let text = report::replace_ids(&reason.to_string(), |id| {
+    let text = report::replace_ids(&fault::cause(reason), |id| {
         node = Some(id);
         "the node".to_owned()
     });

@@ -2,6 +2,7 @@
 
 use synced_client::{event::EndReason, limits::SESSION_MEMORY_MAX};
 use synced_protocol::{
+    id::PlayerId,
     link::{CloseCode, CloseReason},
     message::{Refusal, TokenFault},
     mutation::Rejection,
@@ -44,6 +45,18 @@ pub(super) const fn rejection_code(reason: Rejection) -> &'static str {
         Rejection::Room(RoomFault::Banned) => "banned",
         Rejection::Room(RoomFault::Full) => "full",
         reason => reason.code(),
+    }
+}
+
+/// Describes a rejection. Whether a request for ownership would help depends on the situation, so
+/// the protocol's advice is left out.
+pub(super) fn cause(reason: Rejection) -> String {
+    match reason {
+        Rejection::NotOwner {
+            node,
+            owner: PlayerId::SERVER,
+        } => format!("{node} has no owner"),
+        reason => reason.to_string(),
     }
 }
 

@@ -18,11 +18,11 @@ use super::{
     host_role, messages,
 };
 use crate::{
-    engine::{game_server, hierarchy, room},
+    engine::{error_log, game_server, hierarchy, room},
     scene::{
-        arrival, authored,
+        advice, arrival, authored,
         binding::{self, BindingTime},
-        levels, player_data, view,
+        levels, player_data, report, view,
     },
     state::{ChangeStage, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
 };
@@ -159,6 +159,7 @@ impl Remains {
                 root.queue_free();
             }
         }
+        error_log::end_session();
         view::reveal_all(session);
         // The scripts that hear of the session's end must not assign to its data.
         player_data::follow(session);
@@ -220,9 +221,10 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
             if is_unheard && ending == PeerEnding::Reported {
                 godot_print!("SyncedMultiplayerPeer: the session has ended: {message}");
             } else if is_unheard {
+                let advice = report::sentence(advice::for_code(code).unwrap_or_default());
                 godot_warn!(
-                    "SyncedSession: the session failed: {message}. Connect session_failed to \
-                     notify the player"
+                    "SyncedSession: the session failed: {message}{advice}. Connect session_failed \
+                     to notify the player"
                 );
             }
             session.emit("session_failed", vslice![code, message]);

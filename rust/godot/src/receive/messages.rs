@@ -7,6 +7,7 @@ use synced_transport::clock;
 
 use super::rpc_call;
 use crate::{
+    engine::error_log,
     scene::physics::PhysicsScene,
     state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
@@ -50,11 +51,8 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
 
 /// Handles the loss of a reliable message. Godot's multiplayer cannot continue after a gap.
 pub(super) fn dropped(session: &SessionHandle, player: PlayerId) {
-    let is_new = session.with(|state| {
-        state.peer().end_link(player);
-        state.reported.remote_error(("dropped", player)).is_some()
-    });
-    if is_new && !session.has_listeners("messages_dropped") {
+    session.with(|state| state.peer().end_link(player));
+    if !session.has_listeners("messages_dropped") && error_log::admits_remote(("dropped", player)) {
         godot_warn!(
             "SyncedSession: reliable messages to or from {player} were dropped, because too many \
              were waiting. Send less, or connect messages_dropped to handle this"

@@ -11,6 +11,7 @@ pub(crate) mod messages;
 mod nodes;
 pub(crate) mod playout;
 mod prefetch;
+mod rejections;
 pub(crate) mod reparent_limit;
 mod replay;
 pub(crate) mod reports;

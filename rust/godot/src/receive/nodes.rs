@@ -74,7 +74,6 @@ pub(super) fn reshape(session: &SessionHandle, reshaped: Box<SpawnedNode>) {
     session.with(|state| {
         state.unbind(id);
         state.references.forget(id);
-        state.reported.forget(id);
         state.waiting.outdated_mut().decided(id);
         state.replicated.add_confirmed(reshaped);
     });

@@ -4,7 +4,10 @@ use godot::prelude::*;
 use synced_client::event::EndReason;
 
 use super::fault;
-use crate::{engine::room, state::SessionHandle};
+use crate::{
+    engine::{error_log, room},
+    state::SessionHandle,
+};
 
 /// Answers every request whose list has arrived or failed.
 pub(crate) fn run(session: &SessionHandle) {
@@ -19,8 +22,9 @@ pub(crate) fn run(session: &SessionHandle) {
 pub(crate) fn failed(session: &SessionHandle, reason: &EndReason) {
     let message = fault::describe(reason);
     if !session.has_listeners("room_list_failed") {
-        godot_warn!(
-            "SyncedSession.list_rooms: {message}. Connect room_list_failed to notify the player"
+        error_log::warning(
+            "SyncedSession.list_rooms",
+            &format!("{message}. Connect room_list_failed to notify the player"),
         );
     }
     session.emit(

@@ -16,7 +16,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    engine::{raw::NodeRef, rpc::RpcMethod, typed, variant},
+    engine::{error_log, raw::NodeRef, rpc::RpcMethod, typed, variant},
     scene::report,
     state::SessionHandle,
 };
@@ -39,7 +39,7 @@ impl fmt::Display for CallRefusal {
             }
             Self::NotAuthority => {
                 "only the node's authority may call this method: its owner, or the host while \
-                 nobody owns it. Call request_ownership() first, or add \"any_peer\" to the \
+                 nobody owns it. Check is_authority() first, or add \"any_peer\" to the \
                  method's @rpc"
             }
             Self::RemoteOnly => {
@@ -125,9 +125,9 @@ pub(super) fn run_unreliable(session: &SessionHandle, caller: PlayerId, bytes: &
 
 /// Reports an error if this player has lost authority, so that the receivers refused the call. Used
 /// for calls that do not run locally.
-pub(crate) fn check_delivered(session: &SessionHandle, node: NodeId, method: &str) {
+pub(crate) fn check_delivered(session: &SessionHandle, node: NodeId, method: &StringName) {
     if !session.with(|state| state.is_authority(node, state.connection.me())) {
-        report_lost_authority(session, node, method);
+        report_lost_authority(session, node, &method.to_string());
     }
 }
 
@@ -186,7 +186,9 @@ fn report_lost_authority(session: &SessionHandle, id: NodeId, method: &str) {
         return;
     };
     let message = format!("call_synced(\"{method}\"): {}", CallRefusal::NotAuthority);
-    report::error_once(session, &node, &message);
+    if !error_log::is_handled(&node, "write_rejected") {
+        report::error(&node, &message);
+    }
     report::rejection(session, Some(id), "not_owner", |_| message.clone());
     if node.is_instance_valid() {
         let message = GString::from(&message);

@@ -10,6 +10,7 @@ use synced_world::changed_settings;
 use super::{audience, authored_record, levels, report, tree};
 use crate::{
     engine::{
+        error_log,
         property::{PathFault, PropertyTarget},
         variant,
     },
@@ -165,10 +166,7 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
             state.replicated.get(id)?.spawn().policy,
         );
         let node = state.synced_node(id).filter(|_| own != theirs)?;
-        state
-            .reported
-            .other_settings()
-            .then_some((node, own, theirs))
+        error_log::is_first("other settings").then_some((node, own, theirs))
     });
     let Some((node, own, theirs)) = found else {
         return;
@@ -255,11 +253,9 @@ pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<Propert
 /// Disables a property that cannot be synced, and reports the error once. The node's other
 /// properties are still synced.
 pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
-    if session.with(|state| state.reported.refused_property(at)) {
-        let message = format!(
-            "{fault}. Every player keeps their own value; the node's other properties are synced."
-        );
-        report::error_at(session, at.node, &message);
-    }
+    let message = format!(
+        "{fault}. Every player keeps their own value; the node's other properties are synced."
+    );
+    report::error_at(session, at.node, &message);
     PropertyTarget::off()
 }

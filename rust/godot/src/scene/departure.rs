@@ -12,7 +12,11 @@ use synced_protocol::{
     mutation::OnOwnerLeft,
 };
 
-use super::{attachments::rescue, last_values, pool, report, returning, tree};
+use super::{
+    advice::{self, Goal},
+    attachments::rescue,
+    last_values, pool, report, returning, tree,
+};
 use crate::{
     engine::{hierarchy::self_and_ancestors, pose::GlobalPose},
     state::{Departure, OptimisticChange, Proposal, SessionHandle, SessionState},
@@ -130,7 +134,7 @@ pub(crate) fn run(session: &SessionHandle) {
                 keep_pooled(session, departure, below);
             }
             DepartureCause::Removed => {
-                report_removal(departure);
+                report_removal(session, departure);
                 let_go(session, departure);
             }
             DepartureCause::SceneEnded => {
@@ -259,7 +263,7 @@ fn moved(session: &SessionHandle, departure: &Departure) {
     }
 }
 
-fn report_removal(departure: &Departure) {
+fn report_removal(session: &SessionHandle, departure: &Departure) {
     let advice = if departure.is_opened_scene {
         // Each player loads and unloads such scenes independently.
         return;
@@ -267,7 +271,7 @@ fn report_removal(departure: &Departure) {
         "Only spawned scenes can be removed for everyone and added again. Call despawn(), or \
          sync visible and hide it"
     } else {
-        "Call request_ownership() first, or choose another write_access"
+        &session.with(|state| advice::for_rights(state, departure.id, Goal::Change))
     };
     let message = format!("the node was removed from the tree only locally. {advice}");
     report::error_in(&departure.path, &message);
@@ -295,13 +299,12 @@ fn despawn<'a>(
         return decided;
     }
     if session.with(|state| state.replicated.contains(departure.id)) {
+        let rights = session.with(|state| advice::for_rights(state, departure.id, Goal::Change));
+        let protection = "The node is part of the scene file: enable players_can_despawn";
         let advice = match (departure.is_protected, departure.may_write) {
-            (true, true) => "The node is part of the scene file: enable players_can_despawn",
-            (true, false) => {
-                "The node is part of the scene file: enable players_can_despawn, and call \
-                 request_ownership() first or choose another write_access"
-            }
-            (false, _) => "Call request_ownership() first, or choose another write_access",
+            (true, true) => protection.to_owned(),
+            (true, false) => format!("{protection}. {rights}"),
+            (false, _) => rights,
         };
         let message = format!(
             "the node was freed only locally, because this player may not despawn it. {advice}"

@@ -60,7 +60,7 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
         Err(_) if !parent.is_instance_valid() => {
             session.with(|state| state.waiting.queue_instantiation(id));
         }
-        Err(fault) => report::remote_error_of(session, &spawner, &fault.to_string()),
+        Err(fault) => report::remote_error_of(&spawner, &fault.to_string()),
     }
 }
 
@@ -167,7 +167,7 @@ fn find_parent(
         };
         Some((node.spawn().clone(), scene, spawner.clone(), parent))
     })?;
-    let parent = parent.or_else(|| fallback_parent(session, &spawner, &spawn));
+    let parent = parent.or_else(|| fallback_parent(&spawner, &spawn));
     if parent.is_none() {
         session.with(|state| state.waiting.queue_instantiation(id));
     }
@@ -175,17 +175,12 @@ fn find_parent(
 }
 
 /// Returns the spawner's spawn parent for a transferred scene whose own parent is missing.
-fn fallback_parent(
-    session: &SessionHandle,
-    spawner: &SpawnerHandle,
-    spawn: &Spawn,
-) -> Option<Gd<Node>> {
+fn fallback_parent(spawner: &SpawnerHandle, spawn: &Spawn) -> Option<Gd<Node>> {
     let parent = spawner
         .is_instance_valid()
         .then(|| spawner.class().spawn_parent())??;
     let path = spawn.parent.path.escape_debug();
     report::remote_error_of(
-        session,
         spawner,
         &format!(
             "a scene was transferred to the parent \"{path}\", which is missing in this room, so \

@@ -10,7 +10,10 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::travel;
-use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
+use crate::{
+    engine::error_log,
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+};
 
 /// Returns the session's path of a scene node or a spawner that is entering the tree.
 pub(crate) fn enter(state: &mut SessionState, node: &Gd<Node>) -> String {
@@ -150,11 +153,7 @@ pub(crate) fn report(state: &mut SessionState) {
 /// Emits `level_failed`, or prints an error if nothing is connected to it.
 pub(crate) fn fail(session: &SessionHandle, file: &str, code: &str, advice: &str) {
     let message = format!("the level {file:?} {advice}");
-    if !session.has_listeners("level_failed")
-        && session
-            .with(|state| state.reported.remote_error(&message))
-            .is_some()
-    {
+    if !session.has_listeners("level_failed") && error_log::admits_remote(&message) {
         godot_error!("SyncedSession: {message}. Connect level_failed to notify the player");
     }
     session.emit("level_failed", vslice![file, code, message]);

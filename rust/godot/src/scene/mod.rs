@@ -1,6 +1,7 @@
 //! Keeps the scene tree consistent with the session: binding, instantiation, parents and
 //! removal of nodes.
 
+pub(crate) mod advice;
 pub(crate) mod arrival;
 pub(crate) mod attachments;
 pub(crate) mod audience;

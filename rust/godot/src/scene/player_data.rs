@@ -16,6 +16,7 @@ use super::report;
 use crate::{
     engine::{
         directory::NodeDirectory,
+        error_log,
         variant::{self, Unsupported},
     },
     state::{DataBinding, OptimisticChange, SessionHandle, SessionState, Urgency},
@@ -67,7 +68,7 @@ pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
     });
     for (section, fault) in faults {
         for_each_node(session, section, |binding| {
-            report::error_once(session, binding.node(), &fault)
+            report::error(binding.node(), &fault)
         });
     }
 }
@@ -287,7 +288,7 @@ fn announce(session: &SessionHandle, binding: &DataBinding, notice: Notice) {
         }
         Notice::Refused(reason) => {
             let message = format!("the room refuses this data: {}", describe(reason));
-            report::error_once(session, binding.node(), &message);
+            report::error(binding.node(), &message);
         }
     }
 }
@@ -295,8 +296,8 @@ fn announce(session: &SessionHandle, binding: &DataBinding, notice: Notice) {
 fn reject(session: &SessionHandle, binding: &DataBinding, index: usize, code: &str, reason: &str) {
     let (node, path) = (binding.node(), path(session, binding, index));
     let message = format!("the assignment to \"{path}\" is not stored: {reason}");
-    if node.is_instance_valid() && node.get_signal_connection_list("write_rejected").is_empty() {
-        report::error_once(session, node, &message);
+    if node.is_instance_valid() && !error_log::is_handled(node, "write_rejected") {
+        report::error(node, &message);
     }
     binding.emit("write_rejected", vslice![code, message]);
 }

@@ -1,17 +1,18 @@
-//! Reports errors to the game's developer, with the node's path.
+//! Reports errors to the game's developer, once and with the node's path.
 //!
 //! The state must not be borrowed while reporting, because a script may listen to the engine's
 //! errors and call into the session.
-
-use std::hash::Hash;
 
 use godot::{classes::Node, meta::ClassId, obj::Inherits, prelude::*};
 use synced_protocol::id::NodeId;
 
 use super::tree;
 use crate::{
-    engine::handle::Handle,
-    state::{NodeHandle, SessionHandle, SessionState},
+    engine::{
+        error_log::{self, Severity},
+        handle::Handle,
+    },
+    state::{PropertyKey, SessionHandle, SessionState},
 };
 
 /// The node that an error refers to. It may have been freed.
@@ -33,27 +34,39 @@ impl<C: ?Sized> Subject for Handle<C> {
 
 /// Reports an error about a node, which may already be freed.
 pub(crate) fn error(node: &impl Subject, message: &str) {
+    error_log::print(Severity::Error, &place(node), message, "");
+}
+
+/// Like [`error`], for a situation that is not necessarily a bug in the game.
+pub(crate) fn warning(node: &impl Subject, message: &str) {
+    error_log::print(Severity::Warning, &place(node), message, "");
+}
+
+/// The class and the path with which a message about the node begins.
+pub(crate) fn place(node: &impl Subject) -> String {
     let (id, class) = node.identity();
     match Gd::<Node>::try_from_instance_id(id) {
-        Ok(node) => godot_error!("{} at {}: {message}", node.get_class(), path(&node)),
-        Err(_) => godot_error!("{class} that was freed: {message}"),
+        Ok(node) => format!("{} at {}", node.get_class(), path(&node)),
+        Err(_) => format!("{class} that was freed"),
     }
 }
 
-/// Prints a warning about a synced node. Used for situations that are not necessarily bugs in the
-/// game.
-pub(crate) fn warning(node: &NodeHandle, message: &str) {
-    if node.is_instance_valid() {
-        godot_warn!("SyncedNode at {}: {message}", path(node));
-    }
+/// Like [`place`], for a synced node's id.
+pub(crate) fn place_of(state: &SessionState, id: NodeId) -> String {
+    format!("SyncedNode at {}", tree::path_of(state, id))
 }
 
-/// Like [`error`], but reports each message once per node, because a script may repeat its mistake
-/// every frame.
-pub(crate) fn error_once(session: &SessionHandle, node: &impl Subject, message: &str) {
-    let key = (node.identity().0, message);
-    if session.with(|state| state.reported.message(key)) {
-        error(node, message);
+/// Reports an error whose advice depends on the situation, and so may change between repetitions.
+pub(crate) fn refusal(node: &impl Subject, message: &str, advice: &str) {
+    error_log::print(Severity::Error, &place(node), message, &sentence(advice));
+}
+
+/// Formats advice, which may be empty, to follow a message.
+pub(crate) fn sentence(advice: &str) -> String {
+    if advice.is_empty() {
+        String::new()
+    } else {
+        format!(". {advice}")
     }
 }
 
@@ -65,29 +78,17 @@ pub(crate) fn error_at(session: &SessionHandle, id: NodeId, message: &str) {
 /// Like [`error_at`], for an error caused by data from the network. These errors are capped, so
 /// that a peer cannot flood the log.
 pub(crate) fn remote_error(session: &SessionHandle, id: NodeId, message: &str) {
-    if admits_remote_error(session, (id, message)) {
-        error_at(session, id, message);
+    if error_log::admits_remote((id, message)) {
+        let place = session.with(|state| place_of(state, id));
+        godot_error!("{place}: {message}");
     }
 }
 
 /// Like [`remote_error`], for any node.
-pub(crate) fn remote_error_of(session: &SessionHandle, node: &impl Subject, message: &str) {
-    if admits_remote_error(session, (node.identity().0, message)) {
-        error(node, message);
+pub(crate) fn remote_error_of(node: &impl Subject, message: &str) {
+    if error_log::admits_remote((node.identity().0, message)) {
+        godot_error!("{}: {message}", place(node));
     }
-}
-
-fn admits_remote_error(session: &SessionHandle, key: impl Hash) -> bool {
-    let Some(remaining) = session.with(|state| state.reported.remote_error(key)) else {
-        return false;
-    };
-    if remaining == 0 {
-        godot_warn!(
-            "SyncedSession: other players or the server keep sending invalid data. After the \
-             next error, further errors of this kind are suppressed for this session"
-        );
-    }
-    true
 }
 
 /// Shows a refused change or call in the timeline of the editor's debugger, if that is recording.
@@ -131,7 +132,12 @@ pub(crate) fn replace_ids(text: &str, mut name: impl FnMut(NodeId) -> String) ->
 
 /// Reports an error about a `SyncedNode` that may no longer exist, using its former path.
 pub(crate) fn error_in(path: &str, message: &str) {
-    godot_error!("SyncedNode at {path}: {message}");
+    error_log::print(
+        Severity::Error,
+        &format!("SyncedNode at {path}"),
+        message,
+        "",
+    );
 }
 
 /// The path of a node.
@@ -141,4 +147,10 @@ pub(crate) fn path(node: &Gd<Node>) -> String {
     } else {
         format!("{} (outside the tree)", node.get_name())
     }
+}
+
+/// The path of a synced property, relative to its node's root.
+pub(crate) fn property_path(state: &SessionState, at: PropertyKey) -> Option<&str> {
+    let properties = &state.scene.get(at.node)?.config().properties;
+    Some(&properties.get(usize::from(at.property.0))?.0)
 }

@@ -135,7 +135,7 @@ pub(crate) fn missing_of(state: &SessionState, spawner: SpawnerId) -> Vec<NodeId
 pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
     let node = state.synced_node(id).filter(|node| node.is_inside_tree());
     node.map(|node| node.get_path().to_string())
-        .or_else(|| state.reported.former_path(id).map(str::to_owned))
+        .or_else(|| state.former_paths.get(id).map(str::to_owned))
         .or_else(|| state.replicated.path(id))
         .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
 }

@@ -14,6 +14,7 @@ use synced_transport::clock;
 use super::{propose, written};
 use crate::{
     scene::{
+        advice::{self, Goal},
         attachments::{self, Moment, holders},
         tree, view,
     },
@@ -50,6 +51,15 @@ pub(crate) fn keeper(state: &SessionState, id: NodeId) -> Option<PlayerId> {
         Transfer::ByOwner | Transfer::Role(_) => false,
     };
     (![me, PlayerId::SERVER].contains(&owner) && !is_open).then_some(owner)
+}
+
+/// Explains that only other players' hands hold a node, if that is so.
+pub(crate) fn foreign_hold(state: &SessionState, id: NodeId) -> Option<String> {
+    let held = state.attachments.shown(id)?;
+    (held.mount.is_hand() && held.hand_of(state.connection.me()).is_none()).then(|| {
+        let advice = advice::for_rights(state, id, Goal::Change);
+        format!("the node is in another player's hand. {advice}")
+    })
 }
 
 /// Puts a node into one of this player's hands. The request is denied if another player's earlier

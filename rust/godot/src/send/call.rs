@@ -114,7 +114,7 @@ impl OutgoingCall {
             report::rejection(session, node.class().id(), "call_refused", |_| {
                 message.clone()
             });
-            report::error_once(session, node, &message);
+            report::error(node, &message);
         });
         let rpc = rpc.ok()?;
         let arguments = session.with(|state| variant::to_values(args, &state.directory));
@@ -181,9 +181,9 @@ impl OutgoingCall {
             // If the call also runs locally, `rpc_call::run` checks the authority when the call
             // arrives.
             let change = if self.rpc.is_any_peer || self.receivers.include(me, me) {
-                OptimisticChange::Call(node)
+                OptimisticChange::Call(node, self.rpc.name)
             } else {
-                OptimisticChange::AuthorityCall(node, method.as_str().into())
+                OptimisticChange::AuthorityCall(node, self.rpc.name)
             };
             let call = Mutation::Call {
                 node,

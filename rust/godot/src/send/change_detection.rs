@@ -19,12 +19,16 @@ use super::jumps;
 use crate::{
     engine::{
         directory::NodeDirectory,
+        error_log,
         property::PropertyWrite,
         raw::EngineValue,
         tick_stamp::FrameTime,
         variant::{self, Unsupported},
     },
-    scene::{confirm, owner_only, report, unseen},
+    scene::{
+        advice::{self, Goal},
+        confirm, owner_only, report, unseen,
+    },
     state::{
         LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey, PropertyState,
         Proposal, SceneNode, SessionHandle, SessionState, SyncedProperty, WatchList,
@@ -427,12 +431,14 @@ pub(crate) fn propose_with_jumps(
         let at = PropertyKey { node, property };
         let is_awaited = session.with(|state| owner_only::is_awaited(state, at));
         if is_awaited {
-            report_once(
-                session,
-                at,
-                "it is owner-only, and its real value arrives with the ownership. Wait for \
-                 ownership_changed before you write it",
+            let path = session.with(|state| report::property_path(state, at).map(str::to_owned));
+            let message = format!(
+                "property \"{}\" was changed locally but is not synced: it is owner-only, and its \
+                 real value arrives with the ownership. Wait for ownership_changed before you \
+                 write it",
+                path.unwrap_or_default()
             );
+            report::error_at(session, node, &message);
         }
         !is_awaited
     });
@@ -503,60 +509,44 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
         reason,
         is_excused,
     } = refused;
-    let (code, message) = match reason {
-        WriteRefusal::NotPermitted => (
-            "not_owner",
-            "this player may not write the node. Call request_ownership() first, or choose \
-             another write_access"
-                .to_owned(),
-        ),
+    let Some(node) = session.with(|state| state.synced_node(at.node)) else {
+        return;
+    };
+    let (code, cause) = match reason {
+        WriteRefusal::NotPermitted => ("not_owner", "this player may not write the node"),
         WriteRefusal::RoleMissing => (
             "role_missing",
-            "the node's write_access requires a role that this player does not have".to_owned(),
+            "the node's write_access requires a role that this player does not have",
         ),
         WriteRefusal::NotOwned => (
             "not_owner",
-            "only the node's owner may change a live property. Call request_ownership() first"
-                .to_owned(),
+            "only the node's owner may change a live property",
         ),
-        WriteRefusal::Unsupported(fault) => (fault.code(), fault.to_string()),
+        WriteRefusal::Unsupported(fault) => (fault.code(), &*fault.to_string()),
     };
-    report::rejection(session, Some(at.node), code, |state| {
-        let path = property_path(state, at).unwrap_or_default();
+    let (path, advice) = session.with(|state| {
+        let advice = match reason {
+            WriteRefusal::Unsupported(_) => String::new(),
+            _ => advice::for_rights(state, at.node, Goal::Change),
+        };
+        (
+            report::property_path(state, at)
+                .unwrap_or_default()
+                .to_owned(),
+            advice,
+        )
+    });
+    let message = format!("{cause}{}", report::sentence(&advice));
+    report::rejection(session, Some(at.node), code, |_| {
         format!("\"{path}\" was not synced: {message}")
     });
-    if !is_excused {
-        report_once(session, at, &message);
+    if !is_excused && !error_log::is_handled(&node, "write_rejected") {
+        let text = format!("property \"{path}\" was changed locally but is not synced: {cause}");
+        report::refusal(&node, &text, &advice);
     }
-    if let Some(node) = session.with(|state| state.synced_node(at.node)) {
-        node.emit(
-            "write_rejected",
-            &[
-                GString::from(code).to_variant(),
-                GString::from(&message).to_variant(),
-            ],
-        );
+    if node.is_instance_valid() {
+        node.emit("write_rejected", vslice![code, message]);
     }
-}
-
-/// Reports a refused write once per property, because the game may repeat the write every frame.
-fn report_once(session: &SessionHandle, at: PropertyKey, reason: &str) {
-    let path = session.with(|state| {
-        let is_first = state.reported.refused_property(at);
-        property_path(state, at)
-            .filter(|_| is_first)
-            .map(str::to_owned)
-    });
-    if let Some(path) = path {
-        let message =
-            format!("property \"{path}\" was changed locally but is not synced: {reason}");
-        report::error_at(session, at.node, &message);
-    }
-}
-
-fn property_path(state: &SessionState, at: PropertyKey) -> Option<&str> {
-    let properties = &state.scene.get(at.node)?.config().properties;
-    Some(&properties.get(usize::from(at.property.0))?.0)
 }
 
 /// Shows a sleeping body at its exact confirmed pose.

@@ -20,11 +20,18 @@ pub(crate) fn send(
     channel: i64,
 ) -> Result<(), String> {
     let (delivery, number) = transfer::check(transfer_mode, channel, bytes.len())?;
-    if state.connection.is_offline() {
-        return Ok(());
+    if state.is_alone() {
+        // As in a session of one player, whose id is 1.
+        return match players.into_iter().flatten().find(|id| **id != 1) {
+            Some(id) => Err(format!("player {id} is not in the session")),
+            None => Ok(()),
+        };
     }
     if !state.connection.is_joined() {
-        return Err("the session has not joined yet. Wait for session_joined".to_owned());
+        return Err(super::propose::NOT_JOINED.to_owned());
+    }
+    if state.connection.is_replaying() {
+        return Err("a recording has no receivers. Check replay.is_active() first".to_owned());
     }
     let find = |id: &i64| {
         let player = u32::try_from(*id).ok().map(PlayerId);

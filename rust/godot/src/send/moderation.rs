@@ -108,7 +108,7 @@ pub(crate) fn unban(session: &SessionHandle, player_id: i64) -> Result<i64, Stri
         });
         let change = OptimisticChange::Visibility(NodeId::ROOT);
         let sequence = state.propose(Proposal::new(Mutation::Unban { player }, change));
-        Ok(sequence.map_or(0, |sequence| sequence.0.cast_signed()))
+        Ok(sequence.ok_or(super::propose::NOT_JOINED)?.0.cast_signed())
     })
 }
 

@@ -17,6 +17,7 @@ use crate::{
     state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
+pub(super) const NOT_JOINED: &str = "the session has not joined yet. Wait for session_joined";
 const NOT_YET_KNOWN: &str =
     "the node is not in the session yet. Wait for SyncedSession.session_joined.";
 
@@ -42,12 +43,26 @@ pub(crate) fn propose(
         let proposal = build(id, state);
         state.propose(proposal)
     });
-    // Report no error: the script may not know that the node was despawned.
-    let is_excused = node.class().is_despawned() || is_left_over(session, node);
-    if sequence.is_none() && !is_excused && !is_known(session, id) {
-        report::error(node, &format!("{method}: {}", absence(session, id)));
+    if sequence.is_none() {
+        report_unsent(session, node, method);
     }
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
+}
+
+/// Says why a request was not proposed.
+fn report_unsent(session: &SessionHandle, node: &NodeHandle, method: &str) {
+    let id = node.class().id();
+    if node.class().is_despawned() || is_left_over(session, node) {
+        // A node that is gone has no owner either, so these two have their effect.
+        if !["despawn", "give_ownership"].contains(&method) {
+            let fault = "the node has left the session. Check is_in_view() first";
+            report::warning(node, &format!("{method}: {fault}"));
+        }
+    } else if is_known(session, id) {
+        report::warning(node, &format!("{method}: {NOT_YET_KNOWN}"));
+    } else {
+        report::error(node, &format!("{method}: {}", absence(session, id)));
+    }
 }
 
 /// Proposes what must precede a change to a node. Runs scripts.
@@ -155,6 +170,7 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
     }
     let root = node.class().get_root();
     let Some(mut root) = root.filter(|_| !node.class().is_despawned()) else {
+        report_unsent(session, node, "reparent_synced");
         return 0;
     };
     if let Some(fault) = reparent_fault(session, node, &root, new_parent) {

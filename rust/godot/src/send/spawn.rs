@@ -288,7 +288,7 @@ fn set_properties(
                 Ok(spec) => initial.push(spec),
                 Err(_) if !instance.is_alive() => break,
                 Err(fault) => {
-                    report::error_once(session, spawner, &format!("spawn: {fault}"));
+                    report::error(spawner, &format!("spawn: {fault}"));
                     continue;
                 }
             }

@@ -10,8 +10,11 @@ use synced_protocol::{
 
 use crate::{
     engine::rigid_body::RigidBody,
-    scene::report,
-    state::{NodeError, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
+    scene::{
+        advice::{self, Goal},
+        report,
+    },
+    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// Marks a node's changes in this frame as a teleport. Reports an error once if this player may not
@@ -26,10 +29,8 @@ pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) -> Option<Ins
     let Some(id) = id.filter(|id| !session.with(|state| mark(state, *id))) else {
         return Some(root.instance_id_unchecked());
     };
-    if session.with(|state| state.reported.node_error(id, NodeError::RefusedTeleport)) {
-        let message = "teleport: this player does not own the node. Call request_ownership() first";
-        report::error_at(session, id, message);
-    }
+    let advice = session.with(|state| advice::for_rights(state, id, Goal::Change));
+    report::refusal(node, "teleport: this player does not own the node", &advice);
     None
 }
 

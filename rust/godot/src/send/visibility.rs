@@ -41,7 +41,7 @@ pub(crate) fn change(
         }
         Ok(status) => status,
         Err(fault) => {
-            report::error_once(session, node, &format!("{api}: {fault}"));
+            report::error(node, &format!("{api}: {fault}"));
             ChangeStatus::Refused
         }
     }
@@ -122,7 +122,7 @@ pub(super) fn change_player(
         }
         let change = OptimisticChange::Visibility(NodeId::ROOT);
         let sequence = state.propose(Proposal::new(mutation, change));
-        Ok(sequence.map_or(0, |sequence| sequence.0.cast_signed()))
+        Ok(sequence.ok_or(propose::NOT_JOINED)?.0.cast_signed())
     })
 }
 

@@ -15,7 +15,7 @@ use super::{
     settings::initial_delay,
 };
 use crate::{
-    engine::room,
+    engine::{error_log, room},
     features::{
         Features,
         grab::GrabPass,
@@ -198,7 +198,7 @@ pub(super) fn run(session: &SessionHandle, features: &Features) {
             if let Err(StartFault::Other(message) | StartFault::PortTaken(message)) =
                 session.with(join)
             {
-                godot_error!("SyncedSession.change_room: {message}");
+                error_log::error("SyncedSession.change_room", &message);
             }
         }
         Some(ChangeStage::Claiming(until)) if clock::now() >= until || session.with(owns_all) => {

@@ -19,7 +19,7 @@ use synced_transport::clock;
 use synced_world::World;
 
 use crate::{
-    engine::{file, variant},
+    engine::{error_log, file, variant},
     send::written,
     state::{SessionHandle, SyncedProperty},
 };
@@ -116,7 +116,10 @@ pub(super) fn report_finished(session: &SessionHandle) {
     };
     let error = result.map_or_else(
         |fault| {
-            godot_error!("SyncedSession.save_world: cannot write \"{path}\": {fault}");
+            error_log::error(
+                "SyncedSession.save_world",
+                &format!("cannot write \"{path}\": {fault}"),
+            );
             Error::ERR_FILE_CANT_WRITE
         },
         |()| Error::OK,

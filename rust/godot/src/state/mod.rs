@@ -16,7 +16,6 @@ mod values;
 
 pub(crate) use diagnostics::debug_log::LoggedRejection;
 pub(crate) use diagnostics::frame_stats::FrameCost;
-pub(crate) use diagnostics::reported::NodeError;
 pub(crate) use link::connection::{ConnectionState, EndedSession, SessionLink};
 pub(crate) use link::guest_paths::ObservedServer;
 pub(crate) use link::invitation::Invitation;
@@ -52,5 +51,7 @@ pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
-pub(crate) use values::proposals::{OperationLabel, OptimisticChange, PartLabel, Proposal};
+pub(crate) use values::proposals::{
+    DataLabel, OperationLabel, OptimisticChange, PartLabel, Proposal,
+};
 pub(crate) use values::synced_property::{PropertyKey, PropertyState, SyncedProperty};

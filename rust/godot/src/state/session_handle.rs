@@ -7,6 +7,7 @@ use super::{
     session_state::SessionState,
     shared::Shared,
 };
+use crate::engine::error_log;
 
 /// The session's state and the signals of `SyncedSession`.
 ///
@@ -66,6 +67,11 @@ impl SessionHandle {
     /// Whether the game has connected a signal of `SyncedSession`.
     pub(crate) fn has_listeners(&self, signal: &str) -> bool {
         !self.object.get_signal_connection_list(signal).is_empty()
+    }
+
+    /// Whether a script handles the rejections of all proposals.
+    pub(crate) fn handles_rejections(&self) -> bool {
+        error_log::is_handled(&self.object, "mutation_rejected")
     }
 
     /// A handle whose signals are those of an object of `SyncedSession`, such as `replay`.

@@ -28,8 +28,8 @@ use synced_world::Proposer;
 use super::{
     AuthoredStage,
     diagnostics::{
-        debug_log::DebugLog, frame_stats::FrameStats, link_meter::LinkMeter,
-        reported::ReportedErrors,
+        debug_log::DebugLog, former_paths::FormerPaths, frame_stats::FrameStats,
+        link_meter::LinkMeter,
     },
     link::{
         connection::SessionConnection,
@@ -104,7 +104,7 @@ pub(crate) struct SessionState {
     arbiter: Arbiter,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
-    pub reported: ReportedErrors,
+    pub former_paths: FormerPaths,
     pub frame_stats: FrameStats,
     client_stats: Option<Box<ClientStats>>,
     pub link: LinkMeter,
@@ -385,7 +385,7 @@ impl SessionState {
         };
         // The rejection of a pending proposal or of the despawn may still need the path.
         if node.is_inside_tree() && (self.proposals.has_node(id) || self.replicated.contains(id)) {
-            self.reported.remember_path(id, node.get_path().to_string());
+            self.former_paths.insert(id, node.get_path().to_string());
         }
         self.end_streams(id);
         let mut left = self.scene.remove(id);
@@ -467,7 +467,6 @@ impl SessionState {
             self.waiting.forget(*id);
             self.arrivals.release(*id);
             self.references.forget(*id);
-            self.reported.forget(*id);
             self.end_streams(*id);
             if let Some(node) = self.scene.get_mut(*id) {
                 node.unbind();
@@ -780,7 +779,7 @@ impl SessionState {
         self.view.end_session();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
-        self.reported = ReportedErrors::default();
+        self.former_paths = FormerPaths::default();
         self.waiting = std::mem::take(&mut self.waiting).for_next_session();
         for (id, _) in self.scene.iter() {
             self.waiting.queue_binding(id);

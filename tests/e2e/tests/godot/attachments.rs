@@ -6,7 +6,7 @@ use synced_harness::{Failure, Outcome, folder};
 
 use crate::testing::{empty_project, run};
 
-fn play(script: &str) -> Outcome {
+pub(crate) fn play(script: &str) -> Outcome {
     play_in(&empty_project(script)?, "tests/godot/attachments", script)
 }
 

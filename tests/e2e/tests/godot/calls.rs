@@ -22,8 +22,6 @@ fn a_call_to_one_player_reaches_only_that_player_and_in_order() -> Outcome {
     )?);
     ann.quit_expecting(&[
         "Cup1/SyncedNode: call_synced_to(\"ring\"): player 2 is not in the session",
-        "player 99 is not in the session",
-        "player -1 is not in the session",
     ])?;
     session.end([cleo])
 }

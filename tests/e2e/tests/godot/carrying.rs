@@ -50,7 +50,7 @@ fn a_denied_despawn_of_a_scene_node_names_the_setting_to_change() -> Outcome {
     assert_eq!(ben.count_in_log("players_can_despawn"), 2);
     // The key has despawn_with_owner.
     ben.quit_expecting(&[
-        "Key/SyncedNode: the node was not despawned",
+        "Key/SyncedNode: the despawn was rejected",
         "Note/SyncedNode: the node was freed only locally",
     ])?;
     ann.until("synced(\"Key\").get_owner_id() == 0 and synced(\"Note\").get_owner_id() == 0")?;

@@ -173,7 +173,8 @@ fn a_live_value_that_is_too_large_is_reported_once_and_arrives_at_rest() -> Outc
     ann.run(
         r#"for length in [600, 601, 602]:
 	world.get_node("Sign").text = "x".repeat(length)
-	await synced("Sign").write_rejected"#,
+	while journal.of(synced("Sign"), "write_rejected").size() < length - 599:
+		await player.get_tree().process_frame"#,
     )?;
     ben.until(r#"world.get_node("Sign").text.length() == 602"#)?;
     let code: String = ann.get(r#"journal.of(synced("Sign"), "write_rejected")[0][0]"#)?;

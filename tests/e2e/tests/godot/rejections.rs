@@ -170,6 +170,11 @@ fn an_oversized_transaction_is_rejected_as_too_large() -> Outcome {
     session.end([ann])
 }
 
+#[test]
+fn a_guest_is_told_of_each_refusal_once_and_the_advice_works() -> Outcome {
+    crate::attachments::play("refusals")
+}
+
 fn assert_rejected(player: &mut Player, attempt: &str, code: &str) -> Outcome {
     player.run("journal.all(\"mutation_rejected\").clear()")?;
     player.run(attempt)?;

@@ -40,7 +40,7 @@ func _diagnose() -> void:
 	var filter: LineEdit = _find(ben.get_node(^"Timeline"), "LineEdit")[0]
 	filter.text = "scoreboard NOT_OWNER"
 	filter.text_changed.emit(filter.text)
-	var refused := await _row(ben, "Timeline", ["Rejection", BEN, '"score"', "request_ownership()"])
+	var refused := await _row(ben, "Timeline", ["Rejection", BEN, '"score"', "call_synced()"])
 	await _until("only rejections", func() -> bool: return refused.get_tree().get_root().get_children().all(
 			func(row: TreeItem) -> bool: return row.get_text(1).begins_with("Rejection")))
 

@@ -6,6 +6,7 @@ use synced_protocol::{attachment::Mount, id::NodeId};
 use super::SyncedGrab;
 use crate::{
     classes::{context, driver, handles, node::SyncedNode, session::SyncedSession},
+    engine::error_log,
     features::grab,
     scene::report,
     send::attach,
@@ -30,7 +31,12 @@ impl SyncedGrab {
         let is_locked = |id| {
             context::session().with(|state| context::features().sockets.borrow().locks(state, id))
         };
+        let is_handled = error_log::is_handled(&this, "grab_denied");
         let begun = if id.is_some_and(is_locked) {
+            report::warning(
+                &this,
+                "grab: its socket is disabled. Enable the socket, or check can_grab() first",
+            );
             Ok(false)
         } else if hand.is_instance_valid() {
             let (handle, hand) = (handles::grab(&this), handles::node(&hand));
@@ -44,6 +50,14 @@ impl SyncedGrab {
         } else {
             Err("the hand was freed".to_owned())
         };
+        if begun == Ok(false)
+            && this.is_instance_valid()
+            && !is_handled
+            && let Some(owner) = context::session().with(|state| attach::keeper(state, id?))
+        {
+            let advice = "Check can_grab() first, or connect grab_denied";
+            report::warning(&this, &format!("grab: {owner} owns the node. {advice}"));
+        }
         begun.unwrap_or_else(|fault| {
             report::error(&this, &format!("grab: {fault}"));
             false

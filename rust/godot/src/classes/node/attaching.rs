@@ -65,6 +65,10 @@ impl SyncedNode {
     #[func(gd_self)]
     fn detach(this: Gd<Self>) -> i64 {
         let id = this.bind().id();
+        if let Some(fault) = context::session().with(|state| attach::foreign_hold(state, id?)) {
+            report::warning(&this, &format!("detach: {fault}"));
+            return 0;
+        }
         number(id.and_then(|id| attach::detach(&context::session(), id, Caller::Script)))
     }
 

@@ -3,7 +3,7 @@
 use godot::{classes::Engine, prelude::*};
 
 use super::SyncedNode;
-use crate::{classes::context, scene::report};
+use crate::{classes::context, engine::error_log, scene::report};
 
 /// The metadata that holds a `SyncedNode`'s own instance id. `duplicate()` copies it unchanged.
 const ORIGINAL: &str = "_synced_original";
@@ -25,7 +25,7 @@ impl SyncedNode {
         let is_reported = context::session().with(|state| {
             state.connection.is_joined()
                 && !state.scene.runs_shared_code()
-                && state.reported.message(("copy", frame))
+                && error_log::is_first(("copy", frame))
         });
         if is_reported {
             let message = "the node was copied with duplicate(), so it is synced only if every \
@@ -46,7 +46,7 @@ impl SyncedNode {
                 let node = state.scene.get(id).filter(|node| node.binding().is_some());
                 node.is_some_and(|node| node.property_id("name").is_none())
                     && !state.scene.runs_shared_code()
-                    && state.reported.message(("rename", root.instance_id()))
+                    && error_log::is_first(("rename", root.instance_id()))
             });
         if is_local {
             let message = format!(

@@ -83,13 +83,16 @@ impl SyncedNode {
     /// Accepts a node that this player owns without having spawned or requested it, for example
     /// because a game server has given it. Its [member tracker] and its [SyncedVoice] then start,
     /// and [method get_accepted_owner_id] names this player in every game. The consent ends with
-    /// the ownership. Does nothing unless this player is the owner.
+    /// the ownership. Prints a warning unless this player is the owner.
     ///
     /// Any owner can give a node away, and everyone who sees the node then sees this player's
     /// movements. Accept only the nodes that your game expects.
     #[func(gd_self)]
     fn accept_ownership(this: Gd<Self>) {
-        if this.bind().is_owner() && !this.bind().is_ownership_accepted() {
+        if !this.bind().is_owner() {
+            let fault = "this player does not own the node. Check is_owner() first";
+            report::warning(&this, &format!("accept_ownership: {fault}"));
+        } else if !this.bind().is_ownership_accepted() {
             propose::accept_ownership(&context::session(), &handles::node(&this));
         }
     }
@@ -286,6 +289,16 @@ impl SyncedNode {
         context::session().ensure();
         let path = PropertyPath::parse(&property.to_string()).canonical();
         let Some(id) = id else { return 0 };
+        let is_unlisted = |state: &mut SessionState| {
+            state
+                .scene
+                .get(id)
+                .is_some_and(|node| node.property_id(&path).is_none())
+        };
+        if context::session().with(is_unlisted) {
+            let fault = "is not synced. Check its spelling, or add it to the synced properties";
+            report::warning(&this, &format!("get_property_version: \"{path}\" {fault}"));
+        }
         context::session()
             .with(|state| {
                 let node = state.scene.get(id)?;

@@ -343,7 +343,7 @@ impl SyncedNode {
     pub(crate) fn property_confirmed(property: GString);
 
     /// Emitted when the session rejects a change that this player made to the node. The change is
-    /// reverted.
+    /// reverted. Without a connection to this signal, the reason is printed once.
     #[signal]
     pub(crate) fn write_rejected(code: GString, message: GString);
 

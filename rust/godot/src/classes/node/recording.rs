@@ -23,12 +23,19 @@ impl SyncedNode {
     /// [constant ERR_FILE_CANT_WRITE] if the file cannot be created.
     #[func(gd_self)]
     fn start_trace_recording(this: Gd<Self>, path: GString) -> Error {
-        match this
+        let refuse = |error, fault| {
+            report::warning(&this, &format!("start_trace_recording: {fault}"));
+            error
+        };
+        let is_recording = this
             .bind()
-            .with_tracker(|tracker| tracker.recording().is_some())
-        {
-            None => return Error::ERR_UNCONFIGURED,
-            Some(true) => return Error::ERR_BUSY,
+            .with_tracker(|tracker| tracker.recording().is_some());
+        match is_recording {
+            None => return refuse(Error::ERR_UNCONFIGURED, "the node has no tracker. Set one"),
+            Some(true) => {
+                let fault = "a recording is running. Stop it, and wait for trace_recording_stopped";
+                return refuse(Error::ERR_BUSY, fault);
+            }
             Some(false) => {}
         }
         let file = ProjectSettings::singleton()

@@ -48,11 +48,7 @@ impl SyncedNode {
             Ok(_) if !visible && self.public_visibility && !self.get_visibility_for(player_id) => {
                 let fault = "everyone sees a public node. Set public_visibility to false, and \
                     list the players who may see it";
-                report::error_once(
-                    &context::session(),
-                    &self.to_gd(),
-                    &format!("{api}: {fault}"),
-                );
+                report::error(&self.to_gd(), &format!("{api}: {fault}"));
             }
             Ok(player) => self.change(api, VisibilityChange::Player(player, visible)),
             Err(_) => self.refuse(api, &format!("{player_id} is not a valid player id")),

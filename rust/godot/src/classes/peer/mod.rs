@@ -23,7 +23,7 @@ use self::{
 };
 use super::{context, optional::OptionalDictionary, session::SyncedSession};
 use crate::{
-    engine::{game_server, transfer},
+    engine::{error_log, game_server, transfer},
     state::{Peer, SessionHandle, SessionState, Wish},
 };
 
@@ -167,8 +167,9 @@ impl SyncedMultiplayerPeer {
         match text.parse() {
             Ok(ip) => self.bind_ip = Some(ip),
             Err(_) if text == "*" => self.bind_ip = None,
-            Err(_) => godot_error!(
-                "SyncedMultiplayerPeer.set_bind_ip: \"{ip}\" is neither an IP address nor \"*\""
+            Err(_) => error_log::error(
+                "SyncedMultiplayerPeer.set_bind_ip",
+                &format!("\"{ip}\" is neither an IP address nor \"*\""),
             ),
         }
     }
@@ -187,9 +188,12 @@ impl SyncedMultiplayerPeer {
         let opened = self.opened.clone();
         let peer = opened.and_then(|(session, owner)| SyncedPacketPeer::find(session, owner, id));
         if peer.is_none() {
-            godot_error!(
-                "SyncedMultiplayerPeer.get_peer: peer {id} is not connected to this one. A guest \
+            error_log::error(
+                "SyncedMultiplayerPeer.get_peer",
+                &format!(
+                    "peer {id} is not connected to this one. A guest \
                  can ask only for peer 1"
+                ),
             );
         }
         peer
@@ -233,7 +237,7 @@ impl SyncedMultiplayerPeer {
 
     fn create(&mut self, method: &str, request: Result<Request, Fault>) -> Error {
         if let Err((error, message)) = request.and_then(|request| self.open(request)) {
-            godot_error!("SyncedMultiplayerPeer.{method}: {message}");
+            error_log::error(&format!("SyncedMultiplayerPeer.{method}"), &message);
             return error;
         }
         let error = self.start_if_due();
@@ -384,7 +388,10 @@ impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
 
     fn disconnect_peer(&mut self, id: i32, force: bool) {
         if self.with(|peer| peer.disconnect(id, force)) != Some(true) {
-            godot_error!("SyncedMultiplayerPeer.disconnect_peer: peer {id} is not connected");
+            error_log::error(
+                "SyncedMultiplayerPeer.disconnect_peer",
+                &format!("peer {id} is not connected"),
+            );
         }
     }
 
@@ -412,7 +419,10 @@ impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
         }
         self.send(packet.as_slice()).map_or_else(
             |(error, fault)| {
-                godot_error!("SyncedMultiplayerPeer: cannot send a packet: {fault}");
+                error_log::error(
+                    "SyncedMultiplayerPeer",
+                    &format!("cannot send a packet: {fault}"),
+                );
                 error
             },
             |()| Error::OK,

@@ -5,7 +5,7 @@ use godot::{global::Error, prelude::*};
 use super::{SyncedSession, start};
 use crate::{
     classes::{context, optional::OptionalDictionary},
-    engine::game_server,
+    engine::{error_log, game_server},
     receive::fault,
     session::{options::Options, room_options},
     state::{AcceptedInvitation, Invitation, SessionHandle, SessionState},
@@ -20,20 +20,27 @@ impl SyncedSession {
         let accepted = match text.parse().map(|invitation| resolve(invitation, given)) {
             Ok(Ok(accepted)) => accepted,
             Ok(Err(message)) => {
-                godot_error!("SyncedSession.{METHOD}: {message}");
+                error_log::error(&format!("SyncedSession.{METHOD}"), &message);
                 return Error::ERR_INVALID_PARAMETER;
             }
             Err(fault) => {
-                godot_error!(
-                    "SyncedSession.{METHOD}: the invitation is malformed: {fault}. Copy the whole \
+                error_log::error(
+                    &format!("SyncedSession.{METHOD}"),
+                    &format!(
+                        "the invitation is malformed: {fault}. Copy the whole \
                      invitation again"
+                    ),
                 );
                 return Error::ERR_PARSE_ERROR;
             }
         };
         let session = context::session();
         if game_server::ticket().is_some() {
-            return Error::OK;
+            error_log::warning(
+                &format!("SyncedSession.{METHOD}"),
+                "a game server cannot leave its room. Check is_game_server() first",
+            );
+            return Error::ERR_UNAVAILABLE;
         }
         if session.with(|state| state.connection.is_offline()) {
             return Self::follow_invitation(accepted);

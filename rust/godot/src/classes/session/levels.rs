@@ -9,7 +9,7 @@ use synced_protocol::{
 use super::{SyncedSession, players::read_player};
 use crate::{
     classes::context,
-    engine::level_list,
+    engine::{error_log, level_list},
     scene::{instance::SyncedParts, levels},
     send::written,
 };
@@ -32,20 +32,24 @@ impl SyncedSession {
         let listed = level_list::find(&level_list::file_of(&scene_path.to_string()));
         let listed = listed.filter(|file| ResourceLoader::singleton().exists(file));
         let Some(file) = listed.and_then(|file| LevelText::whole(&file)) else {
-            godot_error!(
-                "SyncedSession.change_level: \"{scene_path}\" is not a level. It must exist, be \
+            error_log::error(
+                "SyncedSession.change_level",
+                &format!(
+                    "\"{scene_path}\" is not a level. It must exist, be \
                  listed in the project setting {}, and have a path of at most {MAX_LEVEL_BYTES} \
                  bytes",
-                level_list::SETTING
+                    level_list::SETTING
+                ),
             );
             return Error::ERR_INVALID_PARAMETER;
         };
         let session = context::session();
         session.ensure();
         if !session.with(|state| state.connection.is_joined() && state.myself().acts_as_server) {
-            godot_error!(
-                "SyncedSession.change_level: only the host can take everyone to a level, and only \
-                 after session_joined. Ask the host with call_synced()"
+            error_log::error(
+                "SyncedSession.change_level",
+                "only the host can take everyone to a level, and only \
+                 after session_joined. Ask the host with call_synced()",
             );
             return Error::ERR_UNAUTHORIZED;
         }

@@ -5,6 +5,7 @@ use godot::{global::Error, prelude::*};
 use super::SyncedSession;
 use crate::{
     classes::{context, optional::TransferModeValue, peer::SyncedMultiplayerPeer},
+    engine::error_log,
     send::message,
 };
 
@@ -18,8 +19,8 @@ impl SyncedSession {
     /// reliable message has at most 4 MiB, and any other at most 256 KiB. Order holds for each
     /// sender and `channel`, from `0` to `255`.
     ///
-    /// Returns [constant OK], also without a session. If an argument is invalid or the session is
-    /// still connecting, prints an error and returns [constant ERR_INVALID_PARAMETER].
+    /// Returns [constant OK], also if the player is alone. If an argument is invalid, or while
+    /// connecting or replaying, prints an error and returns [constant ERR_INVALID_PARAMETER].
     #[func(gd_self)]
     fn send_message(
         _this: Gd<Self>,
@@ -79,7 +80,7 @@ fn send(
     {
         Ok(()) => Error::OK,
         Err(fault) => {
-            godot_error!("SyncedSession.{method}: {fault}");
+            error_log::error(&format!("SyncedSession.{method}"), &fault);
             Error::ERR_INVALID_PARAMETER
         }
     }

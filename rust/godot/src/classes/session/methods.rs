@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     classes::{context, optional::OptionalDictionary},
+    engine::error_log,
     receive::lifecycle::{self, Remains},
     scene::{
         binding::{self, BindingTime},
@@ -170,7 +171,7 @@ impl SyncedSession {
         match saved_world::save(&context::session(), &path.to_string()) {
             Ok(()) => Error::OK,
             Err((error, message)) => {
-                godot_error!("SyncedSession.save_world: {message}");
+                error_log::error("SyncedSession.save_world", &message);
                 error
             }
         }
@@ -237,9 +238,10 @@ impl SyncedSession {
                 sequence.0.cast_signed()
             }
             None => {
-                godot_error!(
-                    "SyncedSession.reset_world: only a game that runs the server can reset the \
-                     world, and only after session_joined"
+                error_log::error(
+                    "SyncedSession.reset_world",
+                    "only a game that runs the server can reset the world, and only after \
+                     session_joined. To restart a level, let the host call change_level()",
                 );
                 0
             }
@@ -280,6 +282,7 @@ impl SyncedSession {
 
     /// Leaves the session cleanly when the game exits, and joins its threads.
     pub(crate) fn shut_down(mut this: Gd<Self>) {
+        error_log::end_session();
         monitors::remove();
         let parts = this.bind().parts();
         parts.into_iter().for_each(disconnect_all);

@@ -338,6 +338,7 @@ impl SyncedSession {
     /// Emitted when one of this player's proposals is rejected. Use `code` in scripts, and show
     /// `message` to the user. The code is `unknown` if the proposal was decided while the
     /// connection was lost, and `session_ended` if the session ended before it was decided.
+    /// While this signal is connected, the rejections that it reports are not printed.
     #[signal]
     pub(crate) fn mutation_rejected(sequence: i64, code: GString, message: GString);
 

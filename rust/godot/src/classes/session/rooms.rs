@@ -17,7 +17,7 @@ use crate::{
         context, driver,
         optional::{OptionalArray, OptionalDictionary},
     },
-    engine::room,
+    engine::{error_log, room},
     receive::{fault, room_lists},
     session::{network, options::Options, room_change, room_options},
     state::{ConnectionState, RoomAnswer},
@@ -88,6 +88,9 @@ impl SyncedSession {
         if code.is_err() && context::session().with(|state| state.connection.is_offline()) {
             // A player's typing error is no error in the script, so it is reported like a refusal.
             context::session().with(|state| state.connection.set_fault(fault::MALFORMED_CODE));
+            if !context::session().has_listeners("session_failed") {
+                error_log::warning("SyncedSession.join_room", &InvalidRoomCode.to_string());
+            }
             this.call_deferred(
                 "emit_signal",
                 vslice![
@@ -188,7 +191,7 @@ impl SyncedSession {
                 answer.signal()
             }
             Err(message) => {
-                godot_error!("SyncedSession.list_rooms: {message}");
+                error_log::error("SyncedSession.list_rooms", &message);
                 session.emit("room_list_failed", vslice![fault::INVALID_OPTION, message]);
                 Self::answer_soon(this, &no_rooms)
             }
@@ -242,7 +245,7 @@ impl SyncedSession {
         ) {
             Ok(answer) => answer.signal(),
             Err(message) => {
-                godot_error!("SyncedSession.change_room: {message}");
+                error_log::error("SyncedSession.change_room", &message);
                 session.with(|state| state.connection.set_fault(fault::INVALID_OPTION));
                 Self::answer_soon(this, &VarDictionary::new().to_variant())
             }
@@ -265,10 +268,14 @@ impl SyncedSession {
         let checked = self.state.with(|state| {
             let next = state.room_requests.change().map(|change| change.route());
             let route = next.or(state.connection.threads().map(|threads| threads.route()));
-            route.map_or(Ok(()), |route| route.check_secret("a token"))
+            route.map(|route| route.check_secret("a token"))
         });
+        let Some(checked) = checked else {
+            let fault = "there is no session. Pass the token as an option when you join";
+            return error_log::warning("SyncedSession.set_token", fault);
+        };
         if let Err(message) = checked {
-            godot_error!("SyncedSession.set_token: {message}");
+            error_log::error("SyncedSession.set_token", &message);
             return;
         }
         let token = SignedToken(token.to_string().trim().to_owned());

@@ -6,7 +6,7 @@ use synced_protocol::time::Micros;
 use super::{SyncedSession, methods::host_options};
 use crate::{
     classes::{context, driver},
-    engine::game_server,
+    engine::{error_log, game_server},
     receive::{apply, reparent_limit::ReparentLimit},
     session::{
         network::{self, StartFault},
@@ -35,7 +35,10 @@ impl SyncedSession {
         let mut local = match started {
             Ok((local, _)) => local,
             Err(StartFault::Other(message) | StartFault::PortTaken(message)) => {
-                godot_error!("SyncedSession: cannot play without a session: {message}");
+                error_log::error(
+                    "SyncedSession",
+                    &format!("cannot play without a session: {message}"),
+                );
                 return;
             }
         };

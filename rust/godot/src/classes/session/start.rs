@@ -16,7 +16,7 @@ use synced_transport::{
 use super::SyncedSession;
 use crate::{
     classes::{context, driver},
-    engine::game_server,
+    engine::{error_log, game_server},
     receive::lifecycle::Remains,
     scene::player_data,
     scene::shift,
@@ -66,10 +66,9 @@ impl SyncedSession {
             return Error::OK;
         }
         if !is_offline {
-            godot_error!(
-                "SyncedSession.{method}: a session is already running. Call leave() and wait for \
-                 session_left first."
-            );
+            let fault =
+                "a session is already running. Call leave() and wait for session_left first.";
+            error_log::error(&format!("SyncedSession.{method}"), fault);
             return Error::ERR_ALREADY_EXISTS;
         }
         // What scripts have assigned so far belongs to the device.
@@ -116,7 +115,7 @@ impl SyncedSession {
                 Error::ERR_ALREADY_IN_USE
             }
             Err(StartFault::Other(message)) => {
-                godot_error!("SyncedSession.{method}: {message}");
+                error_log::error(&format!("SyncedSession.{method}"), &message);
                 Error::ERR_INVALID_PARAMETER
             }
         }

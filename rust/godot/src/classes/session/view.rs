@@ -9,7 +9,7 @@ use synced_protocol::limits::MAX_OBSERVERS;
 use super::{SyncedSession, players::read_player, start::cache_dir};
 use crate::{
     classes::context,
-    engine::{space::root, viewpoint},
+    engine::{error_log, space::root, viewpoint},
     scene::{report, shift},
     send::visibility,
     session::room_cache,
@@ -33,7 +33,7 @@ impl SyncedSession {
             Ok(nodes) => self
                 .state
                 .with(|state| state.view.set_observer_nodes(nodes)),
-            Err(fault) => godot_error!("SyncedSession.set_observers: {fault}"),
+            Err(fault) => error_log::error("SyncedSession.set_observers", &fault),
         }
     }
 
@@ -59,7 +59,7 @@ impl SyncedSession {
     #[func(gd_self)]
     fn set_player_team(_this: Gd<Self>, player_id: i64, team: i64) -> i64 {
         visibility::set_team(&context::session(), player_id, team).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.set_player_team: {fault}");
+            error_log::error("SyncedSession.set_player_team", &fault);
             0
         })
     }

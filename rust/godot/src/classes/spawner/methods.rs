@@ -73,26 +73,39 @@ impl SyncedSpawner {
 
     /// Despawns this spawner's scenes for every player, for example before a new round or level. In
     /// a hosting game, this despawns all of them. Otherwise it despawns the scenes of which this
-    /// player is the authority: those that the player owns, and possibly the unowned ones.
+    /// player is the authority: those that the player owns, and possibly the unowned ones. It
+    /// prints a warning if others stay.
     #[func(gd_self)]
     fn despawn_all(this: Gd<Self>) {
-        let Some(spawner) = this.bind().id else {
-            return;
+        let id = this.bind().id;
+        let Some(spawner) = id else {
+            return report::warning(&this, "despawn_all: the spawner is not in the tree");
         };
         written::flush(&context::session(), None);
-        context::session().with(|state| {
+        let skipped = context::session().with(|state| {
             let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
             if state.connection.is_hosting() {
                 ending::propose_end(state, &spawned);
-                return;
+                return 0;
             }
+            let (me, mut skipped) = (state.connection.me(), 0);
             for id in spawned {
-                let me = state.connection.me();
                 if me != PlayerId::SERVER && state.is_authority(id, me) {
                     state.propose(Proposal::despawn(id));
+                } else {
+                    skipped += 1;
                 }
             }
+            skipped
         });
+        if skipped > 0 {
+            let message = format!(
+                "despawn_all: {skipped} of the scenes stay, because this player is not their \
+                 authority. Use call_synced() with a method that calls despawn() where \
+                 is_authority() is true, or let the host restart the level with change_level()"
+            );
+            report::warning(&this, &message);
+        }
     }
 
     /// Returns `true` if this player owns one of this spawner's scenes. A player who restarts the

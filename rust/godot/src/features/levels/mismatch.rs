@@ -4,7 +4,7 @@ use godot::prelude::*;
 use synced_protocol::whereabouts::Whereabouts;
 use synced_transport::clock;
 
-use crate::state::SessionHandle;
+use crate::{engine::error_log, state::SessionHandle};
 
 pub(super) fn warn(session: &SessionHandle) {
     let found = session.with(|state| {
@@ -16,7 +16,7 @@ pub(super) fn warn(session: &SessionHandle) {
             let other = entry.whereabouts.as_deref()?;
             are_apart(own, other).then_some((*id, other))
         })?;
-        let is_first = state.reported.message(("paths", own.scope.as_str()));
+        let is_first = error_log::is_first(("paths", own.scope.as_str()));
         is_first.then_some((player, own.scope, other.scope))
     });
     if let Some((player, own, other)) = found {

@@ -15,7 +15,7 @@ use crate::{
         space::root::{self, RootPose},
     },
     scene::{physics::PhysicsScene, report},
-    state::{NodeError, OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 #[derive(Debug, Default)]
@@ -134,13 +134,11 @@ fn ask_for_last_touchers(state: &mut SessionState, seen: Option<LogIndex>) {
 }
 
 fn report_invalid(session: &SessionHandle, id: NodeId) {
-    if session.with(|state| state.reported.node_error(id, NodeError::ImplausibleMotion)) {
-        let message = format!(
-            "the body moved faster than {} units per second, or its state is not finite, or its \
-             scale is zero, so it was reset to its last resting position. Check the code that \
-             sets its transform or velocity, or applies forces",
-            BodyState::SPEED_MAX
-        );
-        report::error_at(session, id, &message);
-    }
+    let message = format!(
+        "the body moved faster than {} units per second, or its state is not finite, or its \
+         scale is zero, so it was reset to its last resting position. Check the code that \
+         sets its transform or velocity, or applies forces",
+        BodyState::SPEED_MAX
+    );
+    report::error_at(session, id, &message);
 }

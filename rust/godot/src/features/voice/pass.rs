@@ -100,7 +100,7 @@ impl VoicePass {
             own = voices.borrow().of(me);
         }
         match own.filter(|_| !self.is_suspended) {
-            Some((voice, node)) => self.speak(session, &voice, node, elapsed),
+            Some((voice, node)) => self.speak(&voice, node, elapsed),
             None => self.capture.skip(),
         }
         self.receive();
@@ -150,13 +150,7 @@ impl VoicePass {
         }
     }
 
-    fn speak(
-        &mut self,
-        session: &SessionHandle,
-        voice: &VoiceHandle,
-        node: Option<NodeId>,
-        elapsed: Micros,
-    ) {
+    fn speak(&mut self, voice: &VoiceHandle, node: Option<NodeId>, elapsed: Micros) {
         let config = voice.class().config();
         // A radio also reaches the players who do not see the speaker.
         let is_unlimited_radio = config.scope != Scope::Room && config.range_m == 0;
@@ -170,8 +164,7 @@ impl VoicePass {
             },
         };
         if config.sender.activation == Activation::PushToTalk {
-            speaking.settings.is_talking |=
-                self.is_pressed(session, voice, &config.push_to_talk_action);
+            speaking.settings.is_talking |= self.is_pressed(voice, &config.push_to_talk_action);
         }
         let Some(worker) = &mut self.worker else {
             return;
@@ -192,12 +185,7 @@ impl VoicePass {
         }
     }
 
-    fn is_pressed(
-        &mut self,
-        session: &SessionHandle,
-        voice: &VoiceHandle,
-        action: &StringName,
-    ) -> bool {
+    fn is_pressed(&mut self, voice: &VoiceHandle, action: &StringName) -> bool {
         if action.is_empty() {
             return false;
         }
@@ -210,7 +198,7 @@ impl VoicePass {
                 let fault = format!(
                     "the push-to-talk action \"{action}\" does not exist. Add it to the Input Map"
                 );
-                report::error_once(session, voice, &fault);
+                report::error(voice, &fault);
                 return false;
             }
             self.known_action = action.clone();

@@ -1,6 +1,6 @@
-//! Measurements, and what has been reported to the developer.
+//! Measurements, and data for messages to the developer.
 
 pub(super) mod debug_log;
+pub(super) mod former_paths;
 pub(super) mod frame_stats;
 pub(super) mod link_meter;
-pub(super) mod reported;

@@ -11,6 +11,7 @@ use super::{
     invitation::Invitation,
     room_change::{ChangeStage, RoomChange},
 };
+use crate::engine::error_log;
 
 const SIGNAL: &str = "answered";
 /// The maximum number of lists that are being fetched at once. Each takes a thread.
@@ -33,6 +34,10 @@ impl RoomAnswer {
 
     pub(crate) fn signal(&self) -> Signal {
         Signal::from_object_signal(&self.0, SIGNAL)
+    }
+
+    pub(crate) fn is_awaited(&self) -> bool {
+        error_log::is_handled(&self.0, SIGNAL)
     }
 
     /// Resumes the awaiting scripts, so the session's state must not be borrowed.

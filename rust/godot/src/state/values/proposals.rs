@@ -5,6 +5,7 @@ use std::{
     ops::RangeInclusive,
 };
 
+use godot::builtin::StringName;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Mutation, Transaction},
@@ -57,11 +58,13 @@ pub(crate) enum OptimisticChange {
     EndRound(SceneKey, Box<[NodeId]>),
     /// Declares a node again, so that a spawn below it does not depend on a round that may end.
     Anchor(NodeId),
-    Call(NodeId),
+    Call(NodeId, StringName),
     /// A call of an authority-only method that only other players receive.
-    AuthorityCall(NodeId, Box<str>),
+    AuthorityCall(NodeId, StringName),
     /// A step of a `SyncedTransaction`, which is applied only once it is confirmed.
     Step(NodeId),
+    /// A step of a `SyncedTransaction` that changes a player's data.
+    DataStep(Box<DataLabel>),
     /// A part of a transaction between rooms. It changes nothing here, and explains a rejection.
     InRoom(Box<PartLabel>),
     /// Changes who sees the node. With [`NodeId::ROOT`], changes a player.
@@ -74,6 +77,15 @@ pub(crate) enum OptimisticChange {
     Return(NodeId),
     /// Opens a section of this player's data, or sends its assignments.
     PlayerData,
+}
+
+/// The property of a player's data that a step changes, for messages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct DataLabel {
+    pub mirror: NodeId,
+    /// The path of the `SyncedPlayerData`.
+    pub path: String,
+    pub property: String,
 }
 
 /// What a script has asked of another room, for messages.
@@ -139,10 +151,11 @@ impl OptimisticChange {
             | Self::Attachment(node)
             | Self::Return(node)
             | Self::Anchor(node)
-            | Self::Call(node)
+            | Self::Call(node, _)
             | Self::AuthorityCall(node, _)
             | Self::Visibility(node)
             | Self::Step(node) => *node,
+            Self::DataStep(label) => label.mirror,
             Self::InRoom(_) => NodeId::ROOT,
             // No node has this id, so none counts as pending while locations are reported.
             Self::CatchUp
@@ -259,7 +272,7 @@ impl PendingProposals {
         use OptimisticChange::{AuthorityCall, Call, EffectEnd, Property, Rest, Settle, Simulate};
         self.any(id, |change| {
             let is_write = matches!(change, Property(_) | Settle(_) | EffectEnd(_) | Rest(_));
-            !is_write && !matches!(change, Simulate(..) | Call(_) | AuthorityCall(..))
+            !is_write && !matches!(change, Simulate(..) | Call(..) | AuthorityCall(..))
         })
     }
 

@@ -5,6 +5,7 @@ use godot::{global::Error, prelude::*};
 use super::SyncedSessionDebug;
 use crate::{
     classes::{context, session::SyncedSession},
+    engine::error_log,
     scene::digest,
     session::{network_conditions::OUTAGE_MSEC_MAX, statistics},
 };
@@ -99,7 +100,7 @@ impl SyncedSessionDebug {
         match changed {
             Ok(()) => Error::OK,
             Err(fault) => {
-                godot_error!("SyncedSession.debug.set_network_conditions: {fault}");
+                error_log::error("SyncedSession.debug.set_network_conditions", &fault);
                 Error::ERR_INVALID_PARAMETER
             }
         }
@@ -114,7 +115,7 @@ impl SyncedSessionDebug {
             .emulated_network
             .get()
             .unwrap_or_else(|fault| {
-                godot_error!("SyncedSession.debug.get_network_conditions: {fault}");
+                error_log::error("SyncedSession.debug.get_network_conditions", &fault);
                 VarDictionary::new()
             })
     }
@@ -128,16 +129,20 @@ impl SyncedSessionDebug {
     #[func]
     fn simulate_outage(&self, duration_msec: f64) -> Error {
         if !(0.0..=OUTAGE_MSEC_MAX).contains(&duration_msec) {
-            godot_error!(
-                "SyncedSession.debug.simulate_outage: duration_msec is {duration_msec}: \
+            error_log::error(
+                "SyncedSession.debug.simulate_outage",
+                &format!(
+                    "duration_msec is {duration_msec}: \
                  choose 0 to {OUTAGE_MSEC_MAX}"
+                ),
             );
             return Error::ERR_INVALID_PARAMETER;
         }
         if SyncedSession::singleton().bind().is_hosting() {
-            godot_warn!(
-                "SyncedSession.debug.simulate_outage: this game is the host, so it has no network \
-                 connection to the server. Call this method on a client."
+            error_log::warning(
+                "SyncedSession.debug.simulate_outage",
+                "this game is the host, so it has no network \
+                 connection to the server. Call this method on a client.",
             );
             return Error::ERR_UNAVAILABLE;
         }

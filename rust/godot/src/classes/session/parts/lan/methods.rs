@@ -6,6 +6,7 @@ use synced_transport::lan::Browser;
 use super::SyncedSessionLan;
 use crate::{
     classes::{context, driver, session::SyncedSession},
+    engine::error_log,
     features::lan::LanDiscovery,
     session::server_log,
 };
@@ -32,7 +33,10 @@ impl SyncedSessionLan {
         match Browser::start(game, server_log::warn) {
             Ok(browser) => discovery.with(|discovery| discovery.start(browser)),
             Err(error) => {
-                godot_error!("SyncedSession.lan.start_discovery: cannot start a thread: {error}");
+                error_log::error(
+                    "SyncedSession.lan.start_discovery",
+                    &format!("cannot start a thread: {error}"),
+                );
             }
         }
         driver::add_to_tree(&mut session);

@@ -12,6 +12,7 @@ use crate::{
             players::{other_player, read_player},
         },
     },
+    engine::error_log,
     features::blocking::parse_identity,
     receive::reports,
     send::moderation,
@@ -32,7 +33,7 @@ impl SyncedSessionModeration {
     #[func]
     fn set_player_blocked(&self, player: Variant, #[opt(default = true)] blocked: bool) {
         if let Err(fault) = self.change_block(&player, blocked) {
-            godot_error!("SyncedSession.moderation.set_player_blocked: {fault}");
+            error_log::error("SyncedSession.moderation.set_player_blocked", &fault);
         }
     }
 
@@ -78,7 +79,7 @@ impl SyncedSessionModeration {
         #[opt(default = true)] muted: bool,
     ) -> i64 {
         moderation::set_muted(&context::session(), player_id, muted).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.moderation.set_player_muted: {fault}");
+            error_log::error("SyncedSession.moderation.set_player_muted", &fault);
             0
         })
     }
@@ -116,7 +117,7 @@ impl SyncedSessionModeration {
     ) -> i64 {
         let (session, reason) = (context::session(), Reason::new(&reason.to_string()));
         moderation::kick(&session, player_id, reason, ban_seconds).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.moderation.kick_player: {fault}");
+            error_log::error("SyncedSession.moderation.kick_player", &fault);
             0
         })
     }
@@ -132,7 +133,7 @@ impl SyncedSessionModeration {
     #[func(gd_self)]
     fn unban_player(_this: Gd<Self>, player_id: i64) -> i64 {
         moderation::unban(&context::session(), player_id).unwrap_or_else(|fault| {
-            godot_error!("SyncedSession.moderation.unban_player: {fault}");
+            error_log::error("SyncedSession.moderation.unban_player", &fault);
             0
         })
     }
@@ -172,7 +173,11 @@ impl SyncedSessionModeration {
         let player = u32::try_from(player_id).map_or(PlayerId::SERVER, PlayerId);
         let sent = context::session().with(|state| send_report(state, player, &reason.to_string()));
         sent.unwrap_or_else(|outcome| {
-            SyncedSession::answer_soon(SyncedSession::singleton(), &reports::code(outcome))
+            let answer = RoomAnswer::new();
+            let signal = answer.signal();
+            let give = move |_: &[&Variant]| reports::give(answer.clone(), outcome);
+            Callable::from_fn("report_player", give).call_deferred(&[]);
+            signal
         })
     }
 }

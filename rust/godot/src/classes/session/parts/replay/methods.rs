@@ -9,6 +9,7 @@ use crate::{
         context,
         session::{SyncedSession, start::absolute_path},
     },
+    engine::error_log,
     session::replay,
     state::Replay,
 };
@@ -74,8 +75,9 @@ impl SyncedSessionReplay {
     pub(super) fn control_replay(&self, member: &str, control: impl FnOnce(&mut Replay)) {
         let done = context::state().with(|state| state.connection.replay_mut().map(control));
         if done.is_none() {
-            godot_error!(
-                "SyncedSession.replay.{member}: no recording is being played. Call play() first"
+            error_log::error(
+                &format!("SyncedSession.replay.{member}"),
+                "no recording is being played. Call play() first",
             );
         }
     }

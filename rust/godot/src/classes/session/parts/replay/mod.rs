@@ -4,7 +4,7 @@ mod methods;
 
 use godot::prelude::*;
 
-use crate::state::Replay;
+use crate::{engine::error_log, state::Replay};
 
 /// Plays a recording of a room. Access it as [member SyncedSession.replay].
 #[derive(GodotClass)]
@@ -60,9 +60,12 @@ impl SyncedSessionReplay {
         if (0.01..=64.0).contains(&speed) {
             self.control_replay("speed_scale", |replay| replay.set_speed(speed));
         } else {
-            godot_error!(
-                "SyncedSession.replay.speed_scale must be from 0.01 to 64, not {speed}. Use \
+            error_log::error(
+                "SyncedSession.replay.speed_scale",
+                &format!(
+                    "it must be from 0.01 to 64, not {speed}. Use \
                  paused to stop, and seek() to go back"
+                ),
             );
         }
     }

@@ -6,6 +6,7 @@ use synced_protocol::id::PlayerId;
 use super::SyncedSessionVoice;
 use crate::{
     classes::{context, session::players::other_player},
+    engine::error_log,
     features::voice::Listening,
     state::Shared,
 };
@@ -21,7 +22,7 @@ impl SyncedSessionVoice {
     #[func]
     fn set_player_volume(&self, player_id: i64, volume: f64) {
         if let Err(fault) = self.change_volume(player_id, volume) {
-            godot_error!("SyncedSession.voice.set_player_volume: {fault}");
+            error_log::error("SyncedSession.voice.set_player_volume", &fault);
         }
     }
 

@@ -1,0 +1,355 @@
+//! Prints the rejections that no script handles.
+
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::{Access, Rejection, Transfer},
+};
+
+use super::fault::rejection_code;
+use crate::{
+    engine::error_log::{self, Severity},
+    scene::{
+        advice::{self, Goal},
+        report,
+    },
+    state::{OptimisticChange, SessionHandle, SessionState},
+};
+
+/// A rejected proposal whose changes have not been reverted yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Rejected<'a> {
+    pub changes: &'a [OptimisticChange],
+    pub reason: Rejection,
+    /// The reason, with paths instead of ids.
+    pub described: &'a str,
+    /// Whether the ids in the reason are those of nodes in this room.
+    pub is_here: bool,
+}
+
+/// Prints a rejection, unless a script handles it or has lost nothing by it.
+pub(super) fn print(session: &SessionHandle, rejected: Rejected<'_>) {
+    let Rejected {
+        changes,
+        reason,
+        described,
+        ..
+    } = rejected;
+    let Some(change) = main_change(changes, blamed(reason)) else {
+        return;
+    };
+    if session.with(|state| is_excused(state, change, reason)) || is_handled(session, changes) {
+        return;
+    }
+    let (place, (request, goal)) =
+        session.with(|state| (place(state, change), request(state, change, changes)));
+    let advice = session.with(|state| advise(state, rejected, change, goal));
+    let (severity, outcome) = match (change, reason) {
+        (OptimisticChange::Spawn(_), _) => (Severity::Error, ", and the instance was removed"),
+        (_, Rejection::NotDespawnable(_)) if rejected.is_here => (Severity::Error, ""),
+        _ => (Severity::Warning, ""),
+    };
+    let signal = match change {
+        OptimisticChange::Grab(_) => "SyncedGrab.grab_denied",
+        OptimisticChange::Ownership(_) => "ownership_denied",
+        OptimisticChange::Spawn(_) => "SyncedSession.mutation_rejected",
+        _ if session.with(|state| state.scene.contains(change.node())) => "write_rejected",
+        _ => "SyncedSession.mutation_rejected",
+    };
+    let text = format!(
+        "{request} was rejected{outcome} ({})",
+        rejection_code(reason)
+    );
+    let (described, advice) = (described.trim_end_matches('.'), report::sentence(&advice));
+    let details = format!(": {described}{advice}. If this is expected, connect {signal}");
+    error_log::print(severity, &place, &text, &details);
+}
+
+/// Prints that the result of a script's request is unknown, unless a script handles that.
+pub(super) fn print_unknown(session: &SessionHandle, changes: &[OptimisticChange]) {
+    if let Some(change) = main_change(changes, None)
+        && !change.is_automatic()
+        && !matches!(change, OptimisticChange::Settle(_))
+        && !session.handles_rejections()
+    {
+        let (place, (request, _)) =
+            session.with(|state| (place(state, change), request(state, change, changes)));
+        let text = format!("the result of {request} was lost with the connection (unknown)");
+        let advice = report::sentence(advice::for_code("unknown").unwrap_or_default());
+        error_log::print(Severity::Warning, &place, &text, &advice);
+    }
+}
+
+/// The node that a reason names.
+pub(super) fn blamed(reason: Rejection) -> Option<NodeId> {
+    let mut blamed = None;
+    report::replace_ids(&reason.to_string(), |id| {
+        blamed = Some(id);
+        String::new()
+    });
+    blamed
+}
+
+/// The change that a message is about: preferably a script's change of the blamed node.
+fn main_change(changes: &[OptimisticChange], blamed: Option<NodeId>) -> Option<&OptimisticChange> {
+    changes
+        .iter()
+        .min_by_key(|change| (change.is_automatic(), Some(change.node()) != blamed))
+}
+
+/// Whether the addon's own request has lost a race, or the request no longer matters.
+fn is_excused(state: &SessionState, change: &OptimisticChange, reason: Rejection) -> bool {
+    use OptimisticChange::{Despawn, FreedBelow, GiveAway, Grab, Property, Settle};
+    use Rejection::{
+        AgainstRules, NodeDespawned, NodeMissing, NotOwner, OutOfReach, RoleMissing, RoundEnded,
+        ServerOnly,
+    };
+    let node = state.replicated.get(change.node());
+    let transfer = node.map(|node| node.spawn().policy.transfer);
+    let is_gone = matches!(reason, NodeMissing(_) | NodeDespawned(_) | RoundEnded(_));
+    match (change, reason) {
+        // These fail at every attempt, and often only for guests.
+        (Grab(_), ServerOnly(_) | RoleMissing { .. } | OutOfReach(_) | AgainstRules(_)) => false,
+        (
+            Grab(_),
+            NotOwner {
+                owner: PlayerId::SERVER,
+                ..
+            },
+        ) => transfer != Some(Transfer::ByOwner),
+        (Settle(_), NotOwner { .. }) => true,
+        // The script cannot know yet that the node was snatched.
+        (Property(_), NotOwner { owner, .. }) => {
+            owner != PlayerId::SERVER && transfer == Some(Transfer::Always)
+        }
+        (GiveAway(id), _) => is_gone || !state.scene.contains(*id),
+        (Despawn(_) | FreedBelow(_) | Property(_) | Settle(_), _) => is_gone,
+        _ => change.is_automatic(),
+    }
+}
+
+/// Whether a script listens to a signal that the rejection causes.
+fn is_handled(session: &SessionHandle, changes: &[OptimisticChange]) -> bool {
+    if let [OptimisticChange::Grab(id)] = *changes {
+        let Some(root) = session.with(|state| state.directory.root(id)) else {
+            return false;
+        };
+        let grabs = root
+            .find_children_ex("")
+            .type_("SyncedGrab")
+            .owned(false)
+            .done();
+        return grabs
+            .iter_shared()
+            .any(|grab| error_log::is_handled(&grab, "grab_denied"));
+    }
+    let is_heard = |change: &OptimisticChange| {
+        let node = session.with(|state| state.synced_node(change.node()));
+        let has = |signal| {
+            node.as_ref()
+                .is_some_and(|node| error_log::is_handled(node, signal))
+        };
+        match change {
+            // The instance is removed before the signal.
+            OptimisticChange::Spawn(_) => false,
+            OptimisticChange::Ownership(_) => has("ownership_denied") || has("write_rejected"),
+            _ => has("write_rejected"),
+        }
+    };
+    session.handles_rejections() || changes.iter().any(is_heard)
+}
+
+fn place(state: &SessionState, change: &OptimisticChange) -> String {
+    let id = change.node();
+    match (change, state.spawner_of(id)) {
+        // Each attempt has another instance.
+        (OptimisticChange::Spawn(_), Some(spawner)) => report::place(&spawner),
+        (OptimisticChange::DataStep(label), _) => format!("SyncedPlayerData at {}", label.path),
+        _ if id == NodeId::ROOT => "SyncedSession".to_owned(),
+        _ => report::place_of(state, id),
+    }
+}
+
+/// Names the request as the script has made it.
+fn request(
+    state: &SessionState,
+    change: &OptimisticChange,
+    all: &[OptimisticChange],
+) -> (String, Goal) {
+    use OptimisticChange as Change;
+    let is_hold = |change: &Change| matches!(change, Change::Grab(_) | Change::Attachment(_));
+    let (name, goal) = match change {
+        Change::Property(at) | Change::Settle(at) => {
+            let path = report::property_path(state, *at).unwrap_or_default();
+            return (format!("the change of \"{path}\""), Goal::Change);
+        }
+        Change::Call(_, method) | Change::AuthorityCall(_, method) => {
+            return (format!("the call of \"{method}\""), Goal::Call);
+        }
+        Change::DataStep(label) => {
+            return (
+                format!("the transaction on \"{}\"", label.property),
+                Goal::Change,
+            );
+        }
+        Change::Spawn(_) => ("the spawn", Goal::Change),
+        Change::Despawn(_) | Change::FreedBelow(_) => ("the despawn", Goal::Change),
+        Change::Reparent(_) => ("reparent_synced()", Goal::Reparent),
+        Change::Ownership(_) => ("the request for ownership", Goal::Take),
+        Change::GiveAway(_) => ("the release or transfer of ownership", Goal::Give),
+        Change::Grab(_) => ("the grab", Goal::Take),
+        Change::Visibility(NodeId::ROOT) => ("the team, mute, kick or unban", Goal::Change),
+        Change::Visibility(_) => ("the change of visibility", Goal::Give),
+        Change::EndScene(_) => ("reset_world()", Goal::Change),
+        _ if all.iter().any(is_hold) => ("the change of its holder", Goal::Change),
+        _ if state.room_requests.change().is_some() => ("change_room()", Goal::Change),
+        _ => ("the transaction", Goal::Change),
+    };
+    (name.to_owned(), goal)
+}
+
+fn advise(
+    state: &SessionState,
+    rejected: Rejected<'_>,
+    change: &OptimisticChange,
+    goal: Goal,
+) -> String {
+    let code = rejection_code(rejected.reason);
+    let advice = match (rejected.reason, change) {
+        _ if state.connection.is_replaying() => "Check SyncedSession.replay.is_active() first",
+        (Rejection::NotOwner { node, .. } | Rejection::ServerOnly(node), _) if node.is_mirror() => {
+            ""
+        }
+        (Rejection::NotOwner { node, .. } | Rejection::ServerOnly(node), _)
+            if rejected.is_here && state.replicated.contains(node) =>
+        {
+            return advise_on_rights(state, node, rejected.reason, goal);
+        }
+        (Rejection::ServerOnly(_), OptimisticChange::Spawn(_)) => {
+            "Let the host spawn it, or set spawn_access to Anyone"
+        }
+        (Rejection::ServerOnly(_), OptimisticChange::Visibility(_)) => {
+            "Leave it to a player of a higher rank"
+        }
+        _ if !rejected.is_here && code == "node_missing" => {
+            "Check the path, and that a player has opened its scene in that room"
+        }
+        _ => advice::for_code(code).unwrap_or_default(),
+    };
+    advice.to_owned()
+}
+
+/// Finds the setting that has refused the request. A transaction may both write and call.
+fn advise_on_rights(state: &SessionState, id: NodeId, reason: Rejection, goal: Goal) -> String {
+    let refusing = match reason {
+        Rejection::ServerOnly(_) => Access::Server,
+        _ => Access::Owner,
+    };
+    let policy = state.replicated.get(id).map(|node| node.spawn().policy);
+    match policy.filter(|policy| policy.write != refusing) {
+        Some(policy) if policy.call == refusing && matches!(goal, Goal::Change | Goal::Call) => {
+            advice::for_rights(state, id, Goal::Call)
+        }
+        Some(_) if refusing == Access::Server => {
+            "The scene rules or the host's scene have Server access for it. Change it there"
+                .to_owned()
+        }
+        _ => advice::for_rights(state, id, goal),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use synced_protocol::{
+        control,
+        id::{ClientSeq, LogIndex},
+        message::ServerMessage,
+    };
+
+    use super::*;
+
+    const PAGE: &str = include_str!("../../../../addons/synced_node/docs/error_codes.md");
+
+    /// Finds the variants by decoding their tags, so that a new one is included by itself.
+    fn all_reasons() -> Vec<Rejection> {
+        let (seq, log_index, reason) = (ClientSeq(0), LogIndex(0), Rejection::TooMany);
+        let frame = control::encode(&ServerMessage::Rejected {
+            seq,
+            log_index,
+            reason,
+        })
+        .unwrap();
+        let head = &frame[..frame.len() - 1];
+        let mut reasons = Vec::new();
+        for tag in 0..64 {
+            for (second, third) in
+                (0..32).flat_map(|second| (0..16).map(move |third| (second, third)))
+            {
+                let bytes = [head, &[tag, second, third], &[0; 24]].concat();
+                let decode = |length| match control::decode(&bytes[..length]) {
+                    Ok(ServerMessage::Rejected { reason, .. }) => Some(reason),
+                    _ => None,
+                };
+                reasons.extend((1..bytes.len()).find_map(decode));
+            }
+        }
+        reasons.dedup();
+        reasons
+    }
+
+    fn codes_in(text: &str) -> impl Iterator<Item = &str> {
+        let cells = text.lines().filter_map(|line| line.split('|').nth(1));
+        cells.flat_map(|cell| cell.split('`').skip(1).step_by(2))
+    }
+
+    #[test]
+    fn every_rejection_of_a_request_is_printed_with_advice_and_is_in_the_manual() {
+        let (state, node) = (SessionState::default(), NodeId(1));
+        let mut codes = BTreeSet::from(["unknown", "session_ended", "unsupported_value"]);
+        for reason in all_reasons() {
+            let (code, described) = (rejection_code(reason), &reason.to_string());
+            codes.insert(code);
+            assert!(
+                codes_in(PAGE).any(|listed| listed == code),
+                "explain {code} in the manual"
+            );
+            assert!(
+                is_excused(&state, &OptimisticChange::Rest(node), reason),
+                "{code}"
+            );
+            for change in [
+                OptimisticChange::Step(node),
+                OptimisticChange::Reparent(node),
+            ] {
+                assert!(!is_excused(&state, &change, reason), "{code} is silent");
+                let rejected = Rejected {
+                    changes: &[],
+                    reason,
+                    described,
+                    is_here: true,
+                };
+                let steps = ["try again", "raise", "enable", "needs", "remove", "see the"];
+                assert!(
+                    steps.iter().any(|step| described.contains(step))
+                        || !advise(&state, rejected, &change, Goal::Change).is_empty(),
+                    "{code} has no advice"
+                );
+            }
+        }
+        let section = PAGE
+            .split("## ")
+            .find(|text| text.starts_with("Rejected changes"));
+        for code in codes_in(section.unwrap()) {
+            assert!(codes.contains(code), "no rejection has the code {code}");
+        }
+    }
+
+    #[test]
+    fn every_code_of_the_manual_has_advice() {
+        assert!(codes_in(PAGE).count() > 70);
+        for code in codes_in(PAGE) {
+            assert!(advice::for_code(code).is_some(), "{code} has no advice");
+        }
+    }
+}
