@@ -433,7 +433,10 @@ public record SyncedSessionVoice(GodotObject Native)
     public bool Binaural { get => Native.Get("binaural").As<bool>(); set => Native.Set("binaural", value); }
     public long Channels { get => Native.Get("channels").As<long>(); set => Native.Set("channels", value); }
     public long MaxSpeakers { get => Native.Get("max_speakers").As<long>(); set => Native.Set("max_speakers", value); }
+    public bool MicrophoneMuted { get => Native.Get("microphone_muted").As<bool>(); set => Native.Set("microphone_muted", value); }
+    public SyncedVoice GetOwnVoice() => Native.Call("get_own_voice").As<Node3D>() is { } native ? new(native) : null;
     public double GetPlayerVolume(long playerId) => Native.Call("get_player_volume", playerId).As<double>();
+    public bool IsPlayerSpeaking(long playerId = 0) => Native.Call("is_player_speaking", playerId).As<bool>();
     public void SetPlayerVolume(long playerId, double volume) => Native.Call("set_player_volume", playerId, volume);
 }
 

@@ -1,6 +1,6 @@
 extends PanelContainer
-## A menu that creates, lists and joins rooms, and hosts and finds games on the local network. In
-## a room, it lists the players, with volume, block, report and kick. To restyle it, copy this
+## A menu with Play, Create and Join, for rooms and for games on the local network. In a room, it
+## lists the players, with mute, volume, block, report and kick. To restyle it, copy this
 ## folder into your project.
 ##
 ## The server is named by the project setting [code]synced_node/rooms/server_url[/code]. See
@@ -49,7 +49,7 @@ const MESSAGES: Dictionary[String, String] = {
 
 ## Options for every room that the player creates, such as [code]players_max[/code].
 @export var room_options: Dictionary = {}
-## Selects the rooms for the list and for quick match.
+## Selects the rooms for the list and for [i]Play[/i].
 @export var filter: Dictionary = {}
 ## Options for every connection, such as [code]token[/code] or [code]server_url[/code].
 @export var connection_options: Dictionary = {}
@@ -65,22 +65,32 @@ var _is_in_room := false
 var _notice := _Notice.NONE
 
 @onready var _code: LineEdit = %Code
+## The page of the menu that is shown outside a room.
+@onready var _page: Control = %Home
+## The field that was last used. Joining has its own, or its text would lock the next created room.
 @onready var _password: LineEdit = %Password
 @onready var _status: Label = %Status
 @onready var _keyboard: _Keyboard = %Keyboard
 
 
 func _ready() -> void:
+	%Play.pressed.connect(_play)
 	%Create.pressed.connect(_create)
-	%QuickMatch.pressed.connect(_quick_match)
-	%Join.pressed.connect(func() -> void: _join(_code.text))
+	%CreateRoom.pressed.connect(_create)
+	%Join.pressed.connect(_open.bind(%JoinPage))
+	%Join.pressed.connect(refresh)
+	%More.pressed.connect(_open.bind(%Options))
+	%Back.pressed.connect(_open.bind(%Home))
+	%Enter.pressed.connect(func() -> void: _join(_code.text))
+	%JoinPassword.text_submitted.connect(%Enter.pressed.emit.unbind(1))
 	%Refresh.pressed.connect(refresh)
 	%Host.pressed.connect(_host)
+	%Internet.pressed.connect(_host.bind(true))
 	%Copy.pressed.connect(func() -> void: DisplayServer.clipboard_set(%Invite.text))
 	%Leave.pressed.connect(SyncedSession.leave)
 	_code.text_submitted.connect(_join)
 	_code.focus_entered.connect(_type_into_code)
-	for field: LineEdit in [%PlayerName, %RoomName, _password, %Details]:
+	for field: LineEdit in [%PlayerName, %RoomName, %Password, %JoinPassword, %Details]:
 		field.focus_entered.connect(_keyboard.type_into.bind(field))
 	%PlayerName.text_changed.connect(_on_name_changed)
 	%Players.report_requested.connect(%ReasonForm.ask.bind(false))
@@ -89,6 +99,7 @@ func _ready() -> void:
 	%ReasonForm.banned.connect(%Players.offer_unban)
 	%Dismiss.pressed.connect(_set_notice.bind(_Notice.NONE))
 	%ReasonForm.visibility_changed.connect(_show_page)
+	visibility_changed.connect(_show_page, CONNECT_DEFERRED)
 
 	SyncedSession.session_joined.connect(_update.unbind(1))
 	SyncedSession.session_left.connect(_update)
@@ -111,9 +122,8 @@ func _exit_tree() -> void:
 
 ## Fetches the list of public rooms.
 func refresh() -> void:
-	var has_rooms := not local_network or _has_server()
-	for part: Control in [%RoomSettings, %Refresh, %QuickMatch]:
-		part.visible = has_rooms
+	var has_rooms := _has_rooms()
+	%RoomSettings.visible = has_rooms
 	%NameRow.visible = not connection_options.has("player_name")
 	if not %PlayerName.has_focus():
 		%PlayerName.text = "" if SyncedSession.player_name == _DEFAULT_NAME else SyncedSession.player_name
@@ -143,6 +153,8 @@ func get_password() -> String:
 ## entered password. If that fails, the player sees why, and can try again with [i]Join[/i].
 func accept_invitation(invitation: String) -> void:
 	_code.text = invitation
+	_password = %JoinPassword
+	_open(%JoinPage)
 	var error := SyncedSession.invitations.accept(invitation, {password = _password.text}.merged(connection_options))
 	if error != OK:
 		_show_error("malformed_invitation" if error == ERR_PARSE_ERROR else "invalid_option", "")
@@ -155,12 +167,12 @@ func _on_name_changed(text: String) -> void:
 
 
 func _type_into_code() -> void:
-	_keyboard.type_into(_code, _CODE_LETTERS if %RoomSettings.visible else "")
+	_keyboard.type_into(_code, _CODE_LETTERS if _has_rooms() else "")
 
 
-func _has_server() -> bool:
+func _has_rooms() -> bool:
 	var setting: String = ProjectSettings.get_setting_with_override("synced_node/rooms/server_url")
-	return not str(connection_options.get("server_url", setting)).strip_edges().is_empty()
+	return not local_network or not str(connection_options.get("server_url", setting)).strip_edges().is_empty()
 
 
 ## Searches the local network while the menu is shown.
@@ -177,6 +189,27 @@ func _update_search() -> void:
 func _show_lan_games() -> void:
 	if local_network:
 		_show_rows(%LanGames, Array(SyncedSession.lan.get_games()).map(_lan_row))
+		_show_notes()
+
+
+## Says what the three large buttons will do.
+func _show_notes() -> void:
+	if _has_rooms():
+		%PlayNote.text = tr("With anyone who is online")
+		%CreateNote.text = tr("A room for your friends")
+		%JoinNote.text = tr("With a code, or from a list")
+		return
+	var game := _first_lan_game()
+	%PlayNote.text = tr("At %s with %s") % [game.address, game.name] if game else tr("With anyone on this network")
+	%CreateNote.text = tr("A game on this network")
+	%JoinNote.text = tr("From a list, or by invitation")
+
+
+func _first_lan_game() -> Dictionary:
+	for game: Dictionary in SyncedSession.lan.get_games():
+		if game.joinable:
+			return game
+	return {}
 
 
 func _show_rows(list: Control, rows: Array) -> void:
@@ -215,23 +248,36 @@ func _row(text: String, on_pressed: Callable) -> Button:
 
 
 func _create() -> void:
+	if not _has_rooms():
+		_host()
+		return
+	_password = %Password
 	var chosen := {name = %RoomName.text, public = %Public.button_pressed, password = _password.text}
 	_enter(SyncedSession.create_room.bind(chosen.merged(room_options).merged(connection_options)))
 
 
 func _join(code: String) -> void:
+	if _code.text != code:  # A listed room may need a second try, with its password.
+		_code.text = code
+	_password = %JoinPassword
 	if "://" in code:
 		accept_invitation(code)
 	elif "." in code or ":" in code:
 		_connect_directly(code.strip_edges())
-	elif %RoomSettings.visible:
+	elif _has_rooms():
 		_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))
 	else:
 		_show_error("malformed_url", "")
 
 
-func _quick_match() -> void:
-	_enter(SyncedSession.quick_match.bind(filter, room_options.merged(connection_options)))
+func _play() -> void:
+	var game := _first_lan_game()
+	if _has_rooms():
+		_enter(SyncedSession.quick_match.bind(filter, room_options.merged(connection_options)))
+	elif game:
+		_connect_directly(game.url)
+	else:
+		_host()
 
 
 func _enter(request: Callable) -> void:
@@ -251,10 +297,10 @@ func _connect_directly(url: String) -> void:
 		_show_error("malformed_url", "")
 
 
-func _host() -> void:
+func _host(opens_port := false) -> void:
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		return
-	if _password.text:
+	if %Password.text:
 		_show_error("host_has_password", "")
 		return
 	var options := host_options.merged(_direct_options())
@@ -267,7 +313,7 @@ func _host() -> void:
 		_show_error("cannot_host", "")
 		return
 	%HostHint.show()
-	if %Internet.button_pressed:
+	if opens_port:
 		_show_invite("", "Asking the router to let friends in from the internet…")
 		var mapping := SyncedPortMapping.open()
 		if not mapping.opened.is_connected(_on_port_opened):
@@ -309,7 +355,10 @@ func _on_session_failed(code: String, message: String) -> void:
 	else:
 		_show_error(code, message)
 	if code == "wrong_password":
-		_password.grab_focus()
+		%JoinPassword.show()
+		_page = %JoinPage
+		_show_page()
+		%JoinPassword.grab_focus()
 	if _is_in_room:
 		_update()
 
@@ -325,6 +374,7 @@ func _update() -> void:
 	%ReasonForm.hide()
 	if _is_in_room:
 		_notice = _Notice.NONE
+		_page = %Home
 	_show_page()
 	_update_search.call_deferred()
 	if SyncedSession.get_error_code().is_empty():
@@ -334,6 +384,8 @@ func _update() -> void:
 		%RoomCode.text = "%s %s" % [code.left(3), code.right(3)]
 		%RoomCode.visible = not code.is_empty()
 		%Hint.visible = not code.is_empty()
+		var has_password: bool = SyncedSession.get_room_info().get("has_password", false)
+		%Hint.text = "Friends need this code and the password" if has_password else "Friends can join with this code"
 		var verification := "" if code else SyncedSession.lan.get_verification_code()
 		%Verification.text = tr("Check that everyone sees %s") % verification
 		%Verification.visible = not verification.is_empty()
@@ -360,6 +412,21 @@ func _show_page() -> void:
 	%Menu.visible = not _is_in_room and _notice == _Notice.NONE
 	%Room.visible = (_is_in_room or _notice == _Notice.REMOVED) and not %ReasonForm.visible
 	%Top.visible = _is_in_room
-	_keyboard.visible = show_keyboard and (%Menu.visible or %ReasonForm.visible)
-	if %Menu.visible and not (%PlayerName.has_focus() or %RoomName.has_focus() or _password.has_focus()):
-		_type_into_code()
+	for page: Control in [%Home, %JoinPage, %Options]:
+		page.visible = page == _page
+	%Header.visible = _page != %Home
+	%Title.text = "Join a game" if _page == %JoinPage else "More options"
+	%Refresh.visible = _page == %JoinPage and _has_rooms()
+	_show_notes()
+	var fields: Array = [_code, %JoinPassword, %PlayerName, %RoomName, %Password].filter(
+			func(field: LineEdit) -> bool: return field.is_visible_in_tree())
+	_keyboard.visible = show_keyboard and (%ReasonForm.visible or not fields.is_empty())
+	if fields and get_viewport().gui_get_focus_owner() not in fields:
+		fields[0].grab_focus()
+		fields[0].caret_column = fields[0].text.length()
+
+
+func _open(page: Control) -> void:
+	_page = page
+	_status.text = ""
+	_show_page()

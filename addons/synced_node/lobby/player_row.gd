@@ -27,6 +27,13 @@ func _ready() -> void:
 	$Kick.pressed.connect(_on_kick_pressed)
 
 
+func _process(_delta: float) -> void:
+	if is_visible_in_tree():
+		var is_speaking := _is_present and SyncedSession.voice.is_player_speaking(player_id)
+		$Speaking.text = "Speaking" if is_speaking else ""
+		$Name.self_modulate = $Speaking.get_theme_color(&"font_color") if is_speaking else Color.WHITE
+
+
 func update(is_present: bool, is_identity_blocked: bool) -> void:
 	_is_present = is_present
 	var is_blocked := SyncedSession.moderation.is_player_blocked(player_id) if is_present else is_identity_blocked

@@ -38,7 +38,7 @@ func _on_player_joined(player_id: int, player_name: String) -> void:
 
 
 func _describe_microphone() -> String:
-	if player.avatars.microphone_muted:
+	if SyncedSession.voice.microphone_muted:
 		return "off"
 	var has_voice := player.avatar != null and player.avatar.voice != null
 	return "on" if has_voice and player.avatar.voice.get_microphone_error().is_empty() else "unavailable"

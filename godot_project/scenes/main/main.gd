@@ -19,7 +19,7 @@ func _ready() -> void:
 	SyncedSession.session_failed.connect(_reset_world.unbind(2))
 	SyncedSession.mutation_rejected.connect(_on_mutation_rejected)
 	player.world = $World
-	player.avatars.microphone_muted = Arguments.has("--muted")
+	SyncedSession.voice.microphone_muted = Arguments.has("--muted")
 	if Arguments.has("--side"):
 		_fill_half_of_screen(Arguments.value("--side") == "right")
 	if Arguments.has("--bot"):

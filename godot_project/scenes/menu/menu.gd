@@ -73,8 +73,8 @@ func _toggle() -> void:
 
 
 func _toggle_microphone() -> void:
-	player.avatars.microphone_muted = not player.avatars.microphone_muted
-	player.tell("Microphone off" if player.avatars.microphone_muted else "Microphone on")
+	SyncedSession.voice.microphone_muted = not SyncedSession.voice.microphone_muted
+	player.tell("Microphone off" if SyncedSession.voice.microphone_muted else "Microphone on")
 
 
 func _open(is_open: bool) -> void:

@@ -148,7 +148,7 @@ func _enter_by_lobby() -> void:
 	await until(func() -> bool: return not lobby.get_node("%Refresh").disabled)
 	if Arguments.has("--join"):
 		lobby.get_node("%Code").text = Arguments.value("--join")
-		lobby.get_node("%Join").pressed.emit()
+		lobby.get_node("%Enter").pressed.emit()
 	else:
 		lobby.get_node("%Create").pressed.emit()
 

@@ -112,13 +112,14 @@ fn the_lobby_shows_an_invitation_and_accepts_it_with_the_rooms_password() -> Out
     ann.until("world.part('Copy').is_visible_in_tree()")?;
     let invitation: String = ann.get("world.part('Invite').text")?;
     let (most, rest) = invitation.split_at(invitation.len() - 3);
+    ben.run("await world.click(['Join'])")?;
     for (text, status) in [(most, "incomplete"), (rest, "password")] {
         ben.run(&format!(
-            "world.part('Code').text += {text:?}; await world.click(['Join'])"
+            "world.part('Code').text += {text:?}; await world.click(['Enter'])"
         ))?;
         ben.until(&format!("{status:?} in world.part('Status').text"))?;
     }
-    ben.run("world.type('secret'); await world.click(['Join'])")?;
+    ben.run("world.type('secret'); await world.click(['Enter'])")?;
     ann.until("world.listed() == ['ann', 'ben']")?;
     ben.quit_expecting(&["the invitation is malformed"])?;
     session.end([ann])

@@ -42,7 +42,7 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     for player in [&mut ann, &mut bob] {
         player.run("world.device = 'controller'")?;
     }
-    click(&mut bob, &["PlayerName", "Delete", "Delete", "O"])?;
+    click(&mut bob, &["More", "PlayerName", "Delete", "Delete", "O"])?;
     bob.run(TYPE_B_ON_A_KEYBOARD)?;
     session.connect(&mut bob)?;
     let id: u32 = bob.get("me")?;

@@ -54,7 +54,8 @@ fn click_row(player: &mut Player, name: &str) -> Outcome {
 fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome {
     let (folder, lan) = (folder::fresh("local-network-lobby")?, Lan::new(3)?);
     let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "lobby")?;
-    ben.run("world.device = \"controller\"")?;
+    ben.run("world.device = 'controller'; await world.click(['Join'])")?;
+    ann.run("await world.click(['More'])")?;
     ann.run("world.part(\"Password\").text = \"secret\"\nawait world.click([\"Host\"])")?;
     ann.until("\"cannot have a password\" in world.part(\"Status\").text")?;
     ann.run("world.part(\"Password\").clear()\nawait world.click([\"Host\"])")?;
@@ -64,6 +65,15 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
     ben.until(&format!("{ROWS}.size() == 1 and {NAMES} == [\"ann\"]"))?;
     ann.run("await world.click([\"Leave\"])")?;
     ben.until(&format!("{ROWS}.is_empty()"))?;
+
+    // Without a server, the first to press Play hosts, and the second joins.
+    ann.run("await world.click(['Play'])")?;
+    ben.until("'ann' in world.part('PlayNote').text")?;
+    ben.run("await world.click(['Play'])")?;
+    ben.until("world.listed() == ['ann', 'ben'] and world.part('Room').visible")?;
+    ben.run("await world.click(['Leave'])")?;
+    ben.until("world.part('Menu').visible")?;
+    ben.run("await world.click(['Join'])")?;
 
     // This server would admit the token, so its refusal shows that the lobby has not sent it.
     let synced = |arguments: &[&str]| {
@@ -118,11 +128,11 @@ fn a_typed_address_joins_without_secrets_and_the_code_reveals_an_impostor() -> O
         Ok::<_, Failure>(seen)
     };
     let connect = |arguments: String| format!("SyncedSession.connect_to_server({arguments})");
-    ann.run("await world.click([\"Host\"])")?;
+    ann.run("await world.click(['Create'])")?;
     ben.run(&format!(
-        "await world.click([\"Code\"])\nworld.type({address:?})"
+        "await world.click(['Join'])\nworld.type({address:?})\nawait world.click(['Back'])"
     ))?;
-    let typed = "await world.click([\"Join\"])";
+    let typed = "await world.click(['Join', 'Enter'])";
     let real = visit(&mut ben, typed)?;
     assert_eq!(real.0, ann.get::<String>(SHOWN)?);
     let invite: String = ann.get("SyncedSession.get_invite_url()")?;
@@ -159,7 +169,7 @@ fn a_typed_address_joins_without_secrets_and_the_code_reveals_an_impostor() -> O
     ann.run(
         r#"for file in ["cert.pem", "key.pem"]:
 	DirAccess.remove_absolute("user://synced_node/" + file)
-await world.click(["Host"])"#,
+await world.click(["Create"])"#,
     )?;
     let impostor = visit(&mut ben, typed)?;
     assert!(impostor.0 != real.0 && impostor.1 != real.1, "{real:?}");
@@ -288,7 +298,7 @@ fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
 
     // Another game in the home takes the router's first port.
     for host in [&mut cat, &mut ann] {
-        host.run("await world.click([\"Internet\", \"Host\"])")?;
+        host.run("await world.click(['More', 'Internet'])")?;
         host.until("world.part(\"InviteRow\").visible")?;
     }
     cat.quit()?;
@@ -298,7 +308,7 @@ fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
         "{url}"
     );
     ben.run(&format!(
-        "await world.click([\"Code\"])\nworld.type({url:?})\nawait world.click([\"Join\"])"
+        "await world.click(['Join'])\nworld.type({url:?})\nawait world.click(['Enter'])"
     ))?;
     ben.until("SyncedSession.get_players().size() == 2")?;
     ben.quit()?;
@@ -309,7 +319,7 @@ fn a_router_lets_a_friend_in_while_the_game_hosts() -> Outcome {
     ann.run("await world.click([\"Leave\"])")?;
     router.wait_for_log("DeletePortMapping: external port: 4871", 1)?;
 
-    ann.run("await world.click([\"Host\"])")?;
+    ann.run("await world.click(['More', 'Internet'])")?;
     ann.until("world.part(\"InviteRow\").visible")?;
     assert!(is_forwarded()?);
     ann.quit_expecting(&["Couldn't add port mapping"])?;
@@ -322,7 +332,6 @@ fn the_lobby_says_why_a_router_does_not_help() -> Outcome {
     let (folder, lan) = (folder::fresh("local-network-refusals")?, Lan::new(4)?);
     let [mut ann] = players(&lan, &folder, ["ann"], "lobby")?;
     lan.put_outside(2, ROUTER, Ipv4Addr::new(100, 64, 0, 1))?;
-    ann.run("await world.click([\"Internet\"])")?;
     ann.run(
         r#"var lease = load("res://addons/synced_node/port_mapping/lease.gd").new(
 	"synced://0.0.0.0:1")
@@ -336,7 +345,7 @@ player.set_meta(&"search", thread.wait_to_finish())"#,
         "canceled"
     );
     let mut is_told = |cause: &str| {
-        ann.run("await world.click([\"Host\"])")?;
+        ann.run("await world.click(['More', 'Internet'])")?;
         ann.until("\"a room on a server\" in world.part(\"InviteNote\").text")?;
         let note: String = ann.get("world.part(\"InviteNote\").text")?;
         assert!(note.contains(cause), "{note}");

@@ -174,27 +174,27 @@ fn the_lobby_works_with_a_mouse_a_controller_and_a_pointer() -> Outcome {
         |player: &mut Player, names: &str| player.run(&format!("await world.click({names})"));
     let shows = |text: &str| format!("{text:?} in world.part(\"Status\").text");
 
-    click(&mut ann, r#"["RoomName"]"#)?;
+    click(&mut ann, r#"["More", "RoomName"]"#)?;
     ann.run("world.type(\"Den\")")?;
     click(
         &mut ann,
-        r#"["Public", "Password", "P", "Shift", "W", "Create"]"#,
+        r#"["Public", "Password", "P", "Shift", "W", "CreateRoom"]"#,
     )?;
-    ann.until("world.part(\"Room\").visible")?;
+    ann.until("world.part('Room').visible and 'password' in world.part('Hint').text")?;
     let code = ann
         .get::<String>("world.part(\"RoomCode\").text")?
         .replace(' ', "");
     assert_eq!(ann.get::<String>("SyncedSession.get_room_code()")?, code);
 
     ben.run("world.device = \"controller\"")?;
-    click(&mut ben, r#"["B", "A", "Join"]"#)?;
+    click(&mut ben, r#"["Join", "B", "A", "Enter"]"#)?;
     ben.until(&shows("six letters"))?;
     click(
         &mut ben,
-        &format!("[\"Delete\"] + Array({code:?}.split()) + [\"Join\"]"),
+        &format!("[\"Delete\"] + Array({code:?}.split()) + [\"Enter\"]"),
     )?;
     ben.until(&shows("password"))?;
-    click(&mut ben, r#"["P", "Shift", "W", "Join"]"#)?;
+    click(&mut ben, r#"["P", "Shift", "W", "Enter"]"#)?;
     ann.until("SyncedSession.get_players().size() == 2")?;
     ben.until("world.part(\"Room\").visible")?;
 
@@ -206,8 +206,18 @@ fn the_lobby_works_with_a_mouse_a_controller_and_a_pointer() -> Outcome {
     )?;
     let row: String = ben.get("world.part(\"Rooms\").get_child(-1).text")?;
     assert!(row.ends_with("(password)   Den"), "{row}");
+    click(&mut ben, "['Join']")?;
+    ben.until("not world.part('Refresh').disabled")?;
     ben.run("await world.click_control(world.part(\"Rooms\").get_child(-1))")?;
     ben.until(&format!("SyncedSession.get_room_code() == {code:?}"))?;
+
+    for player in [&mut ann, &mut ben] {
+        click(player, "['Leave']")?;
+        player.until("world.part('Menu').visible")?;
+        click(player, "['Play']")?;
+        player.until("world.part('Room').visible and 'password' not in world.part('Hint').text")?;
+    }
+    ann.until("world.listed().size() == 2")?;
 
     ann.quit()?;
     ben.quit()?;

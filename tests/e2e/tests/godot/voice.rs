@@ -32,6 +32,8 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("world.voice(1).get_child(0, true).free(); OS.delay_msec(200)")?;
     ben.until(HEARS_ANN)?;
 
+    mutes_in_the_lobby(&mut ann, &mut ben)?;
+
     ben.run("SyncedSession.voice.set_player_volume(1, 0.001)")?;
     ben.until("world.voice(1).is_speaking() and not world.is_audible()")?;
     ben.run(
@@ -127,6 +129,32 @@ fn a_voice_is_binaural_unless_the_listener_selects_panning() -> Outcome {
     }
     ben.run("await world.leave()")?;
     session.end([ben, ann])
+}
+
+/// Both lobbies show that Ann speaks, except while she has pressed her button.
+fn mutes_in_the_lobby(ann: &mut Player, ben: &mut Player) -> Outcome {
+    const IS_MARKED: &str =
+        "player.get_node('Lobby/%Players').get_child(0).get_node('Speaking').text != ''";
+    const BUTTON: &str = "player.get_node('Lobby/%Microphone').button_pressed";
+    for player in [&mut *ann, &mut *ben] {
+        player.run(
+            "var lobby = load('res://addons/synced_node/lobby/lobby.tscn').instantiate()\n\
+             lobby.local_network = false; player.add_child(lobby); await seconds(0.1)",
+        )?;
+        player.until(IS_MARKED)?;
+    }
+    ann.run(&format!("{BUTTON} = true"))?;
+    // The speech has pauses, so a moment of silence would prove nothing.
+    ben.run(&format!(
+        "var quiet := 0\nwhile quiet < 30:\n\tawait seconds(0.05)\n\
+         \tquiet = 0 if {IS_MARKED} else quiet + 1"
+    ))?;
+    ann.run(&format!("{BUTTON} = false"))?;
+    for player in [ann, ben] {
+        player.until(IS_MARKED)?;
+        player.run("player.get_node('Lobby').free()")?;
+    }
+    Ok(())
 }
 
 /// Waits until the listener has been silent during one of the speaker's phrases.

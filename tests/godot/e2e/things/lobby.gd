@@ -55,6 +55,7 @@ func click_control(control: Control) -> void:
 func drag(control: Control, from: Vector2, to: Vector2) -> void:
 	await get_tree().process_frame  # Containers sort their children at the end of a frame.
 	assert(Rect2(Vector2.ZERO, $Panel/Viewport.size).encloses(lobby.get_rect()), "the lobby overflows")
+	assert(control.is_visible_in_tree(), "%s is hidden" % control.name)
 	var area := control.get_global_rect()
 	await _point(area.position + area.size * from, true)
 	await _point(area.position + area.size * to, false)

@@ -99,8 +99,9 @@ impl VoicePass {
             session.with(|state| voices.with(|voices| voices.assign(state)));
             own = voices.borrow().of(me);
         }
+        let is_muted = voices.borrow().is_microphone_muted();
         match own.filter(|_| !self.is_suspended) {
-            Some((voice, node)) => self.speak(&voice, node, elapsed),
+            Some((voice, node)) => self.speak(&voice, node, is_muted, elapsed),
             None => self.capture.skip(),
         }
         self.receive();
@@ -117,7 +118,17 @@ impl VoicePass {
         if let Some(worker) = self.worker.as_ref().filter(|_| me.is_some()) {
             worker.flush();
         }
-        voices.with(|voices| voices.update(&self.active, &mut self.changed));
+        self.show(voices, me);
+    }
+
+    /// Tells scripts who speaks. May run scripts.
+    fn show(&mut self, voices: &Shared<Voices>, me: Option<PlayerId>) {
+        let streams = self.speakers.iter().map(|speaker| &speaker.stream);
+        let heard = streams.filter(|stream| stream.status().is_speaking);
+        voices.with(|voices| {
+            voices.update(&self.active, &mut self.changed);
+            voices.set_speaking(me, heard.map(StreamControl::speaker));
+        });
         for (voice, status) in self.changed.drain(..) {
             if voice.is_instance_valid() && voice.is_inside_tree() {
                 voice.class().show(status);
@@ -150,7 +161,13 @@ impl VoicePass {
         }
     }
 
-    fn speak(&mut self, voice: &VoiceHandle, node: Option<NodeId>, elapsed: Micros) {
+    fn speak(
+        &mut self,
+        voice: &VoiceHandle,
+        node: Option<NodeId>,
+        is_muted: bool,
+        elapsed: Micros,
+    ) {
         let config = voice.class().config();
         // A radio also reaches the players who do not see the speaker.
         let is_unlimited_radio = config.scope != Scope::Room && config.range_m == 0;
@@ -163,6 +180,7 @@ impl VoicePass {
                 range_m: config.range_m,
             },
         };
+        speaking.settings.is_muted |= is_muted;
         if config.sender.activation == Activation::PushToTalk {
             speaking.settings.is_talking |= self.is_pressed(voice, &config.push_to_talk_action);
         }

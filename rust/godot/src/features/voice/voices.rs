@@ -50,6 +50,10 @@ pub(crate) struct VoiceStatus {
 #[derive(Debug, Default)]
 pub(crate) struct Voices {
     entries: Vec<Entry>,
+    /// The player's own switch, which applies to every voice that the player gets.
+    is_microphone_muted: bool,
+    /// The players whose speech is being sent or played. A radio needs no voice in this game.
+    speaking: Vec<PlayerId>,
 }
 
 #[derive(Debug)]
@@ -80,6 +84,31 @@ impl Voices {
             .retain(|entry| entry.handle.instance_id_unchecked() != voice);
     }
 
+    pub(crate) const fn is_microphone_muted(&self) -> bool {
+        self.is_microphone_muted
+    }
+
+    pub(crate) const fn set_microphone_muted(&mut self, is_muted: bool) {
+        self.is_microphone_muted = is_muted;
+    }
+
+    pub(crate) fn is_speaking(&self, player: PlayerId) -> bool {
+        self.speaking.contains(&player)
+    }
+
+    /// Records who speaks. `me` does so if its voice shows it.
+    pub(super) fn set_speaking(
+        &mut self,
+        me: Option<PlayerId>,
+        others: impl Iterator<Item = PlayerId>,
+    ) {
+        let mut entries = self.entries.iter();
+        let is_sending = entries.any(|entry| entry.player == me && entry.shown.is_speaking);
+        self.speaking.clear();
+        self.speaking
+            .extend(others.chain(me.filter(|_| is_sending)));
+    }
+
     pub(super) const fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
@@ -98,7 +127,7 @@ impl Voices {
 
     /// A player's voice and its synced root. Of several, the newest is used, so that a new avatar
     /// takes over from one that is about to be removed.
-    pub(super) fn of(&self, player: PlayerId) -> Option<(VoiceHandle, Option<NodeId>)> {
+    pub(crate) fn of(&self, player: PlayerId) -> Option<(VoiceHandle, Option<NodeId>)> {
         let mut entries = self.entries.iter();
         let entry = entries.rfind(|entry| entry.player == Some(player))?;
         Some((entry.handle.clone(), entry.node))

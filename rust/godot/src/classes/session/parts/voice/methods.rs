@@ -5,9 +5,13 @@ use synced_protocol::id::PlayerId;
 
 use super::SyncedSessionVoice;
 use crate::{
-    classes::{context, session::players::other_player},
+    classes::{
+        context,
+        session::players::{other_player, read_player},
+        voice::SyncedVoice,
+    },
     engine::error_log,
-    features::voice::Listening,
+    features::voice::{Listening, Voices},
     state::Shared,
 };
 
@@ -26,6 +30,24 @@ impl SyncedSessionVoice {
         }
     }
 
+    /// Returns `true` while this game plays a player's speech, or sends it if that is this player.
+    /// A `player_id` of `0` means this player.
+    #[func]
+    fn is_player_speaking(&self, #[opt(default = 0)] player_id: i64) -> bool {
+        let voices = Self::voices();
+        read_player(&context::state().borrow(), player_id, |entry| {
+            voices.borrow().is_speaking(entry.player)
+        })
+    }
+
+    /// Returns the voice that sends this player's microphone, or `null` if there is none.
+    #[func]
+    fn get_own_voice(&self) -> Option<Gd<SyncedVoice>> {
+        let me = context::state().borrow().connection.me();
+        let (voice, _) = Self::voices().borrow().of(me)?;
+        voice.node().clone().try_cast().ok()
+    }
+
     /// Returns the factor of [method set_player_volume], which is `1.0` by default.
     #[func]
     fn get_player_volume(&self, player_id: i64) -> f64 {
@@ -41,6 +63,10 @@ impl SyncedSessionVoice {
 impl SyncedSessionVoice {
     pub(super) fn listening() -> Shared<Listening> {
         context::features().listening
+    }
+
+    pub(super) fn voices() -> Shared<Voices> {
+        context::features().voices
     }
 
     fn change_volume(&self, player_id: i64, volume: f64) -> Result<(), String> {

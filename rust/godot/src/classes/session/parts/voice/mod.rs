@@ -5,7 +5,7 @@ mod methods;
 use godot::prelude::*;
 use synced_protocol::voice::MAX_SPEAKERS;
 
-/// Controls which voices this player hears, and how loud. Access it as
+/// Controls which voices this player hears, how loud, and whether it is heard. Access it as
 /// [member SyncedSession.voice].
 ///
 /// A [SyncedVoice] captures or plays a voice. To silence a player for good or for everyone, use
@@ -31,6 +31,11 @@ pub(crate) struct SyncedSessionVoice {
     #[var(get = get_max_speakers, set = set_max_speakers)]
     max_speakers: PhantomVar<i64>,
 
+    /// If `true`, this player's microphone is not sent, whichever [SyncedVoice] the player has. It
+    /// outlasts avatars, levels and sessions, so use it for a mute button, as the lobby does.
+    #[var(get = is_microphone_muted, set = set_microphone_muted)]
+    microphone_muted: PhantomVar<bool>,
+
     base: Base<Object>,
 }
 
@@ -44,6 +49,16 @@ impl SyncedSessionVoice {
     #[func]
     fn set_binaural(&mut self, binaural: bool) {
         Self::listening().with(|listening| listening.set_binaural(binaural));
+    }
+
+    #[func]
+    fn is_microphone_muted(&self) -> bool {
+        Self::voices().borrow().is_microphone_muted()
+    }
+
+    #[func]
+    fn set_microphone_muted(&mut self, muted: bool) {
+        Self::voices().with(|voices| voices.set_microphone_muted(muted));
     }
 
     #[func]
@@ -75,6 +90,7 @@ impl SyncedSessionVoice {
             binaural: PhantomVar::default(),
             channels: PhantomVar::default(),
             max_speakers: PhantomVar::default(),
+            microphone_muted: PhantomVar::default(),
             base,
         })
     }
