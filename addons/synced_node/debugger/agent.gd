@@ -3,6 +3,7 @@ extends Node
 ## the tree when a debugger is attached. It sends nothing until the editor asks.
 
 const Overlay := preload("overlay.gd")
+const Survey := preload("survey/survey.gd")
 const CAPTURE := &"synced_node"
 ## The bandwidth of Godot's own network profiler.
 const PROFILER := &"multiplayer:bandwidth"
@@ -12,6 +13,8 @@ const TICKS_PER_STATUS := 4
 ## The extension's [code]SyncedDebugSource[/code].
 var _source: RefCounted
 var _overlay: Overlay
+## Exists only while the editor waits for it.
+var _survey: Survey
 var _is_recording := false
 ## The text in the paths of the nodes to list, or [code]null[/code] while nobody looks at the list.
 var _filter: Variant = null
@@ -52,6 +55,10 @@ func _process(_delta: float) -> void:
 	var message: Variant = _source.call(&"poll")
 	if message != null:
 		EngineDebugger.send_message("synced_node:data", [message])
+	if _survey != null:
+		EngineDebugger.send_message("synced_node:survey", [_survey.advance()])
+		if _survey.is_done():
+			_survey = null
 
 
 ## Godot also delivers messages in the middle of a script, which the extension may have called.
@@ -66,6 +73,8 @@ func _handle(message: String, data: Array) -> void:
 			_configure(data[0])
 		"conditions":
 			SyncedSession.debug.set_network_conditions(data[0])
+		"survey":
+			_survey = Survey.new(_source, get_tree().root, data[0]) if data[0] > 0 else null
 		"outage":
 			SyncedSession.debug.simulate_outage(data[0])
 	_send_status()

@@ -1,8 +1,9 @@
 @tool
 extends EditorExportPlugin
-## Reports an export for a platform whose library the project lacks, and adds the check that
-## the game runs when it starts, and the data of voice chat.
+## Reports an export that lacks its library or an Android permission. Adds the check that the game
+## runs when it starts, and the data of voice chat.
 
+const AndroidPermissions := preload("android_permissions.gd")
 const LIBRARY_CHECK := "res://addons/synced_node/library_check.gd"
 const LibraryCheck := preload(LIBRARY_CHECK)
 ## These files are no resources, so Godot would leave them out.
@@ -27,6 +28,9 @@ func _export_file(path: String, _type: String, features: PackedStringArray) -> v
 		skip()
 	elif path == LibraryCheck.EXTENSION:
 		_check_library(features)
+		if "android" in features:
+			for warning in AndroidPermissions.warnings(get_export_preset()):
+				get_export_platform().add_message(EditorExportPlatform.EXPORT_MESSAGE_WARNING, "SyncedNode", warning)
 
 
 func _check_library(features: PackedStringArray) -> void:

@@ -64,15 +64,12 @@ func _set_read_only(is_fixed: bool) -> void:
 		row.fix(is_fixed)
 
 
-## Properties that change continuously default to the live lane, and all others to the confirmed
-## lane.
 func add_property(path: String) -> void:
 	if _properties.has(path):
 		_show_note("“%s” is already synced." % path)
 		return
 	_show_note("")
-	var spatial := PropertyCheck.property_of(path) in ["transform", "position", "rotation", "quaternion", "basis"]
-	_properties.add(path, SyncedProperties.LIVE if spatial else SyncedProperties.CONFIRMED)
+	_properties.add(path, SyncedProperties.default_lane(path))
 	update_property()
 
 

@@ -15,6 +15,13 @@ func _init(node: SyncedNode, undo_redo: EditorUndoRedoManager) -> void:
 	_undo_redo = undo_redo
 
 
+## Properties that change continuously default to the live lane, and all others to the confirmed
+## lane.
+static func default_lane(path: String) -> String:
+	var property := path.substr(path.find(":") + 1)
+	return LIVE if property in ["transform", "position", "rotation", "quaternion", "basis"] else CONFIRMED
+
+
 ## Returns the paths on one lane, in their stored order.
 func paths(lane: String) -> PackedStringArray:
 	return (_node.get(lane) as PackedStringArray).duplicate()

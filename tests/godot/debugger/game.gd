@@ -1,6 +1,6 @@
 extends Node3D
 ## Two players and three faults. Ann's radio floods the session. Ben writes a score that he may not
-## write, and loses packets.
+## write, and loses packets. He also changes things that nothing syncs.
 
 ## The name would be bold if the debugger interpreted it.
 const BEN := "[b]Ben[/b]"
@@ -15,6 +15,7 @@ func _ready() -> void:
 	await SyncedSession.session_joined
 	if _is_ben:
 		SyncedSession.debug.set_network_conditions({round_trip_msec = 80, loss_percent = 10})
+		_play_alone()
 	for thing: Node in [$Kite, $Hand] if _is_ben else [$Radio, $Ball, $Scoreboard, $Badge]:
 		thing.get_node(^"SyncedNode").request_ownership()
 	_has_joined = true
@@ -31,7 +32,26 @@ func _ready() -> void:
 func _process(_delta: float) -> void:
 	if not _has_joined:
 		return
+	$Shadow.position.x = $Ball.position.y + Time.get_ticks_msec() / 1000.0
 	var moved: Node3D = $Kite if _is_ben else $Ball
 	moved.position.y = sin(Time.get_ticks_msec() / 500.0)
 	if not _is_ben:
 		$Radio.noise = Crypto.new().generate_random_bytes(500)
+
+
+func _play_alone() -> void:
+	$Door.is_locked = false
+	$Door.rotation.y = 1.5
+	$Radio/Lamp.light_energy = 3.0
+	$Coin.queue_free()
+	var sword := Node3D.new()
+	sword.name = "Sword"
+	sword.add_child(Node3D.new())
+	var synced := SyncedNode.new()
+	synced.name = "SyncedNode"
+	sword.add_child(synced)
+	add_child(sword)
+	# These are rightly local.
+	$Camera.position.x += 0.5
+	$Camera.add_child(Node3D.new())
+	$Hud.text = "Ben"

@@ -41,7 +41,13 @@ func _draw() -> void:
 	var line := font.get_height(font_size)
 	var text := Style.color(&"font_color")
 	var inner := Rect2(Vector2.ZERO, size).grow(-Style.scaled(8))
-	var step := inner.size.x / (SAMPLES_MAX - 1)
+	var top := _top()
+	# The labels of the axis have their own column, which no curve enters.
+	var axis_size := roundi(font_size * 0.8)
+	var axis_width := 0.0
+	for value: float in [top, top / 2.0]:
+		axis_width = maxf(axis_width, font.get_string_size(_format.call(value) + " ", HORIZONTAL_ALIGNMENT_LEFT, -1, axis_size).x)
+	var step := maxf(inner.size.x - axis_width, 1.0) / (SAMPLES_MAX - 1)
 	var age := 0 if is_nan(_mouse_x) else clampi(roundi((inner.end.x - _mouse_x) / step), 0, maxi(_samples.size() - 1, 0))
 
 	var pen := inner.position + Vector2(0.0, font.get_ascent(font_size))
@@ -58,15 +64,14 @@ func _draw() -> void:
 		draw_string(font, pen, "%s %s" % [_series[key], _format.call(value)], HORIZONTAL_ALIGNMENT_LEFT, -1, font_size, _color(index))
 		pen.x += width
 
-	var area := inner.grow_side(SIDE_TOP, inner.position.y - pen.y - line / 2.0)
+	var area := inner.grow_side(SIDE_TOP, inner.position.y - pen.y - line / 2.0).grow_side(SIDE_LEFT, -axis_width)
 	if area.size.y < line:
 		return
-	var top := _top()
 	for share: float in [0.0, 0.5, 1.0]:
 		var y := area.end.y - share * area.size.y
 		draw_line(Vector2(area.position.x, y), Vector2(area.end.x, y), Color(text, 0.12))
 		if share == 1.0 or (share > 0.0 and area.size.y > 3.0 * line):
-			draw_string(font, Vector2(area.position.x, y + font.get_ascent(font_size)), _format.call(share * top), HORIZONTAL_ALIGNMENT_LEFT, -1, font_size, Color(text, 0.4))
+			draw_string(font, Vector2(inner.position.x, y + font.get_ascent(axis_size) / 2.0), _format.call(share * top), HORIZONTAL_ALIGNMENT_LEFT, -1, axis_size, Color(text, 0.6))
 	if age > 0:
 		var x := area.end.x - age * step
 		draw_line(Vector2(x, area.position.y), Vector2(x, area.end.y), Color(text, 0.4))

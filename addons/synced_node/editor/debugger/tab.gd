@@ -11,6 +11,7 @@ const NodesPage := preload("nodes_page.gd")
 const PlayersPage := preload("players_page.gd")
 const TimelinePage := preload("timeline_page.gd")
 const ConditionsPage := preload("conditions_page.gd")
+const UnsharedPage := preload("unshared/page.gd")
 const REFRESH_SEC := 0.5
 const NAMES_MAX := 10_000
 
@@ -32,12 +33,15 @@ var _nodes := NodesPage.new(_names)
 var _players := PlayersPage.new(_names)
 var _timeline := TimelinePage.new(_names)
 var _conditions := ConditionsPage.new()
-var _pages: Array[Control] = [_overview, _nodes, _players, _timeline, _conditions]
+var _unshared: UnsharedPage
+var _pages: Array[Control]
 
 
-func _init(session: EditorDebuggerSession = null) -> void:
+func _init(session: EditorDebuggerSession = null, comparison: UnsharedPage.Comparison = null) -> void:
 	name = "SyncedNode"
 	_session = session
+	_unshared = UnsharedPage.new(comparison)
+	_pages = [_overview, _unshared, _nodes, _players, _timeline, _conditions]
 	_build_toolbar()
 	for page in _pages:
 		_page_bar.add_tab(page.name)
@@ -77,6 +81,10 @@ func set_recording(is_recording: bool) -> void:
 ## Returns the latest sample of a game that is in a session, or else an empty dictionary.
 func get_sample() -> Dictionary:
 	return _sample
+
+
+func wants_comparison() -> bool:
+	return _record.button_pressed and _unshared.is_visible_in_tree() and not _sample.is_empty()
 
 
 ## [param status] is empty while the game is not running.
@@ -122,7 +130,7 @@ func _build_toolbar() -> void:
 	var page_panel := PanelContainer.new()
 	page_panel.theme_type_variation = &"PanelContainerTabbarInner"
 	page_panel.add_child(_page_bar)
-	var bar := HBoxContainer.new()
+	var bar := HFlowContainer.new()
 	for control: Control in [_record, _clear, page_panel, _summary, VSeparator.new(), _tints, _ranges]:
 		bar.add_child(control)
 	add_child(bar)
@@ -168,13 +176,14 @@ func _send(argument: Variant, message: String) -> void:
 
 
 func _clear_pages() -> void:
-	for page: Control in [_overview, _nodes, _players, _timeline]:
+	for page: Control in [_overview, _unshared, _nodes, _players, _timeline]:
 		page.call(&"clear")
 	_refresh()
 
 
 func _refresh() -> void:
 	_summary.text = _summarize()
+	_mark(_unshared, _unshared.count(), &"StatusWarning")
 	_mark(_players, _players.count_lossy(), &"StatusWarning")
 	_mark(_timeline, _timeline.count_rejections(), &"StatusError")
 	_page_bar.set_tab_icon(_pages.find(_conditions), Style.icon(&"StatusWarning") if _conditions.is_emulating() else null)

@@ -5,7 +5,7 @@ use godot::{
     prelude::*,
 };
 
-use super::context;
+use super::{context, node::SyncedNode};
 use crate::{
     engine::{hierarchy, math::METERS_PER_PIXEL},
     features::debugger::{DebugFeed, Sweep, overlay_row},
@@ -77,6 +77,25 @@ impl SyncedDebugSource {
     #[func]
     fn is_root(&self, node: Gd<Node>) -> bool {
         context::session().with(|state| state.directory.id_of(node.instance_id()).is_some())
+    }
+
+    /// Returns the name that a level or a child of `/root` has in every game. It is empty for any
+    /// other node.
+    #[func]
+    fn get_level_name(&self, node: Gd<Node>) -> String {
+        let name = context::session().with(|state| {
+            state
+                .roots
+                .is_root(&node)
+                .then(|| state.roots.name_of(&node))
+        });
+        name.unwrap_or_default()
+    }
+
+    /// Returns whether the node is part of a scene that the session has spawned.
+    #[func]
+    fn is_spawned(&self, synced: Gd<SyncedNode>) -> bool {
+        synced.bind().spawned_with().is_some()
     }
 
     /// Returns the scale of distances in 2D.

@@ -17,7 +17,7 @@ const PROJECT: &str = "tests/godot/debugger";
 
 /// The project's plugin starts the games, and reads the tabs.
 #[test]
-fn the_tab_shows_a_flood_a_refused_write_and_a_lossy_player() -> Outcome {
+fn the_tab_shows_a_flood_a_refused_write_a_lossy_player_and_what_is_not_shared() -> Outcome {
     let folder = folder::fresh("debugger")?;
     let address = format!("tcp://127.0.0.1:{}", free_tcp_port()?);
     let project = folder::repository().join(PROJECT);

@@ -24,7 +24,9 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 8] = [
+const LOCAL_TOOLS: [&str; 10] = [
+    "editor/android_permissions.gd",
+    "editor/debugger/unshared/remedy.gd",
     "editor/export_scene_rules.gd",
     "editor/plugin.gd",
     "editor/property_check.gd",
@@ -79,6 +81,9 @@ const REVIEWED: &[(&str, &str)] = &[
     // The extension supplies the ids of local objects.
     ("debugger/overlay.gd", "instance_from_id(id)"),
     ("debugger/overlay.gd", "instance_from_id(id)"),
+    // The names are from the node's own class and script, and from the game's own synchronizers.
+    ("debugger/survey/values.gd", "node.get(property)"),
+    ("debugger/survey/coverage.gd", "from.get_node_or_null(path)"),
     // The paths are those of the engine and of the test runner's own files.
     ("testing/project.gd", "OS.execute(godot()"),
     ("testing/verdict.gd", "FileAccess.open(_path(result)"),

@@ -52,7 +52,35 @@ func _diagnose() -> void:
 	await _until("the game's conditions", func() -> bool: return preset.text == "Custom")
 	preset.item_selected.emit(3)
 	await _until("the preset's round trip", func() -> bool: return preset.text == "Another Continent" and lossy.get_text(2).to_float() >= 170.0)
+	await _share(ben)
 	_finish("the faults were found", 0)
+
+
+## Finds exactly what Ben has changed alone, and syncs it. No scene is saved.
+func _share(tab: Control) -> void:
+	await _until("the tab beside Errors", func() -> bool: return tab.get_index() == 2)
+	var table := (await _row(tab, "Not Shared", ["Game/Door", "is_locked", "Ann (1): true", BEN + ": false"])).get_tree()
+	var expected := ["Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation", "Game/Radio/Lamp light_energy", "Game/Sword (the node)"]
+	var listed := func() -> Array: return table.get_root().get_children().map(
+			func(row: TreeItem) -> String: return "%s %s" % [row.get_text(0), row.get_text(1)])
+	await _until("only %s" % [expected], func() -> bool: return listed.call() == expected)
+	var apply: Button = _page.get_child(0).get_child(-1)
+	for edit: Array in [
+		[0, "Game", "Coin/SyncedNode", "players_can_despawn", true],
+		[3, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
+		[1, "Door", "SyncedNode", "confirmed_properties", PackedStringArray(["is_locked"])],
+		[2, "Door", "SyncedNode", "live_properties", PackedStringArray(["transform"])],
+	]:
+		(await _row(tab, "Not Shared", [expected[edit[0]]])).select(0)
+		apply.pressed.emit()
+		await get_tree().process_frame
+		var scene := EditorInterface.get_edited_scene_root()
+		await _until(str(edit), func() -> bool: return scene.name == edit[1] and scene.get_node(edit[2]).get(edit[3]) == edit[4])
+	(await _row(tab, "Not Shared", ["Game/Sword", "Ann (1): lacks it"])).select(0)
+	await _until("the advice to spawn", func() -> bool: return apply.disabled and "SyncedSpawner" in _page.get_child(-1).text)
+	_find(_page, "CheckBox")[0].button_pressed = true
+	for local: String in ["Game/Hud text", "Game/Shadow position", "Game _is_ben"]:
+		await _row(tab, "Not Shared", [local])
 
 
 ## Ben's uplink takes 40 ms, and the rounded parts add up to the age.

@@ -13,6 +13,9 @@ const Tests: Array[GDScript] = [
 	preload("change_type_tests.gd"),
 	preload("avatar_tests.gd"),
 	preload("scene_rules_tests.gd"),
+	preload("body_options_tests.gd"),
+	preload("android_export_tests.gd"),
+	preload("remedy_tests.gd"),
 	preload("help_tests.gd"),
 ]
 const TIMEOUT_SEC := 150.0

@@ -68,9 +68,11 @@ pub(crate) struct SyncedNode {
     #[init(val = NodePath::from(".."))]
     root_path: NodePath,
 
-    /// Properties that go through the log, written as `property` or `Child/Path:property`. A
-    /// component of a property also needs the node's path, as in `.:rotation:y`. Script variables
-    /// do not need `@export`.
+    /// The properties that all players share. Every change of a *confirmed* property reaches
+    /// everyone, in the same order. Of the [member live_properties], only the newest value does.
+    ///
+    /// In a script, write `property`, `Child/Path:property`, or `.:rotation:y` for a component.
+    /// Script variables do not need `@export`.
     #[export]
     confirmed_properties: PackedStringArray,
 

@@ -244,7 +244,7 @@ impl SyncedNode {
                 .chain(self.saved_faults(&properties))
                 .map(|fault| fault + "."),
         );
-        let is_idle = properties.is_empty() && self.tracker.is_empty();
+        let is_idle = properties.is_empty() && self.tracker.is_empty() && !self.players_can_despawn;
         if is_idle && !is_useful_without_properties(&root) {
             let warning = "Nothing is synced yet: add properties, set a tracker, or mark a \
                 method of the root's script with @rpc.";
