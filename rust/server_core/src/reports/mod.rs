@@ -49,7 +49,12 @@ pub(crate) struct Party {
 impl From<KnownPlayer> for Party {
     fn from(player: KnownPlayer) -> Self {
         Self {
-            name: player.name,
+            // Name tags and the lobby number the players who have kept the addon's default name.
+            name: if player.name == "Player" {
+                format!("Player {}", player.id.0)
+            } else {
+                player.name
+            },
             identity: player.identity,
         }
     }
