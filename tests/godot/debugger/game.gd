@@ -43,6 +43,10 @@ func _play_alone() -> void:
 	$Door.is_locked = false
 	$Door.rotation.y = 1.5
 	$Radio/Lamp.light_energy = 3.0
+	$Statue.material_override = StandardMaterial3D.new()
+	$Statue.material_override.albedo_color = Color.RED
+	$Tray.enabled = false
+	$Wagon.position.y = 3.0
 	$Coin.queue_free()
 	var sword := Node3D.new()
 	sword.name = "Sword"
@@ -54,4 +58,5 @@ func _play_alone() -> void:
 	# These are rightly local.
 	$Camera.position.x += 0.5
 	$Camera.add_child(Node3D.new())
+	$Purse.text = "20 coins"
 	$Hud.text = "Ben"

@@ -8,12 +8,15 @@ const PARTS := {
 	"rotation_degrees": ["rotation"], "frame_coords": ["frame"], "volume_linear": ["volume_db"],
 	"progress": ["position", "rotation"], "progress_ratio": ["position", "rotation", "progress"],
 }
+## Other spellings of a compared property, which have the same components.
+const ALIASES := {"transform:origin": "position", "transform:basis": "basis", "rotation_degrees": "rotation"}
 ## What the addon sets on the copies of a shared body.
 const BODY_STATE: Array[String] = ["position", "rotation", "freeze", "freeze_mode"]
 
-## Both by instance id.
+## All by instance id.
 var _properties: Dictionary[int, PackedStringArray] = {}
 var _synced := {}
+var _personal := {}
 
 
 ## Records what a node replicates, if anything.
@@ -22,6 +25,7 @@ func add(node: Node) -> void:
 		_add_synced(node, node.get_root())
 	elif node is SyncedPlayerData:
 		cover(node.get_parent(), node.properties)
+		_personal[node.get_parent().get_instance_id()] = true
 	elif node is MultiplayerSynchronizer and node.replication_config != null:
 		for path: NodePath in node.replication_config.get_properties():
 			_add_path(_find(node, node.root_path), path)
@@ -31,7 +35,7 @@ func add(node: Node) -> void:
 		cover(node, POSE)
 
 
-## Excludes properties from the comparison.
+## Excludes properties, or parts such as [code]position:x[/code], from the comparison.
 func cover(node: Node, properties: PackedStringArray) -> void:
 	if node != null:
 		_properties[node.get_instance_id()] = properties_of(node) + properties
@@ -39,6 +43,10 @@ func cover(node: Node, properties: PackedStringArray) -> void:
 
 func properties_of(node: Node) -> PackedStringArray:
 	return _properties.get(node.get_instance_id(), PackedStringArray())
+
+
+func has_player_data(node: Node) -> bool:
+	return node.get_instance_id() in _personal
 
 
 ## Returns the [SyncedNode] of a root, or null.
@@ -58,9 +66,13 @@ func _add_synced(synced: SyncedNode, root: Node) -> void:
 
 
 func _add_path(root: Node, path: String) -> void:
-	var property := path.get_slice(":", 1)
-	var local := property.trim_prefix("global_")
-	var parts: Array = PARTS.get(local, [local] if local in POSE else [])
+	var property := path.substr(path.find(":") + 1)
+	for alias: String in ALIASES:
+		if (property + ":").begins_with(alias + ":"):
+			property = ALIASES[alias] + property.trim_prefix(alias)
+	var local := property.get_slice(":", 0).trim_prefix("global_")
+	# One global component may set all local ones.
+	var parts: Array = PARTS.get(local, [local] if local in POSE and property.begins_with("global_") else [])
 	cover(root if path.begins_with(":") else _find(root, path.get_slice(":", 0)), [property] + parts)
 
 

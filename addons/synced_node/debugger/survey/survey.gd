@@ -95,7 +95,7 @@ func _list(node: Node) -> void:
 
 func _visit(node: Node, rows: Array[Dictionary]) -> void:
 	var parent: Dictionary = _parents.get(node.get_parent().get_instance_id(), {})
-	var is_synchronizer := node.get_class().begins_with("Synced")
+	var is_synchronizer := _is_synchronizer(node)
 	if parent.is_empty() or (is_synchronizer and node.get_child_count() == 0):
 		return
 	var synced := _coverage.synced_of(node)
@@ -103,8 +103,10 @@ func _visit(node: Node, rows: Array[Dictionary]) -> void:
 	var scope := maxi(Scope.SHARED if level else parent.scope, _scope_of(node, synced))
 	# The session may move a synced node, and knows best who should have a spawned one.
 	var key := level if level else "#%d" % synced.get_synced_id() if synced else _key_below(parent, node)
+	# Not inherited, because a whole level may be below the node that keeps a player's data.
+	var own_scope := maxi(scope, Scope.PROBABLY_LOCAL) if _coverage.has_player_data(node) else scope
 	var is_optional: bool = level or is_synchronizer or (synced and _source.call(&"is_spawned", synced))
-	var row := {key = key, parent = "" if is_optional else parent.key, scope = scope}
+	var row := {key = key, parent = "" if is_optional else parent.key, scope = own_scope}
 	# A rigid body is shared only as a root. A level's SyncedNode would give all things one owner.
 	var anchor: Variant = synced if synced or level or node is RigidBody3D or node is RigidBody2D else parent.anchor
 	if scope != Scope.LOCAL:
@@ -113,6 +115,12 @@ func _visit(node: Node, rows: Array[Dictionary]) -> void:
 	if parent.scope != Scope.LOCAL or synced or level:
 		rows.append(row)
 	_parents[node.get_instance_id()] = {key = key, scope = scope, anchor = null if level else anchor, unnamed = {}}
+
+
+## Sockets and the game's own grabs have state that the game changes, like any other node.
+func _is_synchronizer(node: Node) -> bool:
+	var has_state := node is Node3D or node is Node2D or (node is SyncedGrab and node.owner != null)
+	return node.get_class().begins_with("Synced") and not has_state
 
 
 ## A generated name differs between games, so such nodes are numbered.

@@ -60,7 +60,10 @@ func _diagnose() -> void:
 func _share(tab: Control) -> void:
 	await _until("the tab beside Errors", func() -> bool: return tab.get_index() == 2)
 	var table := (await _row(tab, "Not Shared", ["Game/Door", "is_locked", "Ann (1): true", BEN + ": false"])).get_tree()
-	var expected := ["Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation", "Game/Radio/Lamp light_energy", "Game/Sword (the node)"]
+	var expected := [
+		"Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation", "Game/Radio/Lamp light_energy",
+		"Game/Statue (albedo color)", "Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y",
+	]
 	var listed := func() -> Array: return table.get_root().get_children().map(
 			func(row: TreeItem) -> String: return "%s %s" % [row.get_text(0), row.get_text(1)])
 	await _until("only %s" % [expected], func() -> bool: return listed.call() == expected)
@@ -68,6 +71,7 @@ func _share(tab: Control) -> void:
 	for edit: Array in [
 		[0, "Game", "Coin/SyncedNode", "players_can_despawn", true],
 		[3, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
+		[7, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
 		[1, "Door", "SyncedNode", "confirmed_properties", PackedStringArray(["is_locked"])],
 		[2, "Door", "SyncedNode", "live_properties", PackedStringArray(["transform"])],
 	]:
@@ -79,7 +83,7 @@ func _share(tab: Control) -> void:
 	(await _row(tab, "Not Shared", ["Game/Sword", "Ann (1): lacks it"])).select(0)
 	await _until("the advice to spawn", func() -> bool: return apply.disabled and "SyncedSpawner" in _page.get_child(-1).text)
 	_find(_page, "CheckBox")[0].button_pressed = true
-	for local: String in ["Game/Hud text", "Game/Shadow position", "Game _is_ben"]:
+	for local: String in ["Game/Hud text", "Game/Purse text", "Game/Shadow position", "Game _is_ben"]:
 		await _row(tab, "Not Shared", [local])
 
 

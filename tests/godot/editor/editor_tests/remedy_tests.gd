@@ -7,7 +7,7 @@ const Values := preload("res://addons/synced_node/debugger/survey/values.gd")
 
 
 class Hoard extends Node:
-	var cycle := [self]
+	var cycle := [self, NAN]
 	var numbers := range(100_000)
 	var text := "a".repeat(100_000)
 	var computed: int:
@@ -39,8 +39,27 @@ func test_a_survey_reads_little_of_large_values_and_runs_no_getter() -> void:
 	var values := Values.new().read(hoard, [])
 	check_equal(values.keys(), ["cycle", "numbers", "text"], "variables")
 	check_equal(var_to_bytes(values).size() < 2000, true, "a small message")
+	check_equal(values, bytes_to_var(var_to_bytes(values)), "after sending")
+	check_equal(str(values.cycle).count("[") < 10, true, "a shallow copy")
 	hoard.cycle.clear()
 	hoard.free()
+
+
+func test_a_survey_skips_named_getters_and_compares_dictionaries_in_any_order() -> void:
+	var script := GDScript.new()
+	script.source_code = "@tool\nextends Node\nvar bag := {} # get = no\nvar a: get = one\nvar b: Variant = '#':\n\tget = one\nfunc one() -> Variant: return 1"
+	script.reload()
+	var node: Node = script.new()
+	for size: int in [40, 400]:
+		for key in size:
+			node.bag[-key] = [key, 0]
+		var before := Values.new().read(node, [])
+		check_equal(before.keys(), ["bag"], "variables")
+		node.bag.sort()
+		check_equal(Values.new().read(node, []), before, "in another order")
+		node.bag[-20][1] = 1
+		check_equal(Values.new().read(node, []) == before, false, "equal after a change")
+	node.free()
 
 
 func _remedy(row: Dictionary) -> Remedy:

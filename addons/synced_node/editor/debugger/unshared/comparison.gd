@@ -133,7 +133,8 @@ func _compare_property(rows: Dictionary, property: String) -> void:
 	var values := {}
 	for player: String in rows:
 		var row: Dictionary = rows[player]
-		if property in row.covered:
+		# Games may cover different parts of a value, such as while only one knows that it is held.
+		if property not in row.state and (":" in property or Finding.is_any_part_covered(property, row)):
 			return
 		values[player] = row.state[property] if property in row.state else ClassDB.class_get_property_default_value(row.type, property)
 	if not values.values().all(Finding.are_equal.bind(values.values()[0])):

@@ -37,6 +37,10 @@ static func are_equal(one: Variant, other: Variant) -> bool:
 	return one == other
 
 
+static func is_any_part_covered(property_name: String, row: Dictionary) -> bool:
+	return Array(row.covered).any(func(path: String) -> bool: return path.get_slice(":", 0) == property_name)
+
+
 func get_key() -> String:
 	return "%s:%s" % [node.key, property]
 
@@ -57,7 +61,7 @@ func follow(earlier: Dictionary) -> void:
 ## The position of a body matters all the same.
 func is_probably_local() -> bool:
 	var is_body := ClassDB.is_parent_class(node.type, &"PhysicsBody3D") or ClassDB.is_parent_class(node.type, &"PhysicsBody2D")
-	var is_restless := _changes_everywhere and not (is_body and property == "position")
+	var is_restless := _changes_everywhere and not (is_body and property.get_slice(":", 0) == "position")
 	return node.scope != Survey.Scope.SHARED or property.begins_with("_") or is_restless
 
 

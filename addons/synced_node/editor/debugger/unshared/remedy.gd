@@ -22,7 +22,9 @@ func _init(finding: Finding) -> void:
 		_anchor = node.get("anchor", {})
 		_path = _property_path(finding)
 	var is_unnamed: bool = "@" in node.key
-	if is_unnamed or (not node.is_authored and (_path.is_empty() or node.get("parent") and node.places.is_empty())):
+	if finding.property == Finding.Survey.Values.ALBEDO:
+		_advice = "Materials are not shared. Sync a Color variable whose setter sets the material's albedo_color."
+	elif is_unnamed or (not node.is_authored and (_path.is_empty() or node.get("parent") and node.places.is_empty())):
 		_advice = SPAWN
 	elif _path.is_empty() and node.key.begins_with("#"):
 		_advice = "A game has removed this node only for itself. Enable Players Can Despawn on its SyncedNode, and call despawn()."
@@ -77,9 +79,10 @@ func apply() -> String:
 func _property_path(finding: Finding) -> String:
 	var parts: Array[String] = ["position", "rotation", "scale"]
 	var is_spatial := ClassDB.is_parent_class(finding.node.type, &"Node3D") or ClassDB.is_parent_class(finding.node.type, &"Node2D")
-	var is_whole := is_spatial and finding.property in parts and not parts.any(Array(finding.node.covered).has)
+	var is_whole := is_spatial and finding.property in parts and not parts.any(Finding.is_any_part_covered.bind(finding.node))
 	var property := "transform" if is_whole else finding.property
-	return property if _anchor.get("target", ".") == "." else "%s:%s" % [_anchor.target, property]
+	var target: String = _anchor.get("target", ".")
+	return property if target == "." and ":" not in property else "%s:%s" % [target, property]
 
 
 func _choose_scene(node: Dictionary) -> void:
