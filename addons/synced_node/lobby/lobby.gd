@@ -16,6 +16,7 @@ signal room_exited
 enum _Notice { NONE, REFUSED, REMOVED }
 
 const _Keyboard := preload("keyboard.gd")
+const _LanMatch := preload("lan_match.gd")
 ## The [member connection_options] that also apply to a game that anyone may have announced. The
 ## token is not among them, because such a host could use it to pose as the player.
 const _DIRECT_OPTIONS: Array[String] = ["player_name", "identity", "mods", "allow_unverified"]
@@ -63,6 +64,8 @@ const MESSAGES: Dictionary[String, String] = {
 
 var _is_in_room := false
 var _notice := _Notice.NONE
+## The factor by which [method _fit_window] has scaled the lobby.
+var _fit := 1.0
 
 @onready var _code: LineEdit = %Code
 ## The page of the menu that is shown outside a room.
@@ -71,10 +74,13 @@ var _notice := _Notice.NONE
 @onready var _password: LineEdit = %Password
 @onready var _status: Label = %Status
 @onready var _keyboard: _Keyboard = %Keyboard
+@onready var _lan_match: _LanMatch = %LanMatch
 
 
 func _ready() -> void:
+	%Play.pressed.connect(_clear_room_settings)
 	%Play.pressed.connect(_play)
+	%Create.pressed.connect(_clear_room_settings)
 	%Create.pressed.connect(_create)
 	%CreateRoom.pressed.connect(_create)
 	%Join.pressed.connect(_open.bind(%JoinPage))
@@ -87,7 +93,11 @@ func _ready() -> void:
 	%Host.pressed.connect(_host)
 	%Internet.pressed.connect(_host.bind(true))
 	%Copy.pressed.connect(func() -> void: DisplayServer.clipboard_set(%Invite.text))
-	%Leave.pressed.connect(SyncedSession.leave)
+	%Leave.pressed.connect(_leave)
+	%CancelConnecting.pressed.connect(_leave)
+	_lan_match.join_requested.connect(_connect_directly)
+	_lan_match.host_requested.connect(_host)
+	_lan_match.stopped.connect(_update_search, CONNECT_DEFERRED)
 	_code.text_submitted.connect(_join)
 	_code.focus_entered.connect(_type_into_code)
 	for field: LineEdit in [%PlayerName, %RoomName, %Password, %JoinPassword, %Details]:
@@ -104,11 +114,19 @@ func _ready() -> void:
 	SyncedSession.session_joined.connect(_update.unbind(1))
 	SyncedSession.session_left.connect(_update)
 	SyncedSession.session_failed.connect(_on_session_failed)
+	SyncedSession.session_failed.connect(_show_page.unbind(2))
 	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
 	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
 	SyncedSession.room_list_failed.connect(_show_error)
 	SyncedSession.lan.games_changed.connect(_show_lan_games)
 	_update()
+
+
+func _process(_delta: float) -> void:
+	_fit_window()
+	# No signal tells that a script has begun to connect.
+	if %Connecting.visible != _is_connecting():
+		_show_page()
 
 
 func _enter_tree() -> void:
@@ -158,8 +176,16 @@ func accept_invitation(invitation: String) -> void:
 	var error := SyncedSession.invitations.accept(invitation, {password = _password.text}.merged(connection_options))
 	if error != OK:
 		_show_error("malformed_invitation" if error == ERR_PARSE_ERROR else "invalid_option", "")
-	elif not _is_in_room:
-		_status.text = "Connecting…"
+
+
+## Shrinks a flat lobby whose page is larger than the window. A container would undo that.
+func _fit_window() -> void:
+	var ratio := get_viewport_rect().size / size
+	var fit := clampf(minf(ratio.x, ratio.y), 0.1, 1.0)
+	if minf(fit, _fit) < 1.0 and get_viewport() is Window and get_parent() is not Container:
+		_fit = fit
+		pivot_offset = size / 2.0
+		scale = Vector2(fit, fit)
 
 
 func _on_name_changed(text: String) -> void:
@@ -175,11 +201,11 @@ func _has_rooms() -> bool:
 	return not local_network or not str(connection_options.get("server_url", setting)).strip_edges().is_empty()
 
 
-## Searches the local network while the menu is shown.
+## Searches the local network while the menu is shown, or [i]Play[/i] has found nobody yet.
 func _update_search() -> void:
 	if not local_network or not is_inside_tree():
 		return
-	if _is_in_room:
+	if _is_in_room and not _lan_match.is_searching():
 		SyncedSession.lan.stop_discovery()
 	else:
 		SyncedSession.lan.start_discovery()
@@ -199,17 +225,10 @@ func _show_notes() -> void:
 		%CreateNote.text = tr("A room for your friends")
 		%JoinNote.text = tr("With a code, or from a list")
 		return
-	var game := _first_lan_game()
+	var game := _lan_match.get_next_game()
 	%PlayNote.text = tr("At %s with %s") % [game.address, game.name] if game else tr("With anyone on this network")
 	%CreateNote.text = tr("A game on this network")
 	%JoinNote.text = tr("From a list, or by invitation")
-
-
-func _first_lan_game() -> Dictionary:
-	for game: Dictionary in SyncedSession.lan.get_games():
-		if game.joinable:
-			return game
-	return {}
 
 
 func _show_rows(list: Control, rows: Array) -> void:
@@ -247,6 +266,14 @@ func _row(text: String, on_pressed: Callable) -> Button:
 	return row
 
 
+## The first page does not show these fields, so its buttons must not use them.
+func _clear_room_settings() -> void:
+	%RoomName.clear()
+	%Public.button_pressed = false
+	_password = %Password
+	_password.clear()
+
+
 func _create() -> void:
 	if not _has_rooms():
 		_host()
@@ -271,19 +298,25 @@ func _join(code: String) -> void:
 
 
 func _play() -> void:
-	var game := _first_lan_game()
 	if _has_rooms():
 		_enter(SyncedSession.quick_match.bind(filter, room_options.merged(connection_options)))
-	elif game:
-		_connect_directly(game.url)
 	else:
-		_host()
+		_lan_match.start()
+
+
+func _leave() -> void:
+	_lan_match.stop()
+	SyncedSession.leave()
+
+
+func _is_connecting() -> bool:
+	return not _is_in_room and SyncedSession.get_state() != SyncedSession.STATE_OFFLINE
 
 
 func _enter(request: Callable) -> void:
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		return
-	_status.text = "Connecting…"
+	_status.text = ""
 	# An invalid option is the only failure without session_failed.
 	if not await request.call() and SyncedSession.get_error_code() == "invalid_option":
 		_show_error("invalid_option", "")
@@ -292,7 +325,7 @@ func _enter(request: Callable) -> void:
 func _connect_directly(url: String) -> void:
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		return
-	_status.text = "Connecting…"
+	_status.text = ""
 	if SyncedSession.connect_to_server(url, _direct_options()) != OK:
 		_show_error("malformed_url", "")
 
@@ -409,7 +442,8 @@ func _set_notice(notice: _Notice) -> void:
 
 func _show_page() -> void:
 	%Notice.visible = _notice != _Notice.NONE and not %ReasonForm.visible
-	%Menu.visible = not _is_in_room and _notice == _Notice.NONE
+	%Connecting.visible = _is_connecting()
+	%Menu.visible = not _is_in_room and not _is_connecting() and _notice == _Notice.NONE
 	%Room.visible = (_is_in_room or _notice == _Notice.REMOVED) and not %ReasonForm.visible
 	%Top.visible = _is_in_room
 	for page: Control in [%Home, %JoinPage, %Options]:

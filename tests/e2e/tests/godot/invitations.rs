@@ -108,7 +108,12 @@ fn the_lobby_shows_an_invitation_and_accepts_it_with_the_rooms_password() -> Out
             session.server().url()
         ))?;
     }
-    ann.run("world.part('Password').text = 'secret'; await world.click(['Create'])")?;
+    // The first page does not show the password, and must not use it.
+    ann.run("world.part('Password').text = 'earlier'; await world.click(['Create'])")?;
+    ann.until("world.part('Room').visible and not SyncedSession.get_room_info().has_password")?;
+    ann.run("await world.click(['Leave'])")?;
+    ann.until("world.part('Menu').visible")?;
+    ann.run("world.part('Password').text = 'secret'; await world.click(['More', 'CreateRoom'])")?;
     ann.until("world.part('Copy').is_visible_in_tree()")?;
     let invitation: String = ann.get("world.part('Invite').text")?;
     let (most, rest) = invitation.split_at(invitation.len() - 3);

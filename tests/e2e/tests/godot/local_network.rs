@@ -50,6 +50,39 @@ fn click_row(player: &mut Player, name: &str) -> Outcome {
     player.run(&format!("await world.click_control({rows}[0])"))
 }
 
+fn leave_all(players: [&mut Player; 2]) -> Outcome {
+    for player in players {
+        player.run("SyncedSession.leave()")?;
+        player.until("world.part('Menu').visible")?;
+    }
+    Ok(())
+}
+
+fn cancel_and_play_at_once(ann: &mut Player, ben: &mut Player) -> Outcome {
+    ben.run("SyncedSession.connect_to_server('127.0.0.1:9', {retry = true})")?;
+    ben.until("not world.part('Menu').visible")?;
+    ben.run("await world.click(['CancelConnecting'])")?;
+    ben.until("world.part('Menu').visible")?;
+
+    // Neither has found the other yet, so both host.
+    for player in [&mut *ann, &mut *ben] {
+        player.run("SyncedSession.lan.stop_discovery(); world.part('Play').pressed.emit()")?;
+    }
+    for player in [&mut *ann, &mut *ben] {
+        player.until("SyncedSession.get_players().size() == 2")?;
+    }
+    leave_all([ann, ben])?;
+
+    ann.run("SyncedSession.host({lan_name = 'full', players_max = 1})")?;
+    ann.until("SyncedSession.is_joined()")?;
+    ben.until(&format!("{NAMES} == ['full']"))?;
+    ben.run("await world.click(['Play'])")?;
+    ben.until("SyncedSession.is_hosting() and SyncedSession.is_joined()")?;
+    leave_all([ben, ann])?;
+    ann.until(&format!("{NAMES}.is_empty()"))?;
+    ben.until(&format!("{NAMES}.is_empty()"))
+}
+
 #[test]
 fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome {
     let (folder, lan) = (folder::fresh("local-network-lobby")?, Lan::new(3)?);
@@ -65,6 +98,8 @@ fn players_meet_through_the_lobby_without_typing_and_send_no_token() -> Outcome 
     ben.until(&format!("{ROWS}.size() == 1 and {NAMES} == [\"ann\"]"))?;
     ann.run("await world.click([\"Leave\"])")?;
     ben.until(&format!("{ROWS}.is_empty()"))?;
+
+    cancel_and_play_at_once(&mut ann, &mut ben)?;
 
     // Without a server, the first to press Play hosts, and the second joins.
     ann.run("await world.click(['Play'])")?;
