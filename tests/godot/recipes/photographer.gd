@@ -10,13 +10,13 @@ const SHOTS := {
 	socket = [Vector3(-0.7, 1.7, -1.9), Vector3(0, 1.42, 0.3), ["Plate", "Supply"]],
 	handing_over = [Vector3(-1.9, 1.6, 2), Vector3(0, 1.48, 2), ["Supply", "Knife"]],
 	npc = [Vector3(-0.9, 1.8, -2.7), Vector3(0.4, 1.2, 0.2), ["Plate", "Supply", "Customer"]],
-	round_timer = [Vector3(-0.6, 1.8, -3.3), Vector3(0.2, 1.65, 0), ["Plate", "Supply", "Customer", "Round"]],
-	saved_progress = [Vector3(-2, 2, -3), Vector3(0.1, 1.85, 0), ["Plate", "Supply", "Customer", "Progress"]],
+	round_timer = [Vector3(-0.9, 2, -1.6), Vector3(0, 1.9, 0), ["Plate", "Supply", "Customer", "Round"]],
+	saved_progress = [Vector3(-0.9, 2, -1.6), Vector3(0, 1.9, 0), ["Plate", "Supply", "Customer", "Progress"]],
 	gun = [Vector3(-6.6, 1.6, 1.8), Vector3(-4, 1.35, 3), ["Gun", "Target"]],
 	sword = [Vector3(-7.1, 1.8, 0.5), Vector3(-4, 1.7, 0), ["Sword1", "Sword2", "Duel"]],
 	vehicle = [Vector3(9.5, 2, -1.4), Vector3(5, 1.1, 1.3), ["Cart"]],
 	shared_video = [Vector3(0.5, 1.8, -1), Vector3(0, 1.85, -6), ["Screen"]],
-	panel = [Vector3(-2, 1.6, -0.9), Vector3(-2, 1.48, -3), ["Menu"]],
+	panel = [Vector3(-2, 1.6, -0.9), Vector3(-2, 1.48, -3), ["Poll"]],
 }
 
 var _camera := Camera3D.new()

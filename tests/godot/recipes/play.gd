@@ -30,7 +30,7 @@ func _test() -> void:
 	await _stand_up()
 	await _ride(2, 1)
 	await _join_late()
-	await _stand_up()
+	await _scrap_cart()
 	await _go_on()
 
 
@@ -75,6 +75,13 @@ func _cook(giver: int, cook: int) -> void:
 		# The hand comes to rest, so that the knife is not thrown.
 		await get_tree().create_timer(0.15).timeout
 		await tap(KEY_E)
+	# A hand that the giver still sees far away would lose its grip.
+	var hand: Node3D = at("SyncedAvatar").get_avatar(cook).right_hand if player < 3 else null
+	await all_see("the cook has gone", func() -> bool: return hand.global_position.x < -1.5)
+	if player == cook:
+		await stand(0, 1.65, PI)
+	await all_see("the cook is back", func() -> bool: return hand.global_position.x > -0.3)
+	if player == cook:
 		await take(tomato, PI)
 		await until("the grab is confirmed", func() -> bool: return not tomato.get_node("SyncedNode").is_pending())
 	await meet()
@@ -116,23 +123,23 @@ func _vote() -> void:
 	if player < 3:
 		await stand(-2.7 if player == 1 else -1.35, -2.6, -0.9 if player == 1 else 0.9)
 		me.right_hand.rotate_x(1.8)
-		me.right_hand.global_position = at("Menu").to_global(Vector3(-0.3, -0.15, 0.03))
-	await all_see("simultaneous presses count", func() -> bool: return at("Menu/SubViewport/Soup").text == "Soup: 2")
+		me.right_hand.global_position = at("Poll").to_global(Vector3(-0.3, -0.15, 0.03))
+	await all_see("simultaneous presses count", func() -> bool: return at("Poll/SubViewport/Soup").text == "Soup: 2")
 	if player == 2:
-		me.right_hand.global_position = at("Menu").to_global(Vector3(0.3, -0.15, 0.2))
-		await until("the hand is off the panel", func() -> bool: return not at("Menu").overlaps_body(me.right_hand.get_node("HandShape")))
+		me.right_hand.global_position = at("Poll").to_global(Vector3(0.3, -0.15, 0.2))
+		await until("the hand is off the panel", func() -> bool: return not at("Poll").overlaps_body(me.right_hand.get_node("HandShape")))
 		me.right_hand.global_position.z -= 0.17
-	await all_see("the other button works", func() -> bool: return at("Menu").salad == 1)
+	await all_see("the other button works", func() -> bool: return at("Poll").salad == 1)
 	await picture("panel")
 	if player == 2:
 		await stand(-1.8, -1.5)
 		var click := InputEventMouseButton.new()
 		click.button_index = MOUSE_BUTTON_LEFT
 		click.pressed = true
-		click.position = get_viewport().get_camera_3d().unproject_position(at("Menu").to_global(Vector3(0.2, 0.1, 0)))
+		click.position = get_viewport().get_camera_3d().unproject_position(at("Poll").to_global(Vector3(0.2, 0.1, 0)))
 		at("Friends").hide()
 		get_viewport().push_input(click, true)
-	await all_see("the mouse works", func() -> bool: return at("Menu").salad == 2)
+	await all_see("the mouse works", func() -> bool: return at("Poll").salad == 2)
 	await stand(-1.3 if player == 1 else 1.5, -4, -0.5 if player == 1 else 0.5)
 	at("SyncedAvatar").animate_hands = true
 
@@ -221,7 +228,7 @@ func _race_for_seat() -> void:
 	await all_see("the seat is decided", func() -> bool: return not me.synced.is_pending())
 	await all_see("only the winner sits there, and drives", func() -> bool:
 		var driver: Node = at("Cart/Driver").get_content()
-		return driver and (driver == me) == (rig.get_parent() == at("Cart/Driver")) and at("Cart/SyncedNode").get_owner_id() == driver.player_id)
+		return driver and (driver == me) == rig.global_position.is_equal_approx(at("Cart/Driver").global_position) and at("Cart/SyncedNode").get_owner_id() == driver.player_id)
 	await _stand_up()
 
 
@@ -253,7 +260,18 @@ func _stand_up() -> void:
 	if me.synced.get_holder():
 		at("Cart").toggle_seat()
 	await all_see("the cart is empty", func() -> bool:
-		return rig.get_parent() == scene and not at("Cart/Driver").get_content() and not at("Cart/Passenger").get_content())
+		return at("Cart").my_seat == null and not at("Cart/Driver").get_content() and not at("Cart/Passenger").get_content())
+
+
+func _scrap_cart() -> void:
+	at("Cart").set_process(player != 2)  # The driver would ask for the cart again.
+	await meet()
+	if player == 1:
+		at("Cart/SyncedNode").request_ownership()
+		await until("the host owns the cart", at("Cart/SyncedNode").is_owner)
+		at("Cart/SyncedNode").despawn()
+	await all_see("the riders outlast the cart", func() -> bool:
+		return not scene.has_node("Cart") and rig.is_inside_tree() and me.synced.get_holder() == null)
 
 
 func _join_late() -> void:
@@ -261,7 +279,7 @@ func _join_late() -> void:
 	var state := func() -> Array:
 		return [at("Round").ends_usec, at("Duel").text, at("Target/Label3D").text, at("Screen").from_seconds]
 	var expected: Array = await value_of(1, state.call())
-	await all_see("the signs agree", func() -> bool: return state.call() == expected and [at("Menu").soup, at("Menu").salad] == [2, 2])
+	await all_see("the signs agree", func() -> bool: return state.call() == expected and [at("Poll").soup, at("Poll").salad] == [2, 2])
 	await all_see("the film agrees", func() -> bool: return absf(at("Screen/Video").stream_position - expected[3]) < 0.2)
 	await all_see("the riders are in their seats", _are_seated)
 
