@@ -74,18 +74,21 @@ impl GlobalPose {
     /// The position in shared space, in meters.
     pub(crate) fn shared_position(self) -> Vec3 {
         match self {
-            Self::Spatial(it) => root::pose().spatial.inverse().point(math::vec3(it.origin)),
-            Self::Planar(it) => root::pose()
+            Self::Spatial(pose) => root::pose()
+                .spatial
+                .inverse()
+                .point(math::vec3(pose.origin)),
+            Self::Planar(pose) => root::pose()
                 .planar
                 .inverse()
-                .point(math::meters(it.origin).into()),
+                .point(math::meters(pose.origin).into()),
         }
     }
 
     pub(crate) fn moved(self, step: Isometry) -> Self {
         match self {
-            Self::Spatial(it) => Self::Spatial(step.transform(it)),
-            Self::Planar(it) => Self::Planar(step.transform_2d(it)),
+            Self::Spatial(pose) => Self::Spatial(step.transform(pose)),
+            Self::Planar(pose) => Self::Planar(step.transform_2d(pose)),
         }
     }
 

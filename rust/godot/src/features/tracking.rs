@@ -54,7 +54,7 @@ impl TrackingPass {
             let is_streaming = state
                 .scene
                 .trackers()
-                .any(|(.., it)| it.mode() == CaptureMode::Streamed);
+                .any(|(.., tracker)| tracker.mode() == CaptureMode::Streamed);
             if let Some(channel) = state.connection.channel().filter(|_| is_streaming) {
                 channel.sampled();
             }

@@ -90,8 +90,8 @@ pub(super) const fn close_code(reason: &CloseReason) -> &'static str {
 pub(super) fn describe(reason: &EndReason) -> String {
     match reason {
         EndReason::Left => "the player left".to_owned(),
-        EndReason::Refused(it @ (Refusal::Removed { .. } | Refusal::Banned { .. })) => {
-            it.to_string()
+        EndReason::Refused(refusal @ (Refusal::Removed { .. } | Refusal::Banned { .. })) => {
+            refusal.to_string()
         }
         EndReason::Refused(refusal) => format!("refused: {refusal}"),
         EndReason::Closed(reason) => reason.to_string(),

@@ -57,12 +57,12 @@ fn of_node(session: &SessionHandle, id: NodeId) -> u64 {
 fn clear_sign_of_zeros(value: &mut Value) {
     let numbers: &mut [f32] = match value {
         Value::Float(number) => return *number += 0.0,
-        Value::Vector2(it) => it,
-        Value::Vector3(it) => it,
-        Value::Vector4(it) | Value::Quaternion(it) | Value::Color(it) => it,
-        Value::Transform2D(it) => it,
-        Value::Basis(it) => it,
-        Value::Transform3D(it) => it,
+        Value::Vector2(floats) => floats,
+        Value::Vector3(floats) => floats,
+        Value::Vector4(floats) | Value::Quaternion(floats) | Value::Color(floats) => floats,
+        Value::Transform2D(floats) => floats,
+        Value::Basis(floats) => floats,
+        Value::Transform3D(floats) => floats,
         _ => return,
     };
     numbers.iter_mut().for_each(|number| *number += 0.0);

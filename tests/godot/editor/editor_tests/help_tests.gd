@@ -7,7 +7,7 @@ const SHOWN_WITHIN_MSEC := 40000
 
 func test_the_help_shows_enums_by_name_with_their_descriptions() -> void:
 	await check_help("SyncedNode", ["Access write_access", "Transfer ownership_transfer", "Source tracker_source",
-			"Precision tracker_precision", "enum Access:", "ACCESS_SERVER = 2", "The server and the host."])
+			"Precision tracker_precision", "enum Access:", "ACCESS_SERVER = 2", "The host, who acts for the server"])
 	await check_help("SyncedSpawner", ["Access spawn_access"])
 	await check_help("SyncedSession", ["State get_state", "enum State:", "Connecting to a session."])
 	await check_help("SyncedRoomTransaction", ["require_at_least", "Requires that"])

@@ -254,7 +254,9 @@ fn emit_changes(mut voice: Gd<SyncedVoice>, before: VoiceStatus, now: VoiceStatu
     }
     if before.fault != now.fault && voice.is_instance_valid() {
         match now.fault {
-            Some(it) => voice.emit_signal("microphone_failed", vslice![it.code(), it.message()]),
+            Some(fault) => {
+                voice.emit_signal("microphone_failed", vslice![fault.code(), fault.message()])
+            }
             None => voice.emit_signal("microphone_recovered", &[]),
         };
     }

@@ -43,12 +43,12 @@ impl RootPose {
     fn of(root: &RootNode) -> Self {
         let mut pose = Self::ORIGIN;
         if let Some(root) = &root.spatial {
-            let it = math::pose(root.get_global_transform());
-            pose.spatial = Isometry::new(it.orientation, it.position);
+            let global = math::pose(root.get_global_transform());
+            pose.spatial = Isometry::new(global.orientation, global.position);
         } else if let Some(root) = &root.planar {
-            let it = root.get_global_transform();
-            let rotation = Quat::from_rotation_z(it.rotation());
-            pose.planar = Isometry::new(rotation, math::meters(it.origin).into());
+            let global = root.get_global_transform();
+            let rotation = Quat::from_rotation_z(global.rotation());
+            pose.planar = Isometry::new(rotation, math::meters(global.origin).into());
         }
         pose
     }

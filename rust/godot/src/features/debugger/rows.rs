@@ -163,15 +163,21 @@ pub(super) fn entry(state: &SessionState, entry: Entry) -> Variant {
         path.or(name).unwrap_or_else(|| tree::path_of(state, id))
     };
     let (kind, player, path, details, count) = match entry {
-        Entry::Rejection(it) => {
-            let path = it.node.map(|id| path(id, None));
+        Entry::Rejection(rejection) => {
+            let path = rejection.node.map(|id| path(id, None));
             let me = state.connection.me();
-            (EntryKind::Rejection, me, path, it.text, it.count)
+            (
+                EntryKind::Rejection,
+                me,
+                path,
+                rejection.text,
+                rejection.count,
+            )
         }
-        Entry::Change(it) => {
-            let details = details(state, &it);
-            let path = it.node.map(|(id, name)| path(id, Some(name)));
-            (it.kind, it.player, path, details, 1)
+        Entry::Change(change) => {
+            let details = details(state, &change);
+            let path = change.node.map(|(id, name)| path(id, Some(name)));
+            (change.kind, change.player, path, details, 1)
         }
     };
     let (path, details) = (text(&path.unwrap_or_default()), text(&details));

@@ -88,10 +88,10 @@ impl Listening {
         let muted = muted.map(|(id, _)| id).take(MAX_SILENCED);
         let blocked = blocked.iter().take(MAX_SILENCED);
         let is_known = match &self.reported {
-            Some(it) => {
-                (it.speakers_max, it.channels) == (speakers_max, self.channels)
-                    && muted.clone().eq(&it.muted)
-                    && blocked.clone().eq(&it.blocked)
+            Some(reported) => {
+                (reported.speakers_max, reported.channels) == (speakers_max, self.channels)
+                    && muted.clone().eq(&reported.muted)
+                    && blocked.clone().eq(&reported.blocked)
             }
             None => !has_voices && blocked.len() == 0,
         };
