@@ -241,7 +241,65 @@ fn may_pause_loading(state: &mut SessionState) -> bool {
     may_pause
 }
 
+/// Lists every event, so that a new one cannot be forgotten.
 fn apply(session: &SessionHandle, event: SessionEvent) {
+    match event {
+        SessionEvent::Welcomed(..)
+        | SessionEvent::Joined(..)
+        | SessionEvent::ServerChanged { .. }
+        | SessionEvent::Reconnecting { .. }
+        | SessionEvent::Ended(..)
+        | SessionEvent::PlayerJoined(..)
+        | SessionEvent::PlayerReturned(..)
+        | SessionEvent::HostChanged(..)
+        | SessionEvent::MutedChanged { .. }
+        | SessionEvent::WhereaboutsChanged(..)
+        | SessionEvent::LevelChanged(..)
+        | SessionEvent::TeamChanged { .. }
+        | SessionEvent::PlayerLeft(..)
+        | SessionEvent::MessagesDropped(..)
+        | SessionEvent::MaintenanceAnnounced { .. }
+        | SessionEvent::MaintenanceCancelled => apply_to_session(session, event),
+        SessionEvent::Spawned(..)
+        | SessionEvent::Reshaped(..)
+        | SessionEvent::SceneEnded { .. }
+        | SessionEvent::Detached { .. }
+        | SessionEvent::Called(..)
+        | SessionEvent::CommitEnd(..)
+        | SessionEvent::PredictedValue { .. }
+        | SessionEvent::Rejected { .. }
+        | SessionEvent::Decided { .. }
+        | SessionEvent::Outcome { .. }
+        | SessionEvent::CommitsSkipped
+        | SessionEvent::OutcomeUnknown { .. }
+        | SessionEvent::PlaybackJumped(..)
+        | SessionEvent::Played(..) => apply_to_world(session, event),
+        // Applied by `run` and `script_free`.
+        SessionEvent::Clock(..)
+        | SessionEvent::Room(..)
+        | SessionEvent::Servers(..)
+        | SessionEvent::Stats(..)
+        | SessionEvent::Inspection(..)
+        | SessionEvent::PlayoutDelay { .. }
+        | SessionEvent::LiveValue { .. }
+        | SessionEvent::SimulatorChanged { .. }
+        | SessionEvent::ConsentChanged { .. }
+        | SessionEvent::RoundChanged(..)
+        | SessionEvent::Located { .. }
+        | SessionEvent::AttachmentChanged(..)
+        | SessionEvent::AudienceChanged { .. }
+        | SessionEvent::Input { .. }
+        | SessionEvent::Aim { .. }
+        | SessionEvent::Detail { .. }
+        | SessionEvent::PropertySet { .. }
+        | SessionEvent::OwnerChanged { .. }
+        | SessionEvent::Despawned { .. }
+        | SessionEvent::Left { .. }
+        | SessionEvent::Reparented { .. } => {}
+    }
+}
+
+fn apply_to_session(session: &SessionHandle, event: SessionEvent) {
     match event {
         SessionEvent::Welcomed(player) => {
             authored::begin(session);
@@ -283,7 +341,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
             vslice![starts_in.as_secs_f64(), duration.as_secs_f64(), message],
         ),
         SessionEvent::MaintenanceCancelled => session.emit("maintenance_canceled", &[]),
-        event => apply_to_world(session, event),
+        event => debug_assert!(false, "{event:?} is not about the session"),
     }
 }
 
@@ -333,7 +391,6 @@ fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
             replay::jumped(session, at);
         }
         SessionEvent::Played(point) => replay::played(session, point),
-        // Applied by `run`, `apply` and `script_free`.
-        _ => {}
+        event => debug_assert!(false, "{event:?} is not about the world"),
     }
 }

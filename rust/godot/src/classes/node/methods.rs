@@ -248,9 +248,10 @@ impl SyncedNode {
     /// $SyncedNode.teleport()
     /// ```
     /// It applies to live properties, physics bodies and trackers, and calls
-    /// [method Node.reset_physics_interpolation] on the root. This player must own the node or have
-    /// requested it, unless the root is an unfrozen physics body that nobody owns. This player's
-    /// trackers below the root jump with it, and so does what they hold.
+    /// [method Node.reset_physics_interpolation] on the root. This player must be the node's
+    /// authority (see [method is_authority]) or have requested it, unless the root is an unfrozen
+    /// physics body that nobody owns. This player's trackers below the root jump with it, and so
+    /// does what they hold.
     #[func(gd_self)]
     fn teleport(this: Gd<Self>) {
         if let Some(root) = teleport::teleport(&context::session(), &handles::node(&this)) {

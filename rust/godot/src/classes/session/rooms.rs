@@ -260,8 +260,8 @@ impl SyncedSession {
     }
 
     /// Replaces this session's token with a renewed one. Other rooms check the token in each
-    /// transaction and each [method change_room], so renew it before it expires. Does nothing
-    /// without a session, and prints an error if the server is not verified, or if an invitation
+    /// transaction and each [method change_room], so renew it before it expires. Prints a warning
+    /// without a session, and an error if the server is not verified, or if an invitation
     /// has led to another server than the game's own.
     #[func]
     fn set_token(&self, token: GString) {
