@@ -53,7 +53,15 @@ func _test() -> void:
 		await SyncedSession.session_left
 		check("the total is printed: %s" % [_output.counts], _output.counts.any(
 				func(line: String) -> bool: return "120 times" in line and "Card/SyncedNode" in line))
+		await _fail_to_start()
 	OS.remove_logger(_output)
+
+
+func _fail_to_start() -> void:
+	for attempt in 3:
+		SyncedSession.replay.play("user://missing")
+		await until("it fails", func() -> bool: return SyncedSession.get_state() == SyncedSession.STATE_OFFLINE)
+	await _told(["the session failed"])
 
 
 func _put_on_plate() -> void:

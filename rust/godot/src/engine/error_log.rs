@@ -32,6 +32,8 @@ pub(crate) enum Severity {
     Error,
     /// A correct game can cause this too, for example if another player was faster.
     Warning,
+    /// The script learns of it in another way, and may well expect it.
+    Notice,
 }
 
 /// Prints `"{place}: {text}{details}"`, unless it is a repetition. The details and the numbers in
@@ -40,6 +42,7 @@ pub(crate) fn print(severity: Severity, place: &str, text: &str, details: &str) 
     match (LOG.with_borrow_mut(|log| log.note(place, text)), severity) {
         (Output::Message, Severity::Error) => godot_error!("{place}: {text}{details}"),
         (Output::Message, Severity::Warning) => godot_warn!("{place}: {text}{details}"),
+        (Output::Message, Severity::Notice) => godot_print!("{place}: {text}{details}"),
         (Output::Count(line), _) => godot_print!("{line}"),
         (Output::Nothing, _) => {}
     }

@@ -109,10 +109,11 @@ pub(super) fn server_changed(session: &SessionHandle, server: ServerId, release:
 
 pub(super) fn changes_skipped(session: &SessionHandle) {
     if !session.has_listeners("changes_skipped") {
-        godot_warn!(
-            "SyncedSession: this client missed changes while it reconnected. Nodes and \
+        error_log::warning(
+            "SyncedSession",
+            "this client missed changes while it reconnected. Nodes and \
              properties are brought up to date, but the RPCs from that time are lost. Connect \
-             changes_skipped to handle this"
+             changes_skipped to handle this",
         );
     }
     session.emit("changes_skipped", &[]);
@@ -134,6 +135,7 @@ pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &Close
 #[derive(Debug)]
 #[must_use]
 pub(crate) struct Remains {
+    had_joined: bool,
     unanswered: Vec<ClientSeq>,
     roots: Vec<Gd<Node>>,
 }
@@ -147,6 +149,7 @@ impl Remains {
 
     fn with(state: &mut SessionState, has_lost_host: bool) -> Self {
         Self {
+            had_joined: state.connection.is_joined_explicitly(),
             unanswered: state.proposals.take_all(),
             roots: state.end_session(has_lost_host),
         }
@@ -159,7 +162,10 @@ impl Remains {
                 root.queue_free();
             }
         }
-        error_log::end_session();
+        // A script may repeat a failing start in every frame.
+        if self.had_joined {
+            error_log::end_session();
+        }
         view::reveal_all(session);
         // The scripts that hear of the session's end must not assign to its data.
         player_data::follow(session);
@@ -219,13 +225,20 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         _ => {
             let is_unheard = !session.has_listeners("session_failed") && !is_game_server;
             if is_unheard && ending == PeerEnding::Reported {
-                godot_print!("SyncedMultiplayerPeer: the session has ended: {message}");
+                let text = format!("the session has ended: {message}");
+                error_log::print(
+                    error_log::Severity::Notice,
+                    "SyncedMultiplayerPeer",
+                    &text,
+                    "",
+                );
             } else if is_unheard {
                 let advice = report::sentence(advice::for_code(code).unwrap_or_default());
-                godot_warn!(
-                    "SyncedSession: the session failed: {message}{advice}. Connect session_failed \
-                     to notify the player"
+                let text = format!(
+                    "the session failed: {message}{advice}. Connect session_failed to notify the \
+                     player"
                 );
+                error_log::warning("SyncedSession", &text);
             }
             session.emit("session_failed", vslice![code, message]);
         }

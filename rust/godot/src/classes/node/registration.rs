@@ -181,10 +181,11 @@ impl SyncedNode {
             return Ok(*home);
         }
         if path.contains('@') {
-            return Err(format!(
-                "\"{path}\" contains an auto-generated name, which differs between machines. \
-                 Name the nodes, or spawn them with a SyncedSpawner"
-            ));
+            return Err(
+                "its path contains an auto-generated name, which differs between \
+                machines. Name the nodes, or spawn them with a SyncedSpawner"
+                    .to_owned(),
+            );
         }
         let id = NodeId::derived(NodeId::ROOT, &path);
         self.home = Some((id, path_from_root(root)));

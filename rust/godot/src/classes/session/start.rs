@@ -111,7 +111,8 @@ impl SyncedSession {
                 Error::OK
             }
             Err(StartFault::PortTaken(message)) => {
-                godot_print!("SyncedSession.{method}: {message}");
+                let place = format!("SyncedSession.{method}");
+                error_log::print(error_log::Severity::Notice, &place, &message, "");
                 Error::ERR_ALREADY_IN_USE
             }
             Err(StartFault::Other(message)) => {
