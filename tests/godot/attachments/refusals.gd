@@ -131,6 +131,8 @@ func _repeat() -> void:
 	check("a local refusal is printed", "typo" in _output.problems.pop_front())
 	await _told(["Card/SyncedNode", "guard_failed"])
 	check("both are counted: %s" % [_output.counts], _output.counts.size() == 2 and "100 times" in _output.counts[1])
+	SyncedTransaction.new().require_version(at("Melon/SyncedNode"), "cuts", 0).despawn(at("Card/SyncedNode")).commit()
+	await _told(["Card/SyncedNode", "require_version(", "Melon", "\"cuts\""])
 
 
 func _handle() -> void:

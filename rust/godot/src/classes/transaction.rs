@@ -370,7 +370,7 @@ impl SyncedTransaction {
         if proposal.transaction.steps.is_empty() {
             return Err("nothing was sent, because the transaction has no changes".to_owned());
         }
-        let seq = session.with(|state| state.propose(proposal));
+        let seq = session.with(|state| state.propose(proposal.labeled()));
         seq.ok_or_else(|| {
             "the session has not joined yet. Wait for SyncedSession.session_joined.".to_owned()
         })

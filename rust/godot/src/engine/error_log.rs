@@ -39,7 +39,15 @@ pub(crate) enum Severity {
 /// Prints `"{place}: {text}{details}"`, unless it is a repetition. The details and the numbers in
 /// the text may vary between repetitions.
 pub(crate) fn print(severity: Severity, place: &str, text: &str, details: &str) {
-    match (LOG.with_borrow_mut(|log| log.note(place, text)), severity) {
+    print_kind(severity, 0, place, text, details);
+}
+
+/// Like [`print()`], for requests that have the same text, and are told apart by `kind`.
+pub(crate) fn print_kind(severity: Severity, kind: u64, place: &str, text: &str, details: &str) {
+    match (
+        LOG.with_borrow_mut(|log| log.note(kind, place, text)),
+        severity,
+    ) {
         (Output::Message, Severity::Error) => godot_error!("{place}: {text}{details}"),
         (Output::Message, Severity::Warning) => godot_warn!("{place}: {text}{details}"),
         (Output::Message, Severity::Notice) => godot_print!("{place}: {text}{details}"),
@@ -124,8 +132,8 @@ struct Entry {
 }
 
 impl ErrorLog {
-    fn note(&mut self, place: &str, text: &str) -> Output {
-        let key = hash_without_numbers(text);
+    fn note(&mut self, kind: u64, place: &str, text: &str) -> Output {
+        let key = hash_without_numbers(text) ^ kind;
         if self.texts.len() == TEXTS_MAX && !self.texts.contains_key(&key) {
             // The text that a script repeats must outlast those that occur once.
             let rarest = self.texts.iter().min_by_key(|(_, entry)| entry.count);
@@ -206,7 +214,8 @@ mod tests {
     #[test]
     fn a_repeated_text_is_printed_once_and_counted() {
         let mut log = ErrorLog::default();
-        let outputs = (0..5_000).map(|size| log.note("Cup", &format!("send: {size} is too much")));
+        let outputs =
+            (0..5_000).map(|size| log.note(0, "Cup", &format!("send: {size} is too much")));
         let printed: Vec<_> = outputs
             .filter(|output| *output != Output::Nothing)
             .collect();
@@ -219,9 +228,9 @@ mod tests {
         let mut log = ErrorLog::default();
         let mut messages = 0;
         for index in 0..2 * TEXTS_MAX {
-            messages += usize::from(log.note(&format!("Cup{index}"), "same") == Output::Message);
+            messages += usize::from(log.note(0, &format!("Cup{index}"), "same") == Output::Message);
             let text = format!("slot{index}").repeat(100);
-            assert_eq!(log.note("Cup", &text), Output::Message);
+            assert_eq!(log.note(0, "Cup", &text), Output::Message);
         }
         assert_eq!((messages, log.texts.len()), (PLACES_MAX, TEXTS_MAX));
         assert!(

@@ -104,7 +104,9 @@ pub(super) fn rejected(
     nodes.dedup();
     let in_other_room = in_other_room(&changes).or_else(|| player_data::explain(reason));
     let is_here = in_other_room.is_none();
-    let described = in_other_room.unwrap_or_else(|| describe(session, reason, &nodes));
+    let described = in_other_room
+        .or_else(|| session.with(|state| rejections::failed_guard(state, &changes, reason)))
+        .unwrap_or_else(|| describe(session, reason, &nodes));
     let described = with_data_properties(described, &changes, reason);
     let message = GString::from(&described);
     report::rejection(session, nodes.first().copied(), code, |_| described.clone());
@@ -383,6 +385,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         | OptimisticChange::AuthorityCall(..)
         | OptimisticChange::Step(_)
         | OptimisticChange::InRoom(_)
+        | OptimisticChange::Transaction(_)
         | OptimisticChange::GiveAway(_)
         | OptimisticChange::Simulate(..) => {}
     }

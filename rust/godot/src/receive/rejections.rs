@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::{Access, Rejection, Transfer},
+    mutation::{Access, Guard, Rejection, Transfer},
 };
 
 use super::fault::rejection_code;
@@ -10,9 +10,9 @@ use crate::{
     engine::error_log::{self, Severity},
     scene::{
         advice::{self, Goal},
-        report,
+        report, tree,
     },
-    state::{OptimisticChange, SessionHandle, SessionState},
+    state::{OptimisticChange, PropertyKey, SessionHandle, SessionState},
 };
 
 /// A rejected proposal whose changes have not been reverted yet.
@@ -61,7 +61,39 @@ pub(super) fn print(session: &SessionHandle, rejected: Rejected<'_>) {
     );
     let (described, advice) = (described.trim_end_matches('.'), report::sentence(&advice));
     let details = format!(": {described}{advice}. If this is expected, connect {signal}");
-    error_log::print(severity, &place, &text, &details);
+    let kind = match changes.last() {
+        Some(OptimisticChange::Transaction(label)) => label.kind,
+        _ => 0,
+    };
+    error_log::print_kind(severity, kind, &place, &text, &details);
+}
+
+/// Names the requirement of a script's transaction that has failed, if that is the reason.
+pub(super) fn failed_guard(
+    state: &SessionState,
+    changes: &[OptimisticChange],
+    reason: Rejection,
+) -> Option<String> {
+    let (Rejection::GuardFailed(index), Some(OptimisticChange::Transaction(label))) =
+        (reason, changes.last())
+    else {
+        return None;
+    };
+    let path = |node| tree::path_of(state, node);
+    let call = match *label.guards.get(usize::from(index))? {
+        Guard::Exists { node } => format!("require_exists({})", path(node)),
+        Guard::OwnerIs { node, owner } => format!("require_owner({}, {})", path(node), owner.0),
+        Guard::VersionIs { node, property, .. } => {
+            let name = report::property_path(state, PropertyKey { node, property });
+            format!(
+                "require_version({}, \"{}\")",
+                path(node),
+                name.unwrap_or_default()
+            )
+        }
+        Guard::SpawnLimit { .. } | Guard::ValueIs { .. } => return None,
+    };
+    Some(format!("{reason}: {call}"))
 }
 
 /// Prints that the result of a script's request is unknown, unless a script handles that.

@@ -2,13 +2,15 @@
 
 use std::{
     collections::{HashMap, VecDeque, hash_map::Entry},
+    hash::{DefaultHasher, Hash, Hasher},
+    mem::discriminant,
     ops::RangeInclusive,
 };
 
 use godot::builtin::StringName;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
-    mutation::{Mutation, Transaction},
+    mutation::{Guard, Mutation, Transaction},
     simulation::SimulationClaim,
     whereabouts::SceneKey,
 };
@@ -67,6 +69,8 @@ pub(crate) enum OptimisticChange {
     DataStep(Box<DataLabel>),
     /// A part of a transaction between rooms. It changes nothing here, and explains a rejection.
     InRoom(Box<PartLabel>),
+    /// Describes a whole `SyncedTransaction`. It changes nothing, and explains a rejection.
+    Transaction(Box<TransactionLabel>),
     /// Changes who sees the node. With [`NodeId::ROOT`], changes a player.
     Visibility(NodeId),
     /// Reports the locations of nodes with a radius.
@@ -77,6 +81,14 @@ pub(crate) enum OptimisticChange {
     Return(NodeId),
     /// Opens a section of this player's data, or sends its assignments.
     PlayerData,
+}
+
+/// What a script's transaction consists of, for messages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TransactionLabel {
+    pub guards: Vec<Guard>,
+    /// Equal for transactions that differ only in values and in spawned nodes.
+    pub kind: u64,
 }
 
 /// The property of a player's data that a step changes, for messages.
@@ -128,6 +140,7 @@ impl OptimisticChange {
                 | Self::Locate
                 | Self::Attachment(_)
                 | Self::Return(_)
+                | Self::Transaction(_)
                 | Self::PlayerData
         );
         is_automatic && !is_reset
@@ -164,6 +177,7 @@ impl OptimisticChange {
             | Self::Whereabouts
             | Self::Kick
             | Self::Locate
+            | Self::Transaction(_)
             | Self::EndRound(..) => NodeId(u64::MAX),
         }
     }
@@ -188,6 +202,36 @@ impl Proposal {
     pub(crate) fn give(node: NodeId, to: PlayerId) -> Self {
         let transfer = Mutation::TransferOwnership { node, to };
         Self::new(transfer, OptimisticChange::GiveAway(node))
+    }
+
+    /// Adds the [`TransactionLabel`].
+    pub(crate) fn labeled(mut self) -> Self {
+        let hasher = &mut DefaultHasher::new();
+        let lasting = |node: NodeId| node.is_derived().then_some(node);
+        let guards = self.transaction.guards.clone();
+        for guard in &guards {
+            discriminant(guard).hash(hasher);
+            match *guard {
+                Guard::Exists { node } | Guard::OwnerIs { node, .. } => lasting(node).hash(hasher),
+                Guard::VersionIs { node, property, .. } => (lasting(node), property).hash(hasher),
+                Guard::SpawnLimit { .. } | Guard::ValueIs { .. } => {}
+            }
+        }
+        for step in &self.transaction.steps {
+            discriminant(step).hash(hasher);
+            match step {
+                Mutation::SetProperties { properties, .. } => properties
+                    .iter()
+                    .for_each(|(property, _)| property.hash(hasher)),
+                Mutation::Add(addition) => addition.property.hash(hasher),
+                Mutation::Call { method, .. } => method.hash(hasher),
+                _ => {}
+            }
+        }
+        let kind = hasher.finish();
+        let label = Box::new(TransactionLabel { guards, kind });
+        self.changes.push(OptimisticChange::Transaction(label));
+        self
     }
 
     pub(crate) fn despawn(node: NodeId) -> Self {
