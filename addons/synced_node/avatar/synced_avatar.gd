@@ -155,6 +155,7 @@ func _ready() -> void:
 	SyncedSession.moderation.player_blocked_changed.connect(_update_presence.unbind(1))
 	tree_exiting.connect(_space.withdraw)
 	tree_exiting.connect(_rig.fit.bind(null))
+	set_meta(&"_observes_only", ["session_failed"])
 	SyncedSession.session_failed.connect(_request_spawn.unbind(2))
 
 

@@ -115,6 +115,8 @@ func _ready() -> void:
 	SyncedSession.session_left.connect(_update)
 	SyncedSession.session_failed.connect(_on_session_failed)
 	SyncedSession.session_failed.connect(_show_page.unbind(2))
+	visibility_changed.connect(_print_failures_if_hidden)
+	_print_failures_if_hidden()
 	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
 	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
 	SyncedSession.room_list_failed.connect(_show_error)
@@ -375,6 +377,12 @@ func _show_invite(url: String, note: String) -> void:
 	%InviteNote.visible = not note.is_empty()
 	%Invite.text = url
 	%InviteRow.visible = not url.is_empty()
+
+
+func _print_failures_if_hidden() -> void:
+	# A game that hides the lobby in a room shows it again afterwards.
+	var is_seen := is_visible_in_tree() or (_is_in_room and room_exited.has_connections())
+	set_meta(&"_observes_only", [] if is_seen else ["session_failed", "room_list_failed"])
 
 
 func _on_session_failed(code: String, message: String) -> void:

@@ -20,6 +20,7 @@ var _is_due := false
 
 func _ready() -> void:
 	SyncedSession.session_joined.connect(_clear.unbind(1))
+	set_meta(&"_observes_only", ["session_failed"])
 	SyncedSession.session_failed.connect(_queue_update.unbind(2))
 	SyncedSession.session_resumed.connect(_queue_update)
 	SyncedSession.player_joined.connect(_queue_update.unbind(2))

@@ -67,6 +67,7 @@ static func open(lease_seconds := 600) -> SyncedPortMapping:
 
 func _init() -> void:
 	SyncedSession.session_left.connect(_close_if_ended)
+	set_meta(&"_observes_only", ["session_failed"])
 	SyncedSession.session_failed.connect(_close_if_ended.unbind(2))
 
 

@@ -26,6 +26,7 @@ func _init() -> void:
 	SyncedSession.player_left.connect(_store.bind(0))
 	SyncedSession.changes_skipped.connect(_send.bind(true))
 	SyncedSession.session_left.connect(_forget_all)
+	set_meta(&"_observes_only", ["session_failed", "changes_skipped"])
 	SyncedSession.session_failed.connect(_forget_all.unbind(2))
 
 

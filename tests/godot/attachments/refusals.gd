@@ -58,9 +58,12 @@ func _test() -> void:
 
 
 func _fail_to_start() -> void:
+	# Its connection to session_failed tells the player nothing.
+	var touches: Node = load("res://addons/synced_node/xr_tools/touches.gd").new()
 	for attempt in 3:
 		SyncedSession.replay.play("user://missing")
 		await until("it fails", func() -> bool: return SyncedSession.get_state() == SyncedSession.STATE_OFFLINE)
+	touches.free()
 	await _told(["the session failed"])
 
 

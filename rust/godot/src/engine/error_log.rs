@@ -66,15 +66,25 @@ pub(crate) fn warning(method: &str, text: &str) {
     print(Severity::Warning, method, text, "");
 }
 
-/// Whether a script handles a signal, which then replaces the message. An object with the metadata
-/// `_observes_only`, such as the journal of a test, does not count.
+/// Whether a script handles a signal, which then replaces the message. An object does not count for
+/// the signals in its metadata `_observes_only`: the addon's scripts list those that they connect
+/// without telling the player.
 pub(crate) fn is_handled(emitter: &Object, signal: &str) -> bool {
     let connections = emitter.get_signal_connection_list(signal);
     connections.iter_shared().any(|connection| {
         let handler = connection.get_or_nil("callable").try_to::<Callable>();
         let object = handler.ok().and_then(|handler| handler.object());
-        object.is_none_or(|object| !object.has_meta("_observes_only"))
+        object.is_none_or(|object| !observes_only(&object, signal))
     })
+}
+
+fn observes_only(object: &Object, signal: &str) -> bool {
+    const KEY: &str = "_observes_only";
+    object.has_meta(KEY)
+        && object
+            .get_meta(KEY)
+            .try_to::<VarArray>()
+            .is_ok_and(|signals| signals.contains(&signal.to_variant()))
 }
 
 /// Returns whether the key is new. It identifies a problem that shows at many places.

@@ -108,7 +108,7 @@ pub(super) fn server_changed(session: &SessionHandle, server: ServerId, release:
 }
 
 pub(super) fn changes_skipped(session: &SessionHandle) {
-    if !session.has_listeners("changes_skipped") {
+    if !session.is_handled("changes_skipped") {
         error_log::warning(
             "SyncedSession",
             "this client missed changes while it reconnected. Nodes and \
@@ -223,7 +223,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         _ if ending == PeerEnding::Retried => {}
         EndReason::Left => session.emit("session_left", &[]),
         _ => {
-            let is_unheard = !session.has_listeners("session_failed") && !is_game_server;
+            let is_unheard = !session.is_handled("session_failed") && !is_game_server;
             if is_unheard && ending == PeerEnding::Reported {
                 let text = format!("the session has ended: {message}");
                 error_log::print(

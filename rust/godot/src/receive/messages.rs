@@ -52,7 +52,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
 /// Handles the loss of a reliable message. Godot's multiplayer cannot continue after a gap.
 pub(super) fn dropped(session: &SessionHandle, player: PlayerId) {
     session.with(|state| state.peer().end_link(player));
-    if !session.has_listeners("messages_dropped") && error_log::admits_remote(("dropped", player)) {
+    if !session.is_handled("messages_dropped") && error_log::admits_remote(("dropped", player)) {
         godot_warn!(
             "SyncedSession: reliable messages to or from {player} were dropped, because too many \
              were waiting. Send less, or connect messages_dropped to handle this"

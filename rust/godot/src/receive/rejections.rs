@@ -101,7 +101,7 @@ pub(super) fn print_unknown(session: &SessionHandle, changes: &[OptimisticChange
     if let Some(change) = main_change(changes, None)
         && !change.is_automatic()
         && !matches!(change, OptimisticChange::Settle(_))
-        && !session.handles_rejections()
+        && !session.is_handled("mutation_rejected")
     {
         let (place, (request, _)) =
             session.with(|state| (place(state, change), request(state, change, changes)));
@@ -187,7 +187,7 @@ fn is_handled(session: &SessionHandle, changes: &[OptimisticChange]) -> bool {
             _ => has("write_rejected"),
         }
     };
-    session.handles_rejections() || changes.iter().any(is_heard)
+    session.is_handled("mutation_rejected") || changes.iter().any(is_heard)
 }
 
 fn place(state: &SessionState, change: &OptimisticChange) -> String {

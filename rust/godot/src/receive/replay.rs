@@ -40,7 +40,7 @@ pub(super) fn played(session: &SessionHandle, point: PlaybackPoint) {
         replay().emit("seeked", &[]);
     }
     if let Some(warning) = warning {
-        if !replay().has_listeners("truncated") {
+        if !replay().is_handled("truncated") {
             godot_warn!("SyncedSession: {warning}. Connect replay.truncated to handle this");
         }
         replay().emit("truncated", &[warning.to_variant()]);

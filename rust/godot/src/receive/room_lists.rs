@@ -21,7 +21,7 @@ pub(crate) fn run(session: &SessionHandle) {
 /// Emits `room_list_failed`.
 pub(crate) fn failed(session: &SessionHandle, reason: &EndReason) {
     let message = fault::describe(reason);
-    if !session.has_listeners("room_list_failed") {
+    if !session.is_handled("room_list_failed") {
         error_log::warning(
             "SyncedSession.list_rooms",
             &format!("{message}. Connect room_list_failed to notify the player"),

@@ -153,7 +153,7 @@ pub(crate) fn report(state: &mut SessionState) {
 /// Emits `level_failed`, or prints an error if nothing is connected to it.
 pub(crate) fn fail(session: &SessionHandle, file: &str, code: &str, advice: &str) {
     let message = format!("the level {file:?} {advice}");
-    if !session.has_listeners("level_failed") && error_log::admits_remote(&message) {
+    if !session.is_handled("level_failed") && error_log::admits_remote(&message) {
         godot_error!("SyncedSession: {message}. Connect level_failed to notify the player");
     }
     session.emit("level_failed", vslice![file, code, message]);

@@ -64,14 +64,9 @@ impl SessionHandle {
         self.object.clone().emit_signal(signal, arguments);
     }
 
-    /// Whether the game has connected a signal of `SyncedSession`.
-    pub(crate) fn has_listeners(&self, signal: &str) -> bool {
-        !self.object.get_signal_connection_list(signal).is_empty()
-    }
-
-    /// Whether a script handles the rejections of all proposals.
-    pub(crate) fn handles_rejections(&self) -> bool {
-        error_log::is_handled(&self.object, "mutation_rejected")
+    /// Whether the game handles a signal of `SyncedSession`.
+    pub(crate) fn is_handled(&self, signal: &str) -> bool {
+        error_log::is_handled(&self.object, signal)
     }
 
     /// A handle whose signals are those of an object of `SyncedSession`, such as `replay`.

@@ -21,7 +21,7 @@ var _written: Dictionary[String, Dictionary] = {}
 
 func _enter_tree() -> void:
 	# Recording a refusal must not keep it out of the log, which the tests check.
-	set_meta(&"_observes_only", true)
+	set_meta(&"_observes_only", ["mutation_rejected", "write_rejected", "ownership_denied", "grab_denied"])
 	_listen(SyncedSession, SESSION, "session")
 	_listen(SyncedSession.moderation, [&"player_muted_changed", &"player_blocked_changed"], "session")
 	_listen(SyncedSession.replay, [&"seeked", &"finished", &"truncated"], "session")

@@ -88,7 +88,7 @@ impl SyncedSession {
         if code.is_err() && context::session().with(|state| state.connection.is_offline()) {
             // A player's typing error is no error in the script, so it is reported like a refusal.
             context::session().with(|state| state.connection.set_fault(fault::MALFORMED_CODE));
-            if !context::session().has_listeners("session_failed") {
+            if !context::session().is_handled("session_failed") {
                 error_log::warning("SyncedSession.join_room", &InvalidRoomCode.to_string());
             }
             this.call_deferred(
