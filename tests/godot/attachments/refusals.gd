@@ -65,6 +65,8 @@ func _fail_to_start() -> void:
 		await until("it fails", func() -> bool: return SyncedSession.get_state() == SyncedSession.STATE_OFFLINE)
 	touches.free()
 	await _told(["the session failed"])
+	check("an outage needs a session", SyncedSession.debug.simulate_outage(1) == ERR_UNAVAILABLE)
+	await _told(["simulate_outage"])
 
 
 func _put_on_plate() -> void:
@@ -82,6 +84,10 @@ func _put_on_plate() -> void:
 	apple.reparent_synced(at("Plate"))
 	await _settle()
 	check("request_ownership() works", at("Plate/Apple") != null)
+	apple.release_ownership()
+	apple.release_ownership()
+	apple.write_access = SyncedNode.ACCESS_ANYONE
+	await _told(["Apple/SyncedNode: write_access", "before add_child()"])
 
 
 func _cut_in_another_hand() -> void:

@@ -386,7 +386,7 @@ fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
         | OptimisticChange::Step(_)
         | OptimisticChange::InRoom(_)
         | OptimisticChange::Transaction(_)
-        | OptimisticChange::GiveAway(_)
+        | OptimisticChange::GiveAway(..)
         | OptimisticChange::Simulate(..) => {}
     }
 }

@@ -153,7 +153,14 @@ fn is_excused(state: &SessionState, change: &OptimisticChange, reason: Rejection
         (Property(_), NotOwner { owner, .. }) => {
             owner != PlayerId::SERVER && transfer == Some(Transfer::Always)
         }
-        (GiveAway(id), _) => is_gone || !state.scene.contains(*id),
+        (
+            GiveAway(_, PlayerId::SERVER),
+            NotOwner {
+                owner: PlayerId::SERVER,
+                ..
+            },
+        ) => true,
+        (GiveAway(id, _), _) => is_gone || !state.scene.contains(*id),
         (Despawn(_) | FreedBelow(_) | Property(_) | Settle(_), _) => is_gone,
         _ => change.is_automatic(),
     }
@@ -227,7 +234,7 @@ fn request(
         Change::Despawn(_) | Change::FreedBelow(_) => ("the despawn", Goal::Change),
         Change::Reparent(_) => ("reparent_synced()", Goal::Reparent),
         Change::Ownership(_) => ("the request for ownership", Goal::Take),
-        Change::GiveAway(_) => ("the release or transfer of ownership", Goal::Give),
+        Change::GiveAway(..) => ("the release or transfer of ownership", Goal::Give),
         Change::Grab(_) => ("the grab", Goal::Take),
         Change::Visibility(NodeId::ROOT) => ("the team, mute, kick or unban", Goal::Change),
         Change::Visibility(_) => ("the change of visibility", Goal::Give),

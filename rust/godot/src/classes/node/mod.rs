@@ -47,7 +47,8 @@ const FIXED_BYTES: usize = size_of::<SyncedNode>() + size_of::<SceneNode>() + 3_
 /// [method sample_at] and [method get_trajectory].
 ///
 /// Local changes take effect immediately. If the session rejects a change, the property reverts to
-/// its confirmed value and [signal write_rejected] is emitted.
+/// its confirmed value and [signal write_rejected] is emitted. Joining replaces earlier values
+/// with those of the session, if it has the node, and prints nothing.
 ///
 /// Live floats, vectors, colors and transforms are interpolated, and angles, hues and
 /// `progress_ratio` take the shortest way around. Other types change in steps. A received value of

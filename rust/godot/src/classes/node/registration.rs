@@ -18,6 +18,24 @@ use crate::{
     tracker::{Tracker, TrackerSource, TrackerTarget},
 };
 
+/// The settings that are read only when the node enters the tree.
+const FIXED_SETTINGS: [&str; 14] = [
+    "confirmed_properties",
+    "live_properties",
+    "hide_latency",
+    "confirm_contacts",
+    "favor_attacker",
+    "saved",
+    "saved_properties",
+    "write_access",
+    "call_access",
+    "ownership_transfer",
+    "required_role",
+    "despawn_with_owner",
+    "despawn_with_maker",
+    "players_can_despawn",
+];
+
 #[godot_api]
 impl INode for SyncedNode {
     // An attached script would override `enter_tree` and `exit_tree`, so use notifications.
@@ -32,6 +50,9 @@ impl INode for SyncedNode {
     }
 
     fn on_set(&mut self, property: StringName, value: Variant) -> bool {
+        if self.id.is_some() {
+            self.report_late_setting(&property, &value);
+        }
         let lists = change_type::synced_properties(&property, &value);
         let set = |lists| [self.confirmed_properties, self.live_properties] = lists;
         lists.map(set).is_some()
@@ -61,6 +82,19 @@ impl SyncedNode {
             self.freed();
             self.home = None;
             self.entered_tree();
+        }
+    }
+
+    fn report_late_setting(&mut self, setting: &StringName, value: &Variant) {
+        // A script may assign an `Array` to a packed array, so the texts are compared.
+        if FIXED_SETTINGS.contains(&setting.to_string().as_str())
+            && self.base_mut().get(setting).stringify() != value.stringify()
+        {
+            let message = format!(
+                "{setting}: a change has no effect while the node is in the tree. Set it in the \
+                 inspector, or before add_child()"
+            );
+            report::warning(&self.to_gd(), &message);
         }
     }
 

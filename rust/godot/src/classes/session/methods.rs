@@ -253,6 +253,9 @@ impl SyncedSession {
     /// [signal session_left] is emitted afterwards. Also cancels [method change_room] and
     /// [method SyncedSessionInvitations.accept].
     ///
+    /// A pending request may or may not take effect. It emits [signal mutation_rejected] with
+    /// `session_ended`, and prints nothing. To be sure, wait for [signal mutation_confirmed] first.
+    ///
     /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
     /// [signal session_left].
     #[func(gd_self)]

@@ -2,7 +2,7 @@
 
 use synced_protocol::{id::PlayerId, mutation::Transfer};
 
-use crate::state::{NodeHandle, OptimisticChange, SessionState};
+use crate::state::{NodeHandle, SessionState};
 
 /// A node's ownership, as seen by this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,15 +32,10 @@ impl OwnershipStatus {
         let Some(ownership) = node.and_then(|node| node.ownership()) else {
             return Self::Unknown;
         };
-        let is_given_away = || {
-            [OptimisticChange::GiveAway(id), OptimisticChange::Return(id)]
-                .iter()
-                .any(|change| state.proposals.has(change))
-        };
         if ownership.is_requested() {
             Self::Requested
         } else if ownership.is_owned_by(state.connection.me()) {
-            if is_given_away() {
+            if state.proposals.gives_away(id) {
                 Self::GivenAway
             } else {
                 Self::Mine

@@ -35,8 +35,8 @@ pub(crate) enum OptimisticChange {
     Ownership(NodeId),
     /// A hand requests ownership. Only the feature that holds the node reports the result.
     Grab(NodeId),
-    /// This player transfers or releases ownership.
-    GiveAway(NodeId),
+    /// This player transfers ownership to a player, or releases it.
+    GiveAway(NodeId, PlayerId),
     /// This player claims the simulation of an unowned body.
     Simulate(NodeId, SimulationClaim),
     /// Confirms the resting pose of a body, or the last values of an unloaded node.
@@ -154,7 +154,7 @@ impl OptimisticChange {
             | Self::Reshape(node)
             | Self::Ownership(node)
             | Self::Grab(node)
-            | Self::GiveAway(node)
+            | Self::GiveAway(node, _)
             | Self::Simulate(node, _)
             | Self::Rest(node)
             | Self::Reparent(node)
@@ -201,7 +201,7 @@ impl Proposal {
     /// Transfers a node to another player, or releases it.
     pub(crate) fn give(node: NodeId, to: PlayerId) -> Self {
         let transfer = Mutation::TransferOwnership { node, to };
-        Self::new(transfer, OptimisticChange::GiveAway(node))
+        Self::new(transfer, OptimisticChange::GiveAway(node, to))
     }
 
     /// Adds the [`TransactionLabel`].
@@ -300,13 +300,19 @@ impl PendingProposals {
         self.counts.contains_key(&id)
     }
 
+    /// Whether a pending proposal transfers or releases the node.
+    pub(crate) fn gives_away(&self, id: NodeId) -> bool {
+        use OptimisticChange::{GiveAway, Return};
+        self.any(id, |change| matches!(change, GiveAway(..) | Return(_)))
+    }
+
     /// Whether a pending proposal may change the node's owner.
     pub(crate) fn may_transfer(&self, id: NodeId) -> bool {
         use OptimisticChange::{GiveAway, Grab, Ownership, Return, Step};
         self.any(id, |change| {
             matches!(
                 change,
-                Ownership(_) | Grab(_) | GiveAway(_) | Return(_) | Step(_)
+                Ownership(_) | Grab(_) | GiveAway(..) | Return(_) | Step(_)
             )
         })
     }

@@ -125,7 +125,7 @@ impl SyncedSessionDebug {
     /// [signal SyncedSession.session_lost] is emitted and the session tries to resume.
     ///
     /// Returns [constant ERR_INVALID_PARAMETER] if the duration is out of range, and
-    /// [constant ERR_UNAVAILABLE] while this game hosts.
+    /// [constant ERR_UNAVAILABLE] without a session or while this game hosts.
     #[func]
     fn simulate_outage(&self, duration_msec: f64) -> Error {
         if !(0.0..=OUTAGE_MSEC_MAX).contains(&duration_msec) {
@@ -144,6 +144,11 @@ impl SyncedSessionDebug {
                 "this game is the host, so it has no network \
                  connection to the server. Call this method on a client.",
             );
+            return Error::ERR_UNAVAILABLE;
+        }
+        if duration_msec > 0.0 && context::session().with(|state| state.connection.is_offline()) {
+            let fault = "there is no session. Call it after joining one";
+            error_log::warning("SyncedSession.debug.simulate_outage", fault);
             return Error::ERR_UNAVAILABLE;
         }
         SyncedSession::singleton()
