@@ -126,6 +126,8 @@ func _ask_in_vain(data: SyncedPlayerData) -> void:
 	at("Spawner").despawn_all()
 	await _told(["Yard/Spawner: despawn_all: 3 of the scenes stay"])
 	spawn_hand()
+	at("Spawner").spawn("res://hand.tscn", {}, false).position.x = 5
+	await _told(["\"transform\"", "spawn()'s properties"])
 
 
 func _overdraw(data: SyncedPlayerData) -> void:

@@ -5,6 +5,7 @@ pub(crate) mod background_load;
 pub(crate) mod cache;
 mod collisions;
 pub(crate) mod concealment;
+pub(crate) mod difference;
 pub(crate) mod directory;
 pub(crate) mod docs_warning;
 pub(crate) mod driven_body;

@@ -9,6 +9,7 @@ use synced_protocol::id::NodeId;
 use super::tree;
 use crate::{
     engine::{
+        difference,
         error_log::{self, Severity},
         handle::Handle,
     },
@@ -153,4 +154,33 @@ pub(crate) fn path(node: &Gd<Node>) -> String {
 pub(crate) fn property_path(state: &SessionState, at: PropertyKey) -> Option<&str> {
     let properties = &state.scene.get(at.node)?.config().properties;
     Some(&properties.get(usize::from(at.property.0))?.0)
+}
+
+/// Warns of a local write that had no effect, unless an animation may have made it.
+pub(crate) fn lost_write(session: &SessionHandle, at: PropertyKey, cause: &str, advice: &str) {
+    let found = session.with(|state| {
+        let node = state.scene.alive(at.node)?;
+        Some((
+            node.handle().clone(),
+            node.root().clone(),
+            property_path(state, at)?.to_owned(),
+        ))
+    });
+    let Some((node, _, path)) =
+        found.filter(|(_, root, path)| !difference::is_animated(root, path))
+    else {
+        return;
+    };
+    let text = format!("property \"{path}\" was changed locally but is not synced: {cause}");
+    let advice = sentence(advice);
+    rejection(session, Some(at.node), "not_owner", |_| text.clone());
+    if !error_log::is_handled(&node, "write_rejected") {
+        error_log::print(Severity::Warning, &place(&node), &text, &advice);
+    }
+    if node.is_instance_valid() {
+        node.emit(
+            "write_rejected",
+            vslice!["not_owner", format!("{cause}{advice}")],
+        );
+    }
 }

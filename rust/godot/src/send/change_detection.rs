@@ -18,6 +18,7 @@ use synced_world::Proposer;
 use super::jumps;
 use crate::{
     engine::{
+        difference,
         directory::NodeDirectory,
         error_log,
         property::PropertyWrite,
@@ -73,6 +74,8 @@ struct Findings {
     /// The confirmed transforms of sleeping bodies.
     exact: Vec<(NodeId, PropertyWrite)>,
     refused: Vec<RefusedWrite>,
+    /// The live properties that were written right after an unowned spawn.
+    set_after_spawn: Vec<PropertyKey>,
 }
 
 /// A local write that is not sent to the session.
@@ -159,6 +162,9 @@ impl ChangeDetector {
             report_refused(session, self.found.refused[index]);
         }
         self.found.refused.clear();
+        for at in self.found.set_after_spawn.drain(..) {
+            report_set_after_spawn(session, at);
+        }
     }
 
     /// The nodes for which the last run has streamed a value.
@@ -328,6 +334,9 @@ impl Comparison<'_> {
         is_body: bool,
         found: &mut Findings,
     ) {
+        if !is_body && live.is_new() && difference::is_clear(&live.last_value(), value) {
+            found.set_after_spawn.push(watched.at);
+        }
         if self.rights.is_awake || (self.rights.is_held && live.is_moved_to(value)) {
             live.left_to_others();
         } else if let Some(value) = live.guard(value) {
@@ -500,6 +509,22 @@ fn propose(
         changes,
     }) {
         confirm::wrote(state, node, &properties, seq);
+    }
+}
+
+fn report_set_after_spawn(session: &SessionHandle, at: PropertyKey) {
+    let is_own_spawn = session.with(|state| {
+        let scene = state.scene.get(at.node).and_then(SceneNode::spawned_with);
+        scene.is_some_and(|scene| state.proposals.has(&OptimisticChange::Spawn(scene)))
+    });
+    if is_own_spawn {
+        let advice = "Pass the value in spawn()'s properties, or check is_authority() first";
+        report::lost_write(
+            session,
+            at,
+            "the scene was spawned without an owner",
+            advice,
+        );
     }
 }
 

@@ -137,6 +137,12 @@ impl LiveProperty {
         self.guarded_frames > 0
     }
 
+    /// Whether the value is that of a pending spawn or declaration, and has not been checked yet.
+    pub(crate) fn is_new(&self) -> bool {
+        self.version == LogIndex::ZERO
+            && (self.guarded_frames, self.guarded_changes) == (GUARDED_FRAMES, GUARDED_CHANGES)
+    }
+
     /// Checks the local value against another player's confirmed value. Returns the value to
     /// restore, if any.
     pub(crate) fn guard(&mut self, value: &EngineValue) -> Option<EngineValue> {
