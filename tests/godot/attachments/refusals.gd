@@ -25,6 +25,7 @@ func _test() -> void:
 	data.properties = ["coins"]
 	add_child(data)
 	await begin()
+	_add_fruit("Apricot", {})
 	_add_fruit("Tomato", {})
 	_add_fruit("Melon", {write_access = SyncedNode.ACCESS_SERVER, call_access = SyncedNode.ACCESS_SERVER})
 	for fruit: String in ["Tomato", "Melon"]:
@@ -32,15 +33,18 @@ func _test() -> void:
 	await meet()
 	if player == 3:
 		take("Tomato")
+		at("Apricot/SyncedNode").request_ownership()
 		at("Spawner").spawn("res://thing.tscn")
 	await expect("Tomato", hand_of(3), Vector3(3, 1, 2))
 	if player == 2:
+		await _move_bodies()
 		await _put_on_plate()
 		await _cut_in_another_hand()
 		await _ask_in_vain(data)
 		await _repeat()
 		await _handle()
 	await meet()
+	await expect("Pear", null, Vector3(3, 0.05, 2), 0.1)
 	if player > 1:
 		at("Pear").global_position = hand.global_position
 		if at("Pear/SyncedGrab").can_grab():
@@ -128,6 +132,19 @@ func _ask_in_vain(data: SyncedPlayerData) -> void:
 	spawn_hand()
 	at("Spawner").spawn("res://hand.tscn", {}, false).position.x = 5
 	await _told(["\"transform\"", "spawn()'s properties"])
+
+
+func _move_bodies() -> void:
+	for row: Array in [["Apricot", "Ask its authority"], ["Pear", "teleport()"]]:
+		var body: RigidBody3D = at(row[0])
+		# A body that is still settling is corrected without a message.
+		while _output.problems.is_empty():
+			body.position.z = 9
+			await until("the body returns", func() -> bool: return absf(body.position.z) < 0.01)
+			await frames(72)
+		await _told(row)
+	at("Pear").position.z = 2
+	at("Pear/SyncedNode").teleport()
 
 
 func _overdraw(data: SyncedPlayerData) -> void:

@@ -83,6 +83,21 @@ pub(crate) fn for_rights(state: &SessionState, id: NodeId, goal: Goal) -> String
     }
 }
 
+/// Like [`for_rights`], for a script that has set the pose of an unfrozen body.
+pub(crate) fn for_moving_body(state: &SessionState, id: NodeId) -> String {
+    let is_free = state.replicated.get(id).is_some_and(|node| {
+        let (me, policy) = (state.myself(), node.spawn().policy);
+        node.owner() == PlayerId::SERVER
+            && may_take(me, policy, true)
+            && me.has_access(policy.write, policy, me.player)
+    });
+    if is_free {
+        "Call teleport() after moving it".to_owned()
+    } else {
+        for_rights(state, id, Goal::Change)
+    }
+}
+
 fn may_take(me: Proposer<'_>, policy: Policy, is_free: bool) -> bool {
     match policy.transfer {
         Transfer::Always => true,

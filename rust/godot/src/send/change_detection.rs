@@ -73,6 +73,8 @@ struct Findings {
     reverts: Vec<PropertyWrite>,
     /// The confirmed transforms of sleeping bodies.
     exact: Vec<(NodeId, PropertyWrite)>,
+    /// The resting bodies that a script has moved in vain.
+    moved: Vec<NodeId>,
     refused: Vec<RefusedWrite>,
     /// The live properties that were written right after an unowned spawn.
     set_after_spawn: Vec<PropertyKey>,
@@ -123,6 +125,8 @@ struct WriteRights {
     is_awake: bool,
     /// Whether the game has frozen the node's body.
     is_frozen: bool,
+    /// Whether the node's body belongs at its confirmed pose.
+    is_placed: bool,
     rest_time: Micros,
 }
 
@@ -157,6 +161,9 @@ impl ChangeDetector {
         }
         for (node, write) in self.found.exact.drain(..) {
             show_exactly(session, node, &write);
+        }
+        for node in self.found.moved.drain(..) {
+            report_moved(session, node);
         }
         for index in 0..self.found.refused.len() {
             report_refused(session, self.found.refused[index]);
@@ -196,6 +203,12 @@ impl ChangeDetector {
             let node = state.scene.get_mut(id);
             let mut compared = node.and_then(|node| {
                 let rights = WriteRights::of(node, me)?;
+                if node
+                    .body_mut()
+                    .is_some_and(|body| body.take_undone_move(now, grace))
+                {
+                    self.found.moved.push(id);
+                }
                 let binding = node.binding_mut()?;
                 let comparison = Comparison {
                     directory: &state.directory,
@@ -238,6 +251,7 @@ impl WriteRights {
                 || ownership.announcer().is_some(),
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),
+            is_placed: node.body().is_some_and(|body| body.logic().is_placed()),
             rest_time: node.config().rest_time,
         })
     }
@@ -301,17 +315,37 @@ impl Comparison<'_> {
             PropertyState::Live(live) if live.is_guarded() => {
                 self.guard(live, watched, value, is_body, found)
             }
-            PropertyState::Live(live) => match live.overwritten(value).filter(|_| !is_body) {
+            PropertyState::Live(live) => match self.overwritten(live, value, is_body) {
                 Some(_) if is_tolerated => {
                     property.set_diverged_at(diverged_at);
                     watched.is_read = true;
                 }
                 Some(value) => {
                     revert(value);
-                    found.refused.push(self.refused(at, WriteRefusal::NotOwned));
+                    self.refuse_live(at, is_body, found);
                 }
                 None => {}
             },
+        }
+    }
+
+    /// The value to restore. Physics takes care of a body that is awake.
+    fn overwritten(
+        &self,
+        live: &LiveProperty,
+        value: &EngineValue,
+        is_body: bool,
+    ) -> Option<EngineValue> {
+        let is_still = self.rights.is_placed && !self.rights.is_awake && !self.has_just_lost;
+        live.overwritten(value)
+            .filter(|rest| !is_body || (is_still && difference::is_clear(rest, value)))
+    }
+
+    fn refuse_live(&self, at: PropertyKey, is_body: bool, found: &mut Findings) {
+        if is_body {
+            found.moved.push(at.node);
+        } else {
+            found.refused.push(self.refused(at, WriteRefusal::NotOwned));
         }
     }
 
@@ -571,6 +605,28 @@ fn report_refused(session: &SessionHandle, refused: RefusedWrite) {
     }
     if node.is_instance_valid() {
         node.emit("write_rejected", vslice![code, message]);
+    }
+}
+
+fn report_moved(session: &SessionHandle, node: NodeId) {
+    let found = session.with(|state| {
+        let (property, _) = *state
+            .scene
+            .get(node)?
+            .targets_where(SyncedProperty::is_body)
+            .first()?;
+        Some((
+            PropertyKey { node, property },
+            advice::for_moving_body(state, node),
+        ))
+    });
+    if let Some((at, advice)) = found {
+        report::lost_write(
+            session,
+            at,
+            "this player does not simulate the body",
+            &advice,
+        );
     }
 }
 

@@ -131,6 +131,14 @@ pub struct Body {
     mark: TeleportMark,
     /// The offset by which the body jumps at the end of this tick.
     jump: Option<BodyOffset>,
+    displacement: Option<Displacement>,
+}
+
+/// A script's move of a resting body that this player does not simulate.
+#[derive(Debug, Clone, Copy)]
+struct Displacement {
+    at: Micros,
+    is_undone: bool,
 }
 
 /// The last reading of the engine, with the effects of later commands.
@@ -193,11 +201,13 @@ impl Body {
             priority: SendPriority::default(),
             mark: TeleportMark::default(),
             jump: None,
+            displacement: None,
         }
     }
 
     /// Changes the state. The engine is told in the next tick.
     pub fn handle(&mut self, event: BodyEvent) {
+        self.displacement = None;
         match event {
             BodyEvent::Confirmed => {
                 self.received.clear();
@@ -359,6 +369,7 @@ impl Body {
     fn change_mover(&mut self, mover: Mover, now: Micros, engine: &mut dyn EngineBody) {
         let former = std::mem::replace(&mut self.mover, mover);
         self.mover_changed_at = now;
+        self.displacement = None;
         if former == Mover::Me {
             self.rivalry.lost_at = now;
             self.mark = TeleportMark::default();

@@ -2,7 +2,7 @@
 
 use synced_protocol::{time::Micros, value::BodyState};
 
-use super::{Body, Need, Placement, states::Motion};
+use super::{Body, Displacement, Need, Placement, states::Motion};
 use crate::{
     correction::BodyOffset,
     engine::{Velocities, speed},
@@ -10,6 +10,9 @@ use crate::{
     thresholds::{LOCAL_FORCE_TIME, SETTLING_ATTEMPTS, SLIP_TIME_MAX, SLOW_M_S},
     tick::{Step, Tick},
 };
+
+/// Physics does not push a resting body this far in one tick without giving it a velocity.
+const DISPLACEMENT_MIN_M: f32 = 0.25;
 
 impl Body {
     pub(super) fn rest(&mut self, step: &mut Step<'_>) -> Option<Need> {
@@ -64,6 +67,14 @@ impl Body {
     /// the `confirmed` one, in a tick of the given `length`.
     pub fn place(&mut self, local: &BodyState, confirmed: &BodyState, length: Micros) -> Placement {
         let offset = BodyOffset::between(local, confirmed);
+        // A body that has moved with its parent is still at its confirmed pose.
+        self.displacement = self
+            .displacement
+            .filter(|moved| moved.is_undone || offset.distance.length() > DISPLACEMENT_MIN_M)
+            .map(|moved| Displacement {
+                is_undone: true,
+                ..moved
+            });
         let from = match self.motion {
             // A long correction would push other bodies out of their resting poses.
             Motion::Settling { attempts }
@@ -107,6 +118,35 @@ impl Body {
         self.rest.begin_at(confirmed);
         self.correction.reset();
         Placement::Exact
+    }
+
+    /// Whether the body was put at its confirmed pose, and this player has no right to move it.
+    #[must_use]
+    pub fn is_placed(&self) -> bool {
+        matches!(self.motion, Motion::AtRest) && self.mover != Mover::Me && !self.is_held_locally()
+    }
+
+    pub(super) fn detect_displacement(
+        &mut self,
+        before: &BodyState,
+        after: &BodyState,
+        tick: &Tick,
+    ) {
+        let explained_m = 2.0 * speed(after) * tick.simulated.as_secs_f64() as f32;
+        if BodyOffset::between(before, after).distance.length() > DISPLACEMENT_MIN_M + explained_m {
+            self.displacement.get_or_insert(Displacement {
+                at: tick.now,
+                is_undone: false,
+            });
+        }
+    }
+
+    /// Returns `true` once if a script's move was undone, and no other player has moved the body
+    /// within `grace`. The script may run in every game.
+    pub fn take_undone_move(&mut self, now: Micros, grace: Micros) -> bool {
+        self.displacement
+            .take_if(|moved| moved.is_undone && now.since(moved.at) > grace)
+            .is_some()
     }
 
     /// Lets the body return to its confirmed pose through any obstacle.

@@ -43,6 +43,9 @@ impl Body {
             return false;
         }
         let states = before.zip(self.sensed.state);
+        if let Some((before, after)) = states.as_ref().filter(|_| self.is_placed()) {
+            self.detect_displacement(before, after, tick);
+        }
         let impact = self.measure_impact(states.as_ref());
 
         contacts.extend(self.sensed.early_action.take().map(Contact::Action));

@@ -81,6 +81,10 @@ impl SharedBody {
         self.logic.place(local, confirmed, tick)
     }
 
+    pub(crate) fn take_undone_move(&mut self, now: Micros, grace: Micros) -> bool {
+        self.logic.take_undone_move(now, grace)
+    }
+
     pub(super) fn let_go(&mut self, mover: Mover) {
         self.logic.let_go(mover, &mut self.engine);
     }
