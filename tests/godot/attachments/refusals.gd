@@ -50,6 +50,7 @@ func _test() -> void:
 		if at("Pear/SyncedGrab").can_grab():
 			take("Pear")
 	await _settle()
+	await _write_what_the_host_changes()
 	check("nothing else is printed, not even for a race: %s" % [_output.problems], _output.problems.is_empty())
 	await meet()
 	if player == 2:
@@ -169,6 +170,23 @@ func _handle() -> void:
 		other.request_ownership()
 		await handled
 		await _settle()
+
+
+func _write_what_the_host_changes() -> void:
+	var change := func() -> void:
+		at("Car").position.x += 0.02
+		at("Melon").cuts += 1
+	if player == 1:
+		get_tree().process_frame.connect(change)
+	await until("the car moves", func() -> bool: return at("Car").position.x > 0.1 and at("Melon").cuts > 0)
+	if player == 2:
+		at("Melon").cuts = -50
+		await _told(["Melon/SyncedNode", "\"cuts\"", "Ask the host"])
+		while _output.problems.is_empty():
+			at("Car").position.y = 5
+			await frames(1)
+		await _told(["Car/SyncedNode", "request_ownership()"])
+	await meet()
 
 
 func _add_fruit(fruit_name: String, settings: Dictionary) -> void:

@@ -20,7 +20,7 @@ use crate::{
         binding::{self, BindingTime},
         confirm::{self, ConfirmedProperty, ReadBack},
         confirmed_write::{set_confirmed, show_confirmed},
-        host_check, instantiate, returning, scene_export,
+        host_check, instantiate, returning, scene_export, stray_writes,
     },
     state::{OptimisticChange, PropertyKey, SessionHandle, SessionState},
 };
@@ -347,7 +347,11 @@ pub(super) fn show(session: &SessionHandle, confirmed: &ConfirmedProperty) -> Op
         at,
         listened,
         write,
+        expected,
     } = confirmed;
+    if let Some((write, expected)) = write.as_ref().zip(expected.as_ref()) {
+        stray_writes::check_confirmed(session, *at, expected, write);
+    }
     let read_back = write
         .as_ref()
         .map(|write| set_confirmed(session, write, *at));

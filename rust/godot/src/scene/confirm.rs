@@ -30,6 +30,8 @@ pub(crate) struct ConfirmedProperty {
     pub listened: Option<NodeHandle>,
     /// The write to apply, or `None` if the scene already has this value.
     pub write: Option<PropertyWrite>,
+    /// See [`SyncedProperty::expected`].
+    pub expected: Option<EngineValue>,
 }
 
 /// A property's value, read back after a write. A setter may have changed the written value.
@@ -53,13 +55,23 @@ pub(crate) fn confirm(
     version: LogIndex,
     signal: &StringName,
 ) -> ConfirmedProperty {
+    let node = state.scene.get(at.node);
+    let expected = node.and_then(|node| {
+        node.binding()?
+            .properties()
+            .get(usize::from(at.property.0))?
+            .expected()
+    });
+    let listened = node
+        .map(SceneNode::handle)
+        .filter(|node| raw::is_connected(node.instance_id_unchecked(), signal))
+        .cloned();
     let write = confirm_value(state, at, value, version);
-    let node = state.scene.get(at.node).map(|node| node.handle());
-    let listened = node.filter(|node| raw::is_connected(node.instance_id_unchecked(), signal));
     ConfirmedProperty {
         at,
-        listened: listened.cloned(),
+        listened,
         write,
+        expected,
     }
 }
 

@@ -32,6 +32,7 @@ pub(crate) mod scene_export;
 pub(crate) mod shift;
 pub(crate) mod spawn_pose;
 pub(crate) mod spawn_properties;
+pub(crate) mod stray_writes;
 pub(crate) mod travel;
 pub(crate) mod tree;
 pub(crate) mod unseen;

@@ -36,6 +36,7 @@ use crate::{
         departure,
         physics::PhysicsScene,
         player_data, reshape, returning, shift,
+        stray_writes::StreamProbe,
     },
     send::{attach, change_detection::ChangeDetector, offsets, positions::PositionPass, spawn},
     state::{AwayReason, FrameCost, SessionHandle, SessionState},
@@ -50,6 +51,7 @@ pub(crate) struct EarlyFrame {
     playout: PlayoutPass,
     xr_trackers: XrTrackerPass,
     physics: BodyPass,
+    probe: StreamProbe,
 }
 
 /// The passes after the game's scripts.
@@ -96,6 +98,7 @@ impl EarlyFrame {
         }
         let meter = CostMeter::start();
 
+        self.probe.after_scripts(session);
         let updates = session.as_shared_code(|| apply::run(session, budget, &mut self.reparents));
         dropping::run(session);
         session.as_shared_code(|| messages::run(session, Some(budget)));
@@ -105,6 +108,7 @@ impl EarlyFrame {
         self.xr_trackers.show_others(session, &features.blocks);
         change_holders(session, features);
         attachments::place(session, Moment::Frame);
+        self.probe.before_scripts(session);
         session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
     }
 

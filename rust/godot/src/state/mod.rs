@@ -54,4 +54,5 @@ pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use values::proposals::{
     DataLabel, OperationLabel, OptimisticChange, PartLabel, Proposal,
 };
+pub(crate) use values::stray_write::StrayWrite;
 pub(crate) use values::synced_property::{PropertyKey, PropertyState, SyncedProperty};

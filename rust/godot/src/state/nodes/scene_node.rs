@@ -97,6 +97,10 @@ impl NodeBinding {
         self.has_just_lost = true;
     }
 
+    pub(crate) const fn has_just_lost(&self) -> bool {
+        self.has_just_lost
+    }
+
     /// Clears the flag set by [`Self::mark_lost`], and returns whether it was set.
     pub(crate) fn take_lost(&mut self) -> bool {
         std::mem::take(&mut self.has_just_lost)

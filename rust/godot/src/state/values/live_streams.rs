@@ -85,6 +85,11 @@ impl LiveStreams {
         stream.values.push(stamp, value);
     }
 
+    /// The property of each stream in turn.
+    pub(crate) fn in_turn(&self, turn: usize) -> Option<PropertyKey> {
+        Some(self.streams[turn.checked_rem(self.streams.len())?].at)
+    }
+
     /// Iterates over all streams.
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut LiveStream> {
         self.streams.iter_mut()

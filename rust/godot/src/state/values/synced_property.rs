@@ -9,7 +9,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::live_property::LiveProperty;
+use super::{live_property::LiveProperty, stray_write::StrayWrite};
 use crate::engine::{
     property::{PropertyTarget, PropertyWrite},
     raw::EngineValue,
@@ -55,6 +55,7 @@ pub(crate) struct SyncedProperty {
     /// The local time at which the property began to differ from the replicated value, if this
     /// player may not write it.
     diverged_at: Option<Micros>,
+    stray: Option<Box<StrayWrite>>,
 }
 
 #[derive(Debug)]
@@ -85,6 +86,7 @@ impl SyncedProperty {
             is_suspended: false,
             read_back: None,
             diverged_at: None,
+            stray: None,
         }
     }
 
@@ -241,6 +243,27 @@ impl SyncedProperty {
         if let PropertyState::Confirmed(slot) = &self.state {
             self.read_back.take_if(|_| slot.shown() == value);
         }
+    }
+
+    /// The value that a confirmed property of a scripted node should have. Others are not checked
+    /// before each update, because that would slow down the fastest path.
+    pub(crate) fn expected(&self) -> Option<EngineValue> {
+        let PropertyState::Confirmed(slot) = &self.state else {
+            return None;
+        };
+        let is_checked = self.target.is_scripted()
+            && !self.target.starts_effect()
+            && !variant::is_container(slot.shown().kind());
+        is_checked.then(|| {
+            self.read_back
+                .as_ref()
+                .unwrap_or_else(|| slot.shown())
+                .clone()
+        })
+    }
+
+    pub(crate) const fn stray_mut(&mut self) -> &mut Option<Box<StrayWrite>> {
+        &mut self.stray
     }
 
     pub(crate) const fn set_diverged_at(&mut self, time: Micros) {
