@@ -73,6 +73,8 @@ pub(crate) fn ring_buffers(
         commands: commands_in,
         queued: VecDeque::new(),
         events: events_out,
+        held: VecDeque::new(),
+        offered: 0,
         commit: VecDeque::with_capacity(EVENT_RING),
         is_commit_open: false,
         last_seq: ClientSeq(0),
@@ -92,6 +94,10 @@ pub struct SessionChannel {
     /// Commands that did not fit into the ring buffer, and all later commands, in order.
     queued: VecDeque<SessionCommand>,
     events: Consumer<SessionEvent>,
+    /// The events that [`Self::read_ahead`] has left. They precede those in the ring buffer.
+    held: VecDeque<SessionEvent>,
+    /// How many of them it has offered. The others belong to an incomplete commit.
+    offered: usize,
     /// Each message with the number of events about players that precede it.
     messages: Consumer<(u64, ReceivedMessage)>,
     /// The number of such events that were returned.
@@ -288,11 +294,41 @@ impl SessionChannel {
         Some(event)
     }
 
+    /// Offers each new event to `take` ahead of its turn, in whole commits. The events that `take`
+    /// returns stay queued for [`next_event`](Self::next_event), in their order.
+    pub fn read_ahead(&mut self, mut take: impl FnMut(SessionEvent) -> Option<SessionEvent>) {
+        for event in self
+            .events
+            .read_chunk(self.events.slots())
+            .into_iter()
+            .flatten()
+        {
+            let is_complete = !event.is_part_of_commit();
+            self.held.push_back(event);
+            if is_complete {
+                let new = self.held.split_off(self.offered);
+                self.held.extend(new.into_iter().filter_map(&mut take));
+                self.offered = self.held.len();
+            }
+        }
+    }
+
+    fn pop_arrived(&mut self) -> Option<SessionEvent> {
+        let Some(event) = self.held.pop_front() else {
+            return self.events.pop().ok();
+        };
+        self.offered = self.offered.saturating_sub(1);
+        if self.held.is_empty() {
+            self.held.shrink_to_fit();
+        }
+        Some(event)
+    }
+
     fn pop_event(&mut self) -> Option<SessionEvent> {
         if self.commit.is_empty() {
             // Only a whole world needs more.
             self.commit.shrink_to(4 * EVENT_RING);
-            let event = self.events.pop().ok()?;
+            let event = self.pop_arrived()?;
             if !event.is_part_of_commit() {
                 self.see(&event);
                 return Some(event);
@@ -300,7 +336,7 @@ impl SessionChannel {
             self.begin_commit(event);
         }
         while self.is_commit_open {
-            let event = self.events.pop().ok()?;
+            let event = self.pop_arrived()?;
             let has_ended = matches!(event, SessionEvent::Ended(_));
             if has_ended {
                 // The rest of the commit will never come, and must not hold back the end.
@@ -320,6 +356,7 @@ impl SessionChannel {
             let (first, second) = chunk.as_slices();
             self.commit
                 .iter()
+                .chain(&self.held)
                 .chain(first)
                 .chain(second)
                 .take(count)
@@ -363,7 +400,7 @@ impl SessionChannel {
     /// Whether events are queued, including those of an incomplete commit.
     #[must_use]
     pub fn has_events(&self) -> bool {
-        !self.commit.is_empty() || !self.events.is_empty()
+        !self.commit.is_empty() || !self.held.is_empty() || !self.events.is_empty()
     }
 
     fn begin_commit(&mut self, first: SessionEvent) {

@@ -86,7 +86,15 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
     if pass.now <= pass.deadline {
         reparents.caught_up();
     }
-    session.with(|state| state.simulators().applied(clock::now()));
+    end_pass(session);
+    pass.applied
+}
+
+fn end_pass(session: &SessionHandle) {
+    // A simulator whose states are held back is not silent.
+    if !session.with(|state| state.player_data.holds_events()) {
+        session.with(|state| state.simulators().applied(clock::now()));
+    }
     player_data::follow_news(session);
     if session.with(|state| {
         state.waiting.outdated_mut().take_postponed_join() || state.player_data.is_join_postponed()
@@ -96,7 +104,6 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
     if let Some(reason) = session.with(|state| state.connection.silent_end()) {
         lifecycle::ended(session, &reason);
     }
-    pass.applied
 }
 
 /// The state of the apply step during one frame.
@@ -155,6 +162,10 @@ impl ApplyPass {
                 return Some(ScriptedEvent::Other(SessionEvent::Ended(
                     EndReason::OutOfMemory,
                 )));
+            }
+            if state.player_data.holds_events() {
+                player_data::read_ahead(state);
+                return None;
             }
             let event = state.connection.channel()?.next_event()?;
             self.count(&event);

@@ -51,14 +51,19 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     }
     if joined.resumed {
         session.emit("session_resumed", &[]);
-    } else if !session.with(|state| state.waiting.outdated_mut().postpone_join()) {
+    } else {
         finish_join(session);
+        // A call must find the data, and must keep its place among the other changes.
+        session.with(|state| state.player_data.set_holds_events(true));
     }
 }
 
 /// Tells the game that it has joined.
 pub(crate) fn finish_join(session: &SessionHandle) {
-    if session.with(|state| state.player_data.postpone_join(clock::now())) {
+    if session.with(|state| {
+        state.player_data.postpone_join(clock::now())
+            || state.waiting.outdated_mut().postpone_join()
+    }) {
         return;
     }
     // A handler of `session_joined` must find a carried avatar owned, or it would spawn another.

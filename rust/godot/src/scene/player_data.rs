@@ -9,7 +9,9 @@ use synced_client::{
     limits::PLAYER_DATA_LINGER_MAX,
     player_data::{Link, Notice},
 };
-use synced_protocol::{intent::Outcome, mutation::Rejection, room_part::RoomFault, value::Value};
+use synced_protocol::{
+    id::NodeId, intent::Outcome, mutation::Rejection, room_part::RoomFault, value::Value,
+};
 use synced_transport::clock;
 
 use super::report;
@@ -70,6 +72,48 @@ pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
         for_each_node(session, section, |binding| {
             report::error(binding.node(), &fault)
         });
+    }
+}
+
+/// Takes this player's data out of the events that wait for it at a join.
+pub(crate) fn read_ahead(state: &mut SessionState) {
+    let (me, requests) = (state.connection.me(), state.proposals.of_player_data());
+    let (data, Some(channel)) = (&mut state.player_data, state.connection.channel()) else {
+        return;
+    };
+    channel.read_ahead(|event| {
+        let node = match &event {
+            _ if !data.holds_events() => return Some(event),
+            SessionEvent::Spawned(new) | SessionEvent::Reshaped(new) => new.spawn.node,
+            SessionEvent::PropertySet { node, .. }
+            | SessionEvent::Despawned { node }
+            | SessionEvent::Left { node } => *node,
+            SessionEvent::Rejected { seq, reason } if requests.contains(seq) => {
+                // A section ignores the repetition of an answer.
+                data.on_answer(clock::now(), *seq, Err(*reason));
+                return Some(event);
+            }
+            other => {
+                data.set_holds_events(!interrupts_loading(other));
+                return Some(event);
+            }
+        };
+        if data.is_mirror_of(me, node) {
+            data.apply(event)
+        } else {
+            Some(event)
+        }
+    });
+}
+
+/// Whether the data cannot arrive before this event is applied, or must not overtake it.
+fn interrupts_loading(event: &SessionEvent) -> bool {
+    match event {
+        SessionEvent::Ended(_) | SessionEvent::Reconnecting { .. } => true,
+        SessionEvent::SceneEnded { nodes } => nodes
+            .iter()
+            .any(|node| *node == NodeId::ROOT || node.is_mirror()),
+        _ => false,
     }
 }
 

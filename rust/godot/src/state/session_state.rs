@@ -152,7 +152,7 @@ impl SessionState {
 
     pub(crate) fn next_message(&mut self) -> Option<ReceivedMessage> {
         // A message must follow its sender's `player_joined`, which waits for the world.
-        if self.connection.is_connecting() {
+        if self.connection.is_connecting() || self.player_data.holds_events() {
             return None;
         }
         self.inbox.pop()

@@ -98,6 +98,42 @@ fn an_account_has_its_data_on_two_devices_and_after_a_crash_of_the_server() -> O
 }
 
 #[test]
+fn the_first_call_after_a_join_finds_the_data_and_the_values_of_its_time() -> Outcome {
+    let options = game_server().set("host_rights", true);
+    let session = GameSession::begin_with("player-data-calls", &options)?;
+    let mut ann = session.open("ann", "nothing")?;
+    let mut ben = start(&session, "ben")?;
+    let round = Value::from(
+        "extends Node
+signal finished(is_in_order: bool)
+var count := 0
+func _process(_delta: float) -> void:
+    if SyncedSession.is_joined() and $SyncedNode.is_authority():
+        count += 1
+        $SyncedNode.call_synced('finish', [count])
+@rpc func finish(sent: int) -> void: finished.emit(sent == count)",
+    );
+    for player in [&mut ann, &mut ben] {
+        player.run(&format!(
+            "add_synced('Round', scripted(Node.new(), {round}), \
+             {{confirmed_properties = ['count']}})"
+        ))?;
+    }
+    session.connect(&mut ann)?;
+    ben.run(&format!(
+        "player.set_meta('words', self)
+SyncedSession.debug.set_network_conditions({{round_trip_msec = 150}})
+synced('Round').get_parent().finished.connect(func(is_in_order: bool) -> void:
+\tassert(is_in_order and journal.count('session_joined') == 1)
+\t{PROGRESS}.record_score(7)
+\t{PROGRESS}.collect(synced('0')), CONNECT_ONE_SHOT)"
+    ))?;
+    session.connect(&mut ben)?;
+    ben.until(&has(1, "[]", 7))?;
+    session.end([ben, ann])
+}
+
+#[test]
 fn a_guest_and_a_lone_player_keep_their_data_on_the_device() -> Outcome {
     let session = GameSession::begin_hosted("player-data-hosted")?;
     let (mut host, mut guest) = (start(&session, "host")?, start(&session, "guest")?);

@@ -11,8 +11,9 @@ use synced_client::{
     player_data::{Link, Mirrors, Notice, Section, SectionSpec},
 };
 use synced_protocol::{
-    id::{ClientSeq, PlayerId},
+    id::{ClientSeq, NodeId, PlayerId},
     mutation::{Rejection, Transaction},
+    player_data::mirror_id,
     time::Micros,
     value::Value,
 };
@@ -30,6 +31,15 @@ pub(crate) enum Urgency {
     Now,
 }
 
+/// A `session_joined` that waits for the data.
+#[derive(Debug, Clone, Copy)]
+struct JoinWait {
+    /// The local time at which it gives up.
+    due: Micros,
+    /// Whether the session's later events wait too.
+    holds_events: bool,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct PlayerData {
     /// The folder of the player's profile.
@@ -45,8 +55,7 @@ pub(crate) struct PlayerData {
     unshown: VecDeque<(usize, usize)>,
     /// Whether a mirror has changed, or a write was answered, since the sections last followed.
     has_news: bool,
-    /// The latest time for a `session_joined` that waits for the data.
-    join_due: Option<Micros>,
+    join_wait: Option<JoinWait>,
 }
 
 impl PlayerData {
@@ -226,22 +235,45 @@ impl PlayerData {
 
     /// Returns whether `session_joined` must wait, so that its scripts find the data.
     pub(crate) fn postpone_join(&mut self, now: Micros) -> bool {
-        let due = self.join_due.unwrap_or(now + JOIN_WAIT_MAX);
+        let wait = self.join_wait.unwrap_or(JoinWait {
+            due: now + JOIN_WAIT_MAX,
+            holds_events: false,
+        });
         let is_loading = self
             .sections
             .iter()
             .any(|(section, _)| section.is_loading());
-        self.join_due = (is_loading && now < due).then_some(due);
-        self.join_due.is_some()
+        self.join_wait = (is_loading && now < wait.due).then_some(wait);
+        self.join_wait.is_some()
     }
 
     pub(crate) const fn is_join_postponed(&self) -> bool {
-        self.join_due.is_some()
+        self.join_wait.is_some()
+    }
+
+    pub(crate) fn holds_events(&self) -> bool {
+        self.join_wait.is_some_and(|wait| wait.holds_events)
+    }
+
+    /// Has no effect unless the join is postponed, and ends with that wait.
+    pub(crate) const fn set_holds_events(&mut self, holds_events: bool) {
+        if let Some(wait) = &mut self.join_wait {
+            wait.holds_events = holds_events;
+        }
+    }
+
+    /// Whether a node is the mirror of one of a player's sections.
+    pub(crate) fn is_mirror_of(&self, player: PlayerId, node: NodeId) -> bool {
+        let mut names = self
+            .sections
+            .iter()
+            .map(|(section, _)| &section.spec().name);
+        node.is_mirror() && names.any(|name| mirror_id(player, name) == node)
     }
 
     pub(crate) fn end_session(&mut self) {
         let mirrors = std::mem::take(&mut self.mirrors);
-        self.join_due = None;
+        self.join_wait = None;
         self.sections
             .iter_mut()
             .for_each(|(section, _)| section.end_session(&mirrors));
