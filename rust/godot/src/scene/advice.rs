@@ -154,7 +154,7 @@ fn for_session(code: &str) -> Option<&'static str> {
         "overloaded" | "timed_out" | "expired" | "server_stopping" | "failed" => "Join again later",
         "name_too_long" => "Shorten player_name",
         "superseded" => "Give each game its own identity option",
-        "host_left" => "Host or join another session",
+        "host_left" => "Call SyncedSession.leave() to reset the scene, or host() to continue it",
         "bad_recording" => "Pass the path of a recording of this game",
         "malformed_code" | "room_not_found" => "Use the code that get_room_code() returns there",
         "wrong_password" => "Pass the room's password",

@@ -1,7 +1,7 @@
 //! What the end of a session leaves to its handlers, and to the next session.
 
 use serde_json::{Value, json};
-use synced_harness::{Outcome, game_session::GameSession};
+use synced_harness::{Outcome, code_blocks::CodeBlock, game_session::GameSession};
 
 #[test]
 fn the_next_session_starts_with_the_scene_from_before_the_last() -> Outcome {
@@ -52,20 +52,25 @@ synced('Cup3').public_visibility = false; SyncedSession.leave()",
 #[test]
 fn only_a_guest_who_hosts_continues_the_world_of_a_host_who_has_quit() -> Outcome {
     let session = GameSession::begin_hosted("next-host")?;
-    let [mut ann, mut ben, mut cleo] = session.join_all(["ann", "ben", "cleo"], "things")?;
+    let [mut ann, mut ben, mut cleo, mut dan] =
+        session.join_all(["ann", "ben", "cleo", "dan"], "things")?;
+    let guide = CodeBlock::find("addons/synced_node/docs/rooms.md", "host_left")?;
+    let guide = Value::from(format!("extends Node\n{}", guide.code));
+    dan.run(&format!("player.add_child(scripted(Node.new(), {guide}))"))?;
     ann.run("thing('Board').label = 'secret'")?;
-    for guest in [&mut ben, &mut cleo] {
+    for guest in [&mut ben, &mut cleo, &mut dan] {
         guest.until("thing('Board').label == 'secret'")?;
     }
     ann.quit()?;
-    for guest in [&mut ben, &mut cleo] {
+    for guest in [&mut ben, &mut cleo, &mut dan] {
         guest.until("journal.count('session_failed') == 1")?;
     }
+    assert_eq!(dan.get::<String>("thing('Board').label")?, "");
     ben.run("SyncedSession.host({port = 0}); await SyncedSession.session_joined")?;
     assert_eq!(ben.get::<String>("thing('Board').label")?, "secret");
     let other = GameSession::begin_dedicated("next-host-other")?;
     other.connect(&mut cleo)?;
     assert_eq!(cleo.get::<String>("thing('Board').label")?, "");
     other.end([cleo])?;
-    session.end([ben])
+    session.end([ben, dan])
 }

@@ -132,9 +132,10 @@ pub(crate) struct SyncedNode {
     /// node returns to the state that it had before the session. It can be changed at any time, up
     /// to a handler of [signal SyncedSession.session_left].
     ///
-    /// If a hosting game quits or is lost, its guests keep all nodes as they are, so that one of
-    /// them can continue with [method SyncedSession.host]. They are reset when the guest joins
-    /// another session or calls [method SyncedSession.leave].
+    /// If a hosting game quits or is lost, its guests lose the spawned scenes, but all other nodes
+    /// keep their state, so that a guest can continue with [method SyncedSession.host]. To reset
+    /// them, call [method SyncedSession.leave] in a handler of
+    /// [signal SyncedSession.session_failed]. Joining another session also resets them.
     #[export]
     carry_over: bool,
 

@@ -257,23 +257,27 @@ impl SyncedSession {
     /// `session_ended`, and prints nothing. To be sure, wait for [signal mutation_confirmed] first.
     ///
     /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
-    /// [signal session_left].
+    /// [signal session_left]. After the loss of a hosting game, it also resets the scene.
     #[func(gd_self)]
     pub(in crate::classes) fn leave(_this: Gd<Self>) {
         let session = context::session();
-        session.with(|state| {
-            state.authored.abandon();
+        let was_orphaned = session.with(|state| {
             state.room_requests.take_invitation();
+            state.authored.abandon()
         });
         player_data::send(&session, Urgency::Now);
         if session.with(|state| state.connection.is_implicit()) {
-            return session.with(Remains::of).clear(&session);
+            session.with(Remains::of).clear(&session);
+        } else {
+            written::flush(&session, None);
+            session.with(|state| {
+                state.connection.leave();
+                state.room_requests.advance_change(ChangeStage::Failed);
+            });
         }
-        written::flush(&context::session(), None);
-        context::session().with(|state| {
-            state.connection.leave();
-            state.room_requests.advance_change(ChangeStage::Failed);
-        });
+        if was_orphaned {
+            session.with(|state| state.attachments.drop_provisional());
+        }
     }
 }
 

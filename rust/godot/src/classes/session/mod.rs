@@ -255,7 +255,7 @@ impl SyncedSession {
     ///
     /// A handler of this signal or of [signal session_failed] can still read the nodes' last
     /// values, [method get_room_code] and this player's identity. The scene's own nodes are reset
-    /// afterwards: see [member SyncedNode.carry_over].
+    /// afterwards, unless a hosting game was lost: see [member SyncedNode.carry_over].
     #[signal]
     pub(crate) fn session_left();
 

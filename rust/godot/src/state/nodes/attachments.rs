@@ -285,6 +285,13 @@ impl Attachments {
         }
     }
 
+    /// Detaches the nodes that were kept in their sockets for the next session.
+    pub(crate) fn drop_provisional(&mut self) {
+        for id in std::mem::take(&mut self.provisional) {
+            self.entry(id).reset(None);
+        }
+    }
+
     pub(crate) fn add_action(&mut self, id: NodeId, is_pressed: bool) {
         if self.actions.len() < ACTIONS_MAX {
             self.actions.push_back((id, is_pressed));

@@ -81,11 +81,13 @@ impl AuthoredScene {
         self.initial = initial.iter().copied().collect();
     }
 
-    /// Gives up an orphaned session.
-    pub(crate) fn abandon(&mut self) {
-        if self.stage == AuthoredStage::Orphaned {
+    /// Gives up an orphaned session. Returns whether there was one.
+    pub(crate) fn abandon(&mut self) -> bool {
+        let is_orphaned = self.stage == AuthoredStage::Orphaned;
+        if is_orphaned {
             self.stage = AuthoredStage::Due;
         }
+        is_orphaned
     }
 
     pub(crate) fn is_initial(&self, id: NodeId) -> bool {
