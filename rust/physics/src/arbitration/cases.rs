@@ -3,6 +3,7 @@
 use synced_protocol::{
     contact::{ColliderKind, ContactClaim, Verdict},
     id::{NodeId, PlayerId},
+    mutation::ParentRef,
     time::Micros,
 };
 
@@ -254,9 +255,17 @@ impl Cases {
         })
     }
 
-    pub(super) fn expire(&mut self, now: Micros) {
-        self.0
-            .retain(|case| now.since(case.opened_at) < CASE_LIFETIME);
+    /// Forgets the old cases. Appends the rays of this player's shots that have never counted.
+    pub(super) fn expire(&mut self, now: Micros, me: PlayerId, rays: &mut Vec<ParentRef>) {
+        let old = self
+            .0
+            .extract_if(.., |case| now.since(case.opened_at) >= CASE_LIFETIME);
+        let unconfirmed = old.filter(|case| {
+            case.reporter == me
+                && case.claim.striker.kind == ColliderKind::Ray
+                && case.stage != Stage::Confirmed
+        });
+        rays.extend(unconfirmed.map(|case| case.claim.striker.collider));
     }
 
     /// Denies the reported hits on this player whose moment its screen has shown without a contact.

@@ -58,6 +58,7 @@ pub struct Arbiter {
     outbox: Outbox,
     /// When each pair of nodes was last returned as a predicted contact.
     predicted: Vec<([NodeId; 2], Micros)>,
+    unconfirmed_shots: Vec<ParentRef>,
     meetings: Meetings,
 }
 
@@ -80,6 +81,12 @@ impl Arbiter {
         if state.pose.position.is_finite() {
             self.tracks.observe(now, spec, state);
         }
+    }
+
+    /// Returns the ray of a hit by this player whose case has ended without a verdict, or which
+    /// exceeded the limit of cases.
+    pub fn poll_unconfirmed_shot(&mut self) -> Option<ParentRef> {
+        self.unconfirmed_shots.pop()
     }
 
     /// The held nodes that must be elsewhere in the next physics step, each with the motion in

@@ -57,7 +57,7 @@ impl Arbiter {
         this.outbox
             .flush(|message| scene.send(Request::Notice(message)));
         this.tracks.expire(now);
-        this.cases.expire(now);
+        this.cases.expire(now, me, &mut this.unconfirmed_shots);
         *scene.arbiter() = this;
         seen
     }
@@ -115,8 +115,10 @@ impl Arbiter {
                 target,
                 position: bullet.from.position.lerp(shot.end, share).into(),
             });
-        if let Some(claim) = &claim {
-            this.claim(scene, claim);
+        if let Some(claim) = &claim
+            && !this.claim(scene, claim)
+        {
+            this.unconfirmed_shots.push(claim.striker.collider.clone());
         }
         *scene.arbiter() = this;
         claim
@@ -141,10 +143,11 @@ impl Arbiter {
         Some(verdict)
     }
 
-    fn claim(&mut self, scene: &impl Scene, claim: &ContactClaim) {
-        self.cases.report(claim, scene.me(), self.now);
+    /// Returns whether the claim opens a case.
+    fn claim(&mut self, scene: &impl Scene, claim: &ContactClaim) -> bool {
         self.outbox
             .add_for(scene, claim, &ContactMessage::Claim(claim.clone()));
+        self.cases.report(claim, scene.me(), self.now)
     }
 
     /// Returns `false` if other colliders of the same nodes have just met.

@@ -133,5 +133,6 @@ fn assert_forged_shots_fail(player: &mut Player) -> Outcome {
             "{forgery}"
         );
     }
+    assert!(player.count_in_log("Muzzle: shoot: a predicted hit was not confirmed") > 0);
     Ok(())
 }

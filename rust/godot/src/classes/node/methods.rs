@@ -39,7 +39,8 @@ impl SyncedNode {
     /// miss. If the hit counts, [signal contact_confirmed] follows.
     ///
     /// Prints an error unless the node has [member confirm_contacts], and this player holds or owns
-    /// it. The ray must have the same pose and length in every game.
+    /// it. The ray must have the same pose and length in every game. A hit that is not confirmed
+    /// within a second prints a warning.
     #[func(gd_self)]
     fn shoot(this: Gd<Self>, ray: Option<Gd<Node3D>>) -> VarDictionary {
         let id = this.bind().id().unwrap_or_default();

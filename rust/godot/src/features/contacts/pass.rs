@@ -3,7 +3,7 @@
 use synced_physics::Arbiter;
 use synced_transport::clock;
 
-use super::Colliders;
+use super::{Colliders, shots};
 use crate::{
     engine::{math, pose, space},
     scene::{contacts, physics::PhysicsScene},
@@ -24,6 +24,7 @@ pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
     for claim in &predicted {
         contacts::announce(session, "contact_predicted", claim);
     }
+    shots::report_unconfirmed(session);
     displace(session);
 }
 

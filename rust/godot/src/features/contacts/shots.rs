@@ -12,7 +12,7 @@ use synced_transport::clock;
 use super::colliders::{self, Colliders};
 use crate::{
     engine::{driven_body::object_id, hierarchy::self_and_ancestors, math, shapes, space},
-    scene::{contacts, physics::PhysicsScene},
+    scene::{contacts, physics::PhysicsScene, report},
     state::{SessionHandle, SessionState, Shared},
 };
 
@@ -26,6 +26,7 @@ pub(crate) fn shoot(
     id: NodeId,
     ray: &Gd<Node3D>,
 ) -> Result<VarDictionary, &'static str> {
+    session.ensure();
     let claim = session.with(|state| {
         aim(state, id, ray).map(|aimed| cast(state, &colliders.borrow(), ray, aimed))
     })?;
@@ -34,6 +35,21 @@ pub(crate) fn shoot(
         contacts::announce(session, "contact_predicted", &claim);
         contact
     }))
+}
+
+/// Warns of this player's hits that did not count. A referee announces only those that do.
+pub(super) fn report_unconfirmed(session: &SessionHandle) {
+    while let Some(name) = session.with(|state| state.arbiter().poll_unconfirmed_shot()) {
+        if let Some(ray) = session.with(|state| contacts::find(state, &name)) {
+            report::warning(
+                &ray,
+                "shoot: a predicted hit was not confirmed. The ray and its target must have the \
+                 same pose in every game: aim with the whole weapon, or add the ray's transform \
+                 to the live properties. A hit can also be lost on a slow connection, or beyond \
+                 48 hits per second",
+            );
+        }
+    }
 }
 
 fn aim(state: &SessionState, id: NodeId, ray: &Gd<Node3D>) -> Result<Sighting, &'static str> {
