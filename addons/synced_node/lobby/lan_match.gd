@@ -30,6 +30,7 @@ func _ready() -> void:
 	SyncedSession.session_joined.connect(_on_joined.unbind(1))
 	SyncedSession.player_joined.connect(_meet_others.unbind(1))
 	SyncedSession.session_left.connect(_on_ended.bind(""))
+	set_meta(&"_observes_only", ["session_failed"])
 	SyncedSession.session_failed.connect(_on_ended.unbind(1))
 	SyncedSession.lan.games_changed.connect(_on_games_changed)
 

@@ -246,7 +246,7 @@ fn may_pause_loading(state: &mut SessionState) -> bool {
     if may_pause && let Some(channel) = state.connection.channel() {
         channel.peek(1, |next| {
             may_pause =
-                !matches!(next, SessionEvent::Spawned(it) if it.spawn.origin == Origin::Part);
+                !matches!(next, SessionEvent::Spawned(node) if node.spawn.origin == Origin::Part);
         });
     }
     may_pause
