@@ -33,6 +33,8 @@ LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-e2e::cluster) and test(/^drills::many_/))
   or (binary_id(synced-e2e::hands) and test(/^packets::/))
   or (binary_id(synced-e2e::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
+  or (binary_id(simulator::scenarios) and test(/^injected_bugs::a_(spawn_below|game_that_ignores|disk_that_loses_votes)/))
+  or (binary_id(synced-e2e::godot) and test(/^hostile::memory::a_world_of_100_000/))
   or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))
   or (package(synced-server-core) and test(/^load::five_servers|^client_failover::random_faults::the_same_holds/))'
 

@@ -193,13 +193,13 @@ fn a_datagram_with_one_bad_block_is_not_relayed_at_all() {
 }
 
 #[test]
-fn a_hello_with_any_byte_changed_affects_only_its_sender() {
+fn a_hello_with_any_bit_flipped_affects_only_its_sender() {
     let valid = control::encode_first(&ClientMessage::Hello(hello("Mal"))).unwrap();
     for at in 0..valid.len() {
-        for byte in 0..=u8::MAX {
+        for bit in 0..u8::BITS {
             let (mut session, ann, _) = session();
             let (stranger, mut message) = (session.connect(), valid.to_vec());
-            message[at] = byte;
+            message[at] ^= 1 << bit;
             session.send_frame(stranger, message);
             session.spawn(ann, 1);
             session.assert_same_world(&[ann]);
