@@ -313,10 +313,18 @@ impl SessionChannel {
         }
     }
 
+    #[inline(always)]
     fn pop_arrived(&mut self) -> Option<SessionEvent> {
-        let Some(event) = self.held.pop_front() else {
-            return self.events.pop().ok();
-        };
+        if self.held.is_empty() {
+            self.events.pop().ok()
+        } else {
+            self.pop_held()
+        }
+    }
+
+    #[cold]
+    fn pop_held(&mut self) -> Option<SessionEvent> {
+        let event = self.held.pop_front()?;
         self.offered = self.offered.saturating_sub(1);
         if self.held.is_empty() {
             self.held.shrink_to_fit();
