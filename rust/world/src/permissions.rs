@@ -346,26 +346,38 @@ impl<'a> Proposer<'a> {
 
     pub(crate) fn may_transfer(self, node: &Node, to: PlayerId) -> Result<(), Rejection> {
         let takes = to == self.player;
-        let free = node.owner() == PlayerId::SERVER;
-        let may = self.owns(node)
-            || match node.policy().transfer {
-                // The owner is the RPC authority. The default rule must therefore not grant
-                // ownership if write access is restricted to the server or a role.
-                Transfer::WhenFree if takes && free => {
-                    return match node.policy().write {
-                        Access::Owner => Ok(()),
-                        write => self.may_use(write, node.id()),
-                    };
-                }
-                Transfer::WhenFree | Transfer::ByOwner => false,
-                Transfer::Always => takes,
-                Transfer::Role(role) if !self.has_role(role) => {
-                    let node = node.id();
-                    return Err(Rejection::RoleMissing { node, role });
-                }
-                Transfer::Role(_) => takes,
-            };
+        let may =
+            self.owns(node) || self.rule_allows(node.id(), node.policy(), node.owner(), takes)?;
         if may { Ok(()) } else { Err(not_owner(node)) }
+    }
+
+    /// Whether the player may take the ownership of a node with this policy and owner.
+    #[must_use]
+    pub fn may_take(self, node: NodeId, policy: Policy, owner: PlayerId) -> bool {
+        self.is_authority(policy, owner) || self.rule_allows(node, policy, owner, true) == Ok(true)
+    }
+
+    /// Whether the node's transfer rule allows a transfer by a player who is not its authority.
+    fn rule_allows(
+        self,
+        node: NodeId,
+        policy: Policy,
+        owner: PlayerId,
+        takes: bool,
+    ) -> Result<bool, Rejection> {
+        match policy.transfer {
+            // The owner is the RPC authority. The default rule must therefore not grant ownership
+            // if write access is restricted to the server or a role.
+            Transfer::WhenFree if takes && owner == PlayerId::SERVER => match policy.write {
+                Access::Owner => Ok(true),
+                write => self.may_use(write, node).map(|()| true),
+            },
+            Transfer::WhenFree | Transfer::ByOwner => Ok(false),
+            Transfer::Role(role) if !self.has_role(role) => {
+                Err(Rejection::RoleMissing { node, role })
+            }
+            Transfer::Always | Transfer::Role(_) => Ok(takes),
+        }
     }
 
     fn may(self, access: Access, node: &Node) -> Result<(), Rejection> {

@@ -2,9 +2,8 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::{Access, Policy, Transfer},
+    mutation::Access,
 };
-use synced_world::Proposer;
 
 use crate::state::SessionState;
 
@@ -30,7 +29,9 @@ pub(crate) fn for_rights(state: &SessionState, id: NodeId, goal: Goal) -> String
     let is_free = [PlayerId::SERVER, me.player].contains(&owner);
     // Even if the settings allow it, a request would tear the node out of the hand.
     let is_held = !is_free && node.attachment().is_some_and(|held| held.mount.is_hand());
-    let may_take = !is_held && may_take(me, policy, is_free);
+    // A node that this player still owns is about to be released.
+    let may_take =
+        !is_held && me.may_take(id, policy, if is_free { PlayerId::SERVER } else { owner });
     let is_grabbable = state
         .scene
         .get(id)
@@ -88,22 +89,13 @@ pub(crate) fn for_moving_body(state: &SessionState, id: NodeId) -> String {
     let is_free = state.replicated.get(id).is_some_and(|node| {
         let (me, policy) = (state.myself(), node.spawn().policy);
         node.owner() == PlayerId::SERVER
-            && may_take(me, policy, true)
+            && me.may_take(id, policy, PlayerId::SERVER)
             && me.has_access(policy.write, policy, me.player)
     });
     if is_free {
         "Call teleport() after moving it".to_owned()
     } else {
         for_rights(state, id, Goal::Change)
-    }
-}
-
-fn may_take(me: Proposer<'_>, policy: Policy, is_free: bool) -> bool {
-    match policy.transfer {
-        Transfer::Always => true,
-        Transfer::WhenFree => is_free,
-        Transfer::ByOwner => is_free && me.governs(policy),
-        Transfer::Role(role) => me.has_access(Access::Role(role), policy, PlayerId::SERVER),
     }
 }
 
