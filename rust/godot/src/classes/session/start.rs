@@ -191,6 +191,9 @@ impl SyncedSession {
         let (address, timeout) = (address(url)?, timeout(options)?);
         let mut config = self.config(options, streams)?;
         self.open_blocks(Some(options));
+        // A short timeout is meant for an unreachable server, and must not cut a download short.
+        let answer_timeout = Micros(timeout.as_micros() as u64);
+        config.handshake_timeout = config.handshake_timeout.max(answer_timeout);
         config.retry.first_connect = options.boolean("retry")?;
         config.token = token(options)?;
         config.room = room;
