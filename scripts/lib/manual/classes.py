@@ -126,6 +126,8 @@ class Reference:
             code, kind, target = match.groups()
             return code or (self.member_link(context, kind, target) if kind else self.type_link(target))
 
+        if "[/code]" in text:
+            self.errors.append(f"a doc comment of {context.name} has [code]: use backticks in Rust")
         return REFERENCE.sub(replace, text)
 
     def signature(self, kind, member):

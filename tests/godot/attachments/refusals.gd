@@ -93,6 +93,8 @@ func _put_on_plate() -> void:
 	apple.release_ownership()
 	apple.write_access = SyncedNode.ACCESS_ANYONE
 	await _told(["Apple/SyncedNode: write_access", "before add_child()"])
+	at("Spawner").limit_per_player = 3
+	await _told(["Spawner: limit_per_player", "before add_child()"])
 
 
 func _cut_in_another_hand() -> void:

@@ -12,6 +12,7 @@ mod driver;
 mod enums;
 mod grab;
 mod handles;
+mod late_setting;
 pub(crate) mod node;
 mod optional;
 mod peer;

@@ -8,7 +8,7 @@ use synced_protocol::{id::NodeId, mutation::Access};
 
 use super::SyncedNode;
 use crate::{
-    classes::{change_type, context, driver, handles, session::SyncedSession},
+    classes::{change_type, context, driver, handles, late_setting, session::SyncedSession},
     engine::{
         hierarchy::path_from_root,
         property::{PathFault, PropertyTarget},
@@ -51,7 +51,10 @@ impl INode for SyncedNode {
 
     fn on_set(&mut self, property: StringName, value: Variant) -> bool {
         if self.id.is_some() {
-            self.report_late_setting(&property, &value);
+            let late = late_setting::warning(&self.base_mut(), &FIXED_SETTINGS, &property, &value);
+            if let Some(message) = late {
+                report::warning(&self.to_gd(), &message);
+            }
         }
         let lists = change_type::synced_properties(&property, &value);
         let set = |lists| [self.confirmed_properties, self.live_properties] = lists;
@@ -82,19 +85,6 @@ impl SyncedNode {
             self.freed();
             self.home = None;
             self.entered_tree();
-        }
-    }
-
-    fn report_late_setting(&mut self, setting: &StringName, value: &Variant) {
-        // A script may assign an `Array` to a packed array, so the texts are compared.
-        if FIXED_SETTINGS.contains(&setting.to_string().as_str())
-            && self.base_mut().get(setting).stringify() != value.stringify()
-        {
-            let message = format!(
-                "{setting}: a change has no effect while the node is in the tree. Set it in the \
-                 inspector, or before add_child()"
-            );
-            report::warning(&self.to_gd(), &message);
         }
     }
 

@@ -20,7 +20,7 @@ impl SyncedSession {
     /// the background, and then makes it the current scene, or calls [member level_loader]. A game
     /// that cannot do so emits [signal level_failed]. Passing the present level restarts it.
     ///
-    /// The file must be listed in the project setting [code]synced_node/levels/scenes[/code].
+    /// The file must be listed in the project setting `synced_node/levels/scenes`.
     /// Otherwise, prints an error and returns [constant ERR_INVALID_PARAMETER]. Returns
     /// [constant ERR_UNAUTHORIZED] unless this player is the host and has host rights.
     ///

@@ -109,7 +109,7 @@ impl SyncedSession {
     /// for this machine only, `"0.0.0.0"` for all interfaces); `players_max` (`64`);
     /// `reconnect_msec` (`10000`): how long a disconnected player stays in the session and keeps
     /// their nodes (guests must also keep trying for that long: see [method connect_to_server]);
-    /// `mods`: the game's rules, as paths of files compiled by [code]synced mod build[/code], such
+    /// `mods`: the game's rules, as paths of files compiled by `synced mod build`, such
     /// as `["res://rules.elf"]`; `scene_rules`: the path of the exported scene rules, which mods
     /// need in order to spawn; `world_file`: the path of a file from [method save_world], whose
     /// world the session starts with.
@@ -220,7 +220,7 @@ impl SyncedSession {
     /// func _on_rematch_pressed() -> void:
     ///     SyncedSession.reset_world()
     /// ```
-    /// If the scene starts the session in its [code]_ready()[/code], the players stay in the
+    /// If the scene starts the session in its `_ready()`, the players stay in the
     /// current session, and [signal session_joined] is emitted again. Nodes outside the current
     /// scene, such as autoloads, keep the host's state. Returns the proposal's sequence number. If
     /// this game does not run the server, prints an error and returns `0`.

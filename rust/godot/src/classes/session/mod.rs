@@ -74,8 +74,8 @@ pub(crate) struct SyncedSession {
 
     /// The node to which shared paths and poses are relative, or `null` for this player's level.
     /// Each game may keep it anywhere in its tree, and move it, but it must have the same name in
-    /// all. Set it before the session starts, or in the [code]_ready()[/code] of its scene. See
-    /// [code]docs/world_root.md[/code].
+    /// all. Set it before the session starts, or in the `_ready()` of its scene. See
+    /// `docs/world_root.md`.
     ///
     /// Global poses are converted in synced properties, [method SyncedSpawner.spawn] and
     /// [method SyncedTransaction.set_property], but not in a [member SyncedSpawner.spawn_function].

@@ -8,7 +8,7 @@ use synced_protocol::id::{PlayerId, SpawnerId};
 
 use super::SyncedSpawner;
 use crate::{
-    classes::{change_type, context, handles, optional::OptionalDictionary},
+    classes::{change_type, context, handles, late_setting, optional::OptionalDictionary},
     scene::{departure, ending, instantiate, levels, report, tree},
     send::{
         spawn::{self, SpawnFault},
@@ -16,6 +16,14 @@ use crate::{
     },
     state::Proposal,
 };
+
+/// The settings that are read only when the spawner enters the tree.
+const FIXED_SETTINGS: [&str; 4] = [
+    "spawn_access",
+    "required_role",
+    "accept_arrivals",
+    "limit_per_player",
+];
 
 #[godot_api(secondary)]
 impl SyncedSpawner {
@@ -212,6 +220,12 @@ impl INode for SyncedSpawner {
     }
 
     fn on_set(&mut self, property: StringName, value: Variant) -> bool {
+        if self.id.is_some() {
+            let late = late_setting::warning(&self.base_mut(), &FIXED_SETTINGS, &property, &value);
+            if let Some(message) = late {
+                report::warning(&self.to_gd(), &message);
+            }
+        }
         let scenes = change_type::spawnable_scenes(&property, &value);
         scenes
             .map(|scenes| self.spawnable_scenes = scenes)

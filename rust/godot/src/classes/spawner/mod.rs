@@ -93,7 +93,7 @@ pub(crate) struct SyncedSpawner {
     /// The function that [method spawn_custom] calls for every player, including late joiners. It
     /// receives the data, and must return a new node with a [SyncedNode] child. It must build the
     /// same nodes for every player, and name each node that has its own [SyncedNode]. Set it no
-    /// later than in [code]_ready()[/code].
+    /// later than in `_ready()`.
     /// ```gdscript
     /// func _ready() -> void:
     ///     $SyncedSpawner.spawn_function = build_wall

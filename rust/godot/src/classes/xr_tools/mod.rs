@@ -12,8 +12,8 @@ use super::spawner::SyncedSpawner;
 
 /// Synchronizes Godot XR Tools interactions between players.
 ///
-/// Add it anywhere in the main scene. It synchronizes every [code]XRToolsPickable[/code],
-/// [code]XRToolsSnapZone[/code] and [code]XRToolsInteractableHandle[/code] in the tree, including
+/// Add it anywhere in the main scene. It synchronizes every `XRToolsPickable`,
+/// `XRToolsSnapZone` and `XRToolsInteractableHandle` in the tree, including
 /// those added later. Each player's hands are shown to the others as that player sees them: a hand
 /// resting on a table stays on the table, even if the controller is below it. No further setup is
 /// needed.
@@ -26,10 +26,10 @@ use super::spawner::SyncedSpawner;
 /// player, as on a belt, that player owns the object.
 ///
 /// Hinges, sliders, joysticks and buttons emit their signals for every player. With an
-/// [code]XRToolsStaging[/code], add this node to the staging scene. [method
+/// `XRToolsStaging`, add this node to the staging scene. [method
 /// SyncedSession.change_level] then loads levels through the staging.
 ///
-/// Each pickable gets a [SyncedNode] named [code]SyncedNode[/code] for its [code]transform[/code],
+/// Each pickable gets a [SyncedNode] named `SyncedNode` for its `transform`,
 /// unless it already has one. Add your own to synchronize more properties, or to control who can
 /// take the pickable.
 ///

@@ -47,7 +47,7 @@ impl SyncedSessionReplay {
 
     /// Moves the playback of a recording forward or back, to `position` seconds after its start.
     /// [signal seeked] is emitted once the scene shows that time. Nodes, players and values
-    /// change within [code]synced_node/tuning/apply_budget_usec[/code] per frame, and the calls in
+    /// change within `synced_node/tuning/apply_budget_usec` per frame, and the calls in
     /// between are not run.
     #[func]
     fn seek(&self, position: f64) {

@@ -17,7 +17,7 @@ pub(crate) struct SyncedSessionReplay {
 
     /// The speed at which a recording is played, from `0.01` to `64`. Each [method play]
     /// resets it to `1`. It is multiplied by [member Engine.time_scale]. Playback is slower if the
-    /// changes do not fit into [code]synced_node/tuning/apply_budget_usec[/code].
+    /// changes do not fit into `synced_node/tuning/apply_budget_usec`.
     #[var(get = get_speed_scale, set = set_speed_scale)]
     speed_scale: PhantomVar<f64>,
 
