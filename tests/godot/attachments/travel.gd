@@ -4,6 +4,14 @@ extends "res://attachment_test.gd"
 const SPAWNED := "Thing_2_2"
 
 
+class Output extends Logger:
+	var notices: Array[String] = []
+
+	func _log_message(message: String, _error: bool) -> void:
+		if "missing from its own level" in message:
+			notices.append(message)
+
+
 func _test() -> void:
 	await begin()
 	if player == 2:
@@ -44,6 +52,42 @@ func _test() -> void:
 	await expect("Key", at("Hook"), at("Hook").position)
 	await expect("Plate", null, Vector3(1, 0.05, 0), 0.02)
 	check("the round has its own things", all_of(&"things").size() == 4)
+	await meet()
+	if player == 2:
+		await _leave_things_behind()
+	await meet()
+
+
+## Only the pear has a confirmed property.
+func _leave_things_behind() -> void:
+	var output := Output.new()
+	OS.add_logger(output)
+	spawn_hand()
+	take("Pear")
+	hand.get_node("Holster").insert(at("Apple"))
+	await _until_carried()
+	await _enter("res://house.tscn")
+	hand.position.x = 30 # Beyond the floor, nothing comes to rest.
+	await _until_carried()
+	hand.get_node("Holster").eject()
+	at("Pear/SyncedGrab").release()
+	at("Pear").linear_velocity = Vector3.ZERO
+	await until("the pear falls", func() -> bool: return at("Pear").position.y < 0 and not at("Pear/SyncedNode").is_pending())
+	await _enter("res://yard.tscn")
+	await until("only the apple returns", func() -> bool: return output.notices and at("Apple") and not at("Pear"))
+	await _enter("res://house.tscn")
+	await until("the pear is where it was left", func() -> bool: return at("Pear") and at("Pear").position.x > 20)
+	var height: float = at("Pear").position.y
+	await until("it falls on", func() -> bool: return at("Pear").position.y < height - 0.5)
+	OS.remove_logger(output)
+	check("one notice: %s" % [output.notices], output.notices.size() == 1 and "Pear" in output.notices[0])
+
+
+func _until_carried() -> void:
+	await until("the fruit is carried", func() -> bool:
+		return ["Pear", "Apple"].all(func(path: String) -> bool:
+			return holder(path) and not at(path + "/SyncedNode").is_pending() \
+					and at(path).global_position.distance_to(hand.position) < 1))
 
 
 func _enter(level: String) -> void:

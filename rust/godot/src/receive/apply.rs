@@ -15,7 +15,7 @@ use crate::{
         attachments::dropping,
         authored, binding,
         confirm::{self, ConfirmedProperty, ReadBack},
-        player_data, shift,
+        last_values, player_data, shift,
     },
     state::{PropertyKey, SessionHandle, SessionState},
 };
@@ -66,6 +66,9 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
             }
             ScriptedEvent::Other(SessionEvent::Left { node }) => {
                 pass.charge_freeing(nodes::leave(session, node))
+            }
+            ScriptedEvent::Other(SessionEvent::Located { node, .. }) => {
+                last_values::show_late_pose(session, node)
             }
             ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
                 if reparents.allows(node) {

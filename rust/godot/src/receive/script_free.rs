@@ -2,7 +2,7 @@
 
 use synced_client::event::SessionEvent;
 use synced_physics::{BodyEvent, BodyMotion};
-use synced_protocol::{id::NodeId, time::Micros, value::Value};
+use synced_protocol::{id::NodeId, time::Micros, value::Value, view::Location};
 
 use crate::{
     scene::{attachments, audience},
@@ -41,7 +41,11 @@ pub(super) fn apply(
         SessionEvent::SimulatorChanged { node, to } => state.set_simulator(node, to, now),
         SessionEvent::ConsentChanged { node, is_gift } => state.replicated.set_gift(node, is_gift),
         SessionEvent::RoundChanged(node, round) => state.replicated.confirm(node, round),
-        SessionEvent::Located { node, location } => state.replicated.set_location(node, location),
+        SessionEvent::Located { node, location } => {
+            state.replicated.set_location(node, location);
+            let runs_scripts = matches!(location, Some(Location::Left(..)));
+            return runs_scripts.then_some(SessionEvent::Located { node, location });
+        }
         SessionEvent::AttachmentChanged(node, attachment) => {
             state.replicated.set_attachment(node, attachment);
             state.pull_attachments();

@@ -6,12 +6,14 @@ use synced_physics::BodyOffset;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     mutation::Mutation,
+    simulation::Simulator,
     value::{BodyState, Value},
+    view::Location,
 };
 
 use crate::{
     engine::variant,
-    state::{OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
+    state::{OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState},
 };
 
 /// Returns the unconfirmed values that this player streams for a node that is leaving the tree.
@@ -60,6 +62,32 @@ pub(super) fn propose(state: &mut SessionState, node: NodeId, values: &[(Propert
         properties: values.to_vec(),
     };
     state.propose(Proposal::new(step, OptimisticChange::Rest(node)));
+}
+
+/// Whether a body waits for a simulator where its last player has left it. Its confirmed pose is
+/// older than that.
+pub(crate) fn is_left_behind(state: &SessionState, id: NodeId) -> bool {
+    state.replicated.get(id).is_some_and(|known| {
+        known.simulator() == Simulator::INTERRUPTED
+            && matches!(known.location(), Some(Location::Left(..)))
+    })
+}
+
+/// Calls [`show_pose`] if this game has opened the body's level before it learned that the last
+/// player had left. Runs scripts.
+pub(crate) fn show_late_pose(session: &SessionHandle, id: NodeId) {
+    let is_late = session.with(|state| {
+        let me = state.connection.me();
+        !state.connection.is_replaying()
+            && state.scene.get(id).and_then(SceneNode::binding).is_some()
+            && state.replicated.get(id).is_some_and(|known| {
+                ![known.owner(), known.simulator().player].contains(&me)
+                    && state.roots.file_of(known.round().level).is_some()
+            })
+    });
+    if is_late {
+        show_pose(session, id);
+    }
 }
 
 /// Moves a body that was just bound to where its last player has left it. Runs scripts.

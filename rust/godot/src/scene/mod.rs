@@ -18,7 +18,7 @@ pub(crate) mod ending;
 pub(crate) mod host_check;
 pub(crate) mod instance;
 pub(crate) mod instantiate;
-mod last_values;
+pub(crate) mod last_values;
 pub(crate) mod levels;
 pub(crate) mod owner_only;
 pub(crate) mod physics;

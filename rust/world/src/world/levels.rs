@@ -29,6 +29,18 @@ pub(super) struct Move {
 
 // Queries.
 impl World {
+    /// Returns the level that a player must have open to simulate a body. That is the level of its
+    /// round, unless it was carried into another one.
+    #[must_use]
+    pub fn level_of_body(&self, body: &Node) -> SceneKey {
+        let (own, around) = (body.round().level, self.tree.level_around(body.id()));
+        if self.level(around).is_none() {
+            own
+        } else {
+            around
+        }
+    }
+
     /// Returns a level that players are in, or whose restart the host has ordered.
     #[must_use]
     pub fn level(&self, level: SceneKey) -> Option<LevelEntry> {

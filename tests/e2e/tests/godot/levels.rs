@@ -429,15 +429,25 @@ fn a_moving_body_stays_where_its_last_player_left_it() -> Outcome {
             "{raft}.sleeping and {raft}.position.x > {goal} - 1"
         ))
     };
+    let round_trip = |msec: u32| {
+        format!("SyncedSession.debug.set_network_conditions({{round_trip_msec = {msec}}})")
+    };
     walk(&mut ann, CAVE)?;
     walk(&mut ben, CAVE)?;
+    // Ben opens the level before he learns where the raft was left.
+    ben.run(&round_trip(700))?;
     let has_stayed = sail(&mut cid)?;
     walk(&mut cid, CAVE)?;
     walk(&mut ben, YARD)?;
     ben.until(&has_stayed)?;
+    ben.run(&round_trip(80))?;
+    ben.until(&format!("is_settled() and {has_stayed}"))?;
     let has_stayed = sail(&mut ben)?;
     ben.quit()?;
     ann.until("journal.count(\"player_left\") == 1")?;
+    // After a long frame, Ann claims nothing for a round trip, in which the raft lies still.
+    ann.run(&round_trip(700))?;
+    ann.run("player.get_tree().scene_changed.connect(OS.delay_msec.bind(250), CONNECT_ONE_SHOT)")?;
     walk(&mut ann, YARD)?;
     ann.until(&has_stayed)?;
     session.end([cid, ann])

@@ -14,7 +14,7 @@ use crate::{
         raw::tick_length,
         space::root::{self, RootPose},
     },
-    scene::{physics::PhysicsScene, report},
+    scene::{last_values, physics::PhysicsScene, report},
     state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
@@ -71,7 +71,9 @@ impl BodyPass {
         self.jump(session);
         rest::confirm(session, &mut self.deferred);
         for id in self.deferred.misplaced.drain(..) {
-            rest::place(session, id);
+            if !session.with(|state| last_values::is_left_behind(state, id)) {
+                rest::place(session, id);
+            }
         }
         for id in self.deferred.invalid.drain(..) {
             rest::place(session, id);

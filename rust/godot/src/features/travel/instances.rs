@@ -1,12 +1,15 @@
 //! Gives a node that has left its level an instance in the tree exactly while its parent is there.
 
 use godot::prelude::*;
-use synced_protocol::id::NodeId;
+use synced_protocol::{id::NodeId, mutation::Origin};
 
 use super::search::LevelSearch;
 use crate::{
-    engine::hierarchy::path_from_root,
-    scene::{returning, travel, tree},
+    engine::{
+        error_log::{self, Severity},
+        hierarchy::path_from_root,
+    },
+    scene::{report, returning, travel, tree},
     state::{SessionHandle, SessionState},
 };
 
@@ -26,6 +29,7 @@ enum Action {
     Add(Gd<Node>, Gd<Node>),
     Free(Gd<Node>),
     Search,
+    ReportStranded,
 }
 
 impl InstancePass {
@@ -69,6 +73,7 @@ impl InstancePass {
                     }
                 }
                 Some(Action::Search) => self.search.want(id),
+                Some(Action::ReportStranded) => report_stranded(session, id),
                 None => {}
             }
         }
@@ -98,6 +103,9 @@ fn decide(state: &mut SessionState, id: NodeId) -> Option<Action> {
         .then_some(Action::Park(root));
     }
     let Some(parent) = tree::replicated_parent(state, id) else {
+        if is_stranded(state, id) {
+            return error_log::is_first(("stranded", id)).then_some(Action::ReportStranded);
+        }
         let has_stayed =
             !state.replicated.displaced().contains(&id) && travel::carrier(state, id).is_none();
         return has_stayed
@@ -135,6 +143,37 @@ fn decide(state: &mut SessionState, id: NodeId) -> Option<Action> {
         state.travelers.add_visitor(id);
     }
     Some(Action::Add(root, parent))
+}
+
+/// Whether a node of an open level has outlasted the round of the empty level in which it lies,
+/// although the game has not asked to keep it. The last player may leave after the node is parked.
+fn is_stranded(state: &SessionState, id: NodeId) -> bool {
+    let roster = &state.roster;
+    let own = roster.whereabouts(state.connection.me());
+    let Some((known, own)) = state.replicated.get(id).zip(own) else {
+        return false;
+    };
+    let mut reports = roster
+        .players()
+        .keys()
+        .filter_map(|player| roster.whereabouts(*player));
+    let around = state.replicated.level_around(id);
+    known.spawn().origin == Origin::Authored
+        && known.spawn().policy.saved == 0
+        && known.attachment().is_none()
+        && state.replicated.displaced().contains(&id)
+        && own.scene(known.round().level).is_some()
+        && !reports.any(|report| report.keeps_levels || report.scene(around).is_some())
+}
+
+fn report_stranded(session: &SessionHandle, id: NodeId) {
+    error_log::print(
+        Severity::Notice,
+        &session.with(|state| report::place_of(state, id)),
+        "the node is missing from its own level, because a player has left it in another one",
+        ". To have it in every round, spawn it, or enable stay_in_level on its SyncedGrab. With \
+         the default access and visibility, it also returns if all its properties are live",
+    );
 }
 
 fn park(session: &SessionHandle, id: NodeId, root: &Gd<Node>) {

@@ -119,7 +119,11 @@ fn before_report(player: PlayerId, report: &Whereabouts, context: &mut LeaderCon
     if !left.is_empty() {
         // A game confirms the values of its own nodes before it releases them.
         let is_left = |node: &Node| {
-            (node.is_body() || node.owner() != player) && left.contains(&node.round().level)
+            if node.is_body() {
+                left.contains(&world.level_of_body(node))
+            } else {
+                node.owner() != player && left.contains(&node.round().level)
+            }
         };
         commit_final_values(player, is_left, context);
     }

@@ -52,7 +52,7 @@ pub(super) fn owned_by(
         let has_it = |other: &Player| {
             other
                 .whereabouts()
-                .is_none_or(|report| report.scene(node.round().level).is_some())
+                .is_none_or(|report| report.scene(world.level_of_body(node)).is_some())
         };
         if !node.is_body() {
             return world.is_sender(player, node);
