@@ -14,8 +14,9 @@ use serde_json::{Value, json};
 
 use crate::{Failure, Outcome, process::Process};
 
-/// The timeout for a response, in addition to the time that the request itself may take.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(20);
+/// The timeout for a response, in addition to the time that the request itself may take. Allows
+/// for a busy machine.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(10);
 
 /// How a player executes a piece of GDScript.

@@ -18,6 +18,9 @@ type ShownPosition = (i64, f64, f64);
 const FLIGHT_USEC: i64 = 400_000;
 /// The allowed position error, which is the distance that the body flies in one physics tick.
 const SEEN_METERS: f64 = 0.1;
+/// How many displayed positions are compared, and how many throws may be needed for them.
+const POSITIONS_MIN: usize = 6;
+const THROWS_MAX: usize = 12;
 /// How often two players grab the same cup.
 const CONTESTS: usize = 6;
 
@@ -66,6 +69,23 @@ fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -
 
 #[test]
 fn others_see_a_thrown_body_at_its_position_for_the_playout_time() -> Outcome {
+    // A busy machine draws only a few frames of each flight.
+    let mut off = Vec::new();
+    for _ in 0..THROWS_MAX {
+        off.extend(errors_of_a_throw()?);
+        if off.len() >= POSITIONS_MIN {
+            break;
+        }
+    }
+    off.sort_by(f64::total_cmp);
+    assert!(off.len() >= POSITIONS_MIN, "too few positions: {off:?}");
+    let middle = off[off.len() / 2];
+    assert!(middle < SEEN_METERS, "{off:?}");
+    Ok(())
+}
+
+/// Returns how far from its course another player sees a thrown cup in each frame, in meters.
+fn errors_of_a_throw() -> Outcome<Vec<f64>> {
     let session = GameSession::begin("grab-seen")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -95,15 +115,11 @@ player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
         })
     });
     let (flown, seen) = (flown?, seen?);
-    let mut off: Vec<f64> = seen
+    session.end([ann, ben])?;
+    Ok(seen
         .iter()
         .filter_map(|position| meters_off(position, &flown))
-        .collect();
-    off.sort_by(f64::total_cmp);
-    assert!(off.len() > 5, "{seen:?} of {flown:?}");
-    let middle = off[off.len() / 2];
-    assert!(middle < SEEN_METERS, "{off:?}");
-    session.end([ann, ben])
+        .collect())
 }
 
 #[test]

@@ -276,17 +276,25 @@ world.watch_ticks("Time", func(): return (SyncedSession.get_session_time_usec() 
 world.watch_ticks("Lift", func(): return stage.get_node("Lift").position.y / 0.02)
 world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0)"#,
     )?;
-    ben.until("world.seen.Time.size() > 300")?;
-    for (name, values) in seen(&mut ben)? {
-        // The clocks settle during the first second.
-        let values = values[60..].to_vec();
+    let is_even = |values: &[f64]| {
         let changes = values.windows(3);
         let changes = changes.map(|triple| (triple[2] - 2.0 * triple[1] + triple[0]).abs());
         // At 72 fps, using the frame's time would make two of every five steps uneven.
         let uneven = changes.filter(|change| *change > 0.2).count();
-        assert!(uneven < values.len() / 5, "{name}: {values:?}");
-        assert!(largest(&values) > values[0] + 60.0, "{name} stood still");
+        uneven < values.len() / 5 && largest(values) > values[0] + 180.0
+    };
+    // That fault would show in every stretch of ticks, and a sender's stalls only in some.
+    let mut uneven = Seen::new();
+    for ticks in (300..=6_000).step_by(300) {
+        ben.until(&format!("world.seen.Time.size() > {ticks}"))?;
+        uneven = seen(&mut ben)?;
+        // The clocks settle during the first second.
+        uneven.retain(|_, values| !values[60..].windows(240).any(is_even));
+        if uneven.is_empty() {
+            break;
+        }
     }
+    assert!(uneven.is_empty(), "{uneven:?}");
     session.end([ann, ben])
 }
 

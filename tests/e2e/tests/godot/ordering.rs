@@ -68,7 +68,11 @@ first.coins = 6"
 fn one_shot_effects_play_once_for_every_player() -> Outcome {
     const TURNS: u32 = 3;
     let session = GameSession::begin("order-effects")?;
-    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
+    let mut ann = session.open("ann", "nothing")?;
+    // Ann's lamp may differ from its owner's for three round trips, which must cover Ben's stalls.
+    ann.run("SyncedSession.debug.set_network_conditions({round_trip_msec = 600})")?;
+    session.connect(&mut ann)?;
+    let mut ben = session.join("ben", "nothing")?;
     for player in [&mut ann, &mut ben] {
         player.run(
             "for access in [SyncedNode.ACCESS_OWNER, SyncedNode.ACCESS_ANYONE]:
@@ -81,13 +85,16 @@ await seconds(0.2)",
     // At this low frame rate, the effects end on the other machine long before this player reports
     // their end.
     ben.run("Engine.max_fps = 11; synced(\"Effects0\").request_ownership()")?;
+    // The owner's animation waits for Ann's. An earlier end would rewind hers, and her lamp.
+    let owned = "world.get_node(\"Effects0\").animation";
+    ben.run(&format!("{owned}.get_animation(\"swing\").length = 1000"))?;
     for turn in 1..=TURNS {
         ben.run("for effects in world.get_children(): effects.start()")?;
-        for player in [&mut ann, &mut ben] {
-            wait_for_end(player, turn)?;
-        }
+        wait_for_end(&mut ann, turn)?;
+        ben.run(&format!("{owned}.advance(1000)"))?;
+        wait_for_end(&mut ben, turn)?;
     }
-    ann.run("await seconds(0.8)")?;
+    ann.run("await seconds(2.6)")?;
     for player in [&mut ann, &mut ben] {
         let starts: Vec<u32> =
             player.get("world.get_children().map(func(it): return it.starts)")?;
