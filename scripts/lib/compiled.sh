@@ -32,7 +32,7 @@ compiled_share_api() {
 # once. The server's default features would add a sixth to the time, and the demo uses none of them.
 compiled_build_demo() {
   # Incremental compilation slows down a first build, and scripts/test does not use it either.
-  CARGO_INCREMENTAL=0 cargo build --locked --no-default-features \
+  CARGO_INCREMENTAL=0 cargo build --config .cargo/demo.toml --locked --no-default-features \
     --package synced-server --package synced-godot --package synced-harness --lib --bin synced --bin demo
   extension_install "$TARGET/debug/libsynced_godot.so"
   compiled_keep
