@@ -13,30 +13,33 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-QUICK_MEASUREMENTS='(binary_id(synced-e2e::xr) and test(/^capture::/))
-  or (binary_id(synced-bench::program) and test(/^subcommands::bots_/))'
+QUICK_MEASUREMENTS='binary_id(synced-e2e::xr) and test(/^capture::/)'
 SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|marks)::/))
+  or (binary_id(synced-bench::program) and test(/^subcommands::bots_/))
   or (binary_id(synced-e2e::cluster) and test(/^backup_load::/))
   or (binary_id(synced-e2e::xr) and test(/^samples::samples_are_fresh/))
   or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter|^carriers::hands_/))
   or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
-# These take from 15 seconds to a minute each, and shorter tests cover the same code.
+# These take from 15 seconds to a minute each. Shorter tests cover most of their code.
 LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)/))
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
-    or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)))
-  or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations)::/)
-    or test(/^many_players::four_players|^hostile::(fuzz::arbitrary|memory::worlds)|^carriers::the_demo/)))
-  or (binary_id(synced-e2e::cluster) and test(/^health::disks_/))
-  or (package(synced-server-core) and test(/^rooms::health::three_hundred/))
-  or (binary_id(synced-e2e::cluster) and test(/^drills::many_/))
+    or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)
+    or test(/^health::disks_|^drills::many_/)))
+  or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations|demo_portal)::/)
+    or test(/^many_players::four_players|^carriers::the_demo|^manual::the_search/)
+    or test(/^hostile::(fuzz::arbitrary|memory::(worlds|a_world_of_100_000)|attacks::the_nodes_of_a_player)/)
+    or test(/^editor::(a_godot_that_is_too_old|the_first_headless_import)/)
+    or test(/^peer_lifetime::a_room_gets|^recording::a_played_recording_gives/)))
   or (binary_id(synced-e2e::hands) and test(/^packets::/))
-  or (binary_id(synced-e2e::xr) and test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/))
-  or (binary_id(simulator::scenarios) and test(/^injected_bugs::a_(spawn_below|game_that_ignores|disk_that_loses_votes)/))
-  or (binary_id(synced-e2e::godot) and test(/^hostile::memory::a_world_of_100_000/))
+  or (binary_id(synced-e2e::xr) and (test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/)
+    or test(/^display::a_remote_hand|^headset_check::the_check_measures/)))
+  or (binary_id(simulator::scenarios) and (test(/^injected_bugs::a_(spawn_below|game_that_ignores|disk_that_loses_votes)/)
+    or test(/^bank::the_bank_stays_intact_under_each|^levels::a_temporary_room_ends/)))
   or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))
-  or (package(synced-server-core) and test(/^load::five_servers|^client_failover::random_faults::the_same_holds/))'
+  or (package(synced-server-core) and (test(/^load::five_servers|^client_failover::random_faults::the_same_holds/)
+    or test(/^rooms::health::three_hundred/)))'
 
 # Most tests wait for frames or packets half of the time.
 PARALLEL=(--test-threads "$((2 * $(nproc)))")
