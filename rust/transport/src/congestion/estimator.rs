@@ -7,7 +7,7 @@
 //! lifted.
 //!
 //! A busy processor at either end also delays packets, and the "capacity" is then only what the
-//! sender happened to send. So the rate rises quickly until a second queue confirms the capacity.
+//! sender happened to send. So the rate rises quickly until a long or a second queue confirms it.
 //!
 //! Rates are in bytes of UDP payload per second, and `f32` times are in seconds.
 
@@ -56,6 +56,8 @@ const GROWTH_CALM: f32 = 0.05;
 const CONFIRMING_RATE_MAX: f32 = 1.5;
 /// Arrivals below this part of the recent peak need no second queue: a delay alone keeps the rate.
 const CONFIRMING_DROP: f32 = 0.5;
+/// A longer delay needs no second queue either, because a busy processor rarely causes it.
+const CONFIRMING_DELAY: f32 = 0.06;
 /// The limit is lifted at this multiple of the capacity.
 const LIFT_FACTOR: f32 = 4.0;
 /// The part of the rate that datagrams keep while frames want all of it.
@@ -272,6 +274,7 @@ impl Limit {
             - DRAIN_STEP * f32::from(queue.stuck_rounds);
         Self {
             rate: self.capacity * share.max(DRAIN_SHARE_MIN),
+            is_confirmed: self.is_confirmed || delay > CONFIRMING_DELAY,
             queue: Some(queue),
             ..self
         }

@@ -158,6 +158,18 @@ fn a_link_that_slows_down_is_used_without_a_queue_and_its_recovery_is_noticed() 
 }
 
 #[test]
+fn a_link_that_slows_down_moderately_fills_its_queue_only_once() {
+    for tenths in [12, 15, 20] {
+        let sink = stream(&format!("{tenths}00 kbit/s"), 0, 6, |second, network| {
+            if second == 2 {
+                network.limit(CLIENT, link(MEGABIT * tenths / 10, 5_000))
+            }
+        });
+        assert!(sink.answers_ms.max(3..6) <= ROUND_TRIP_MS + 35);
+    }
+}
+
+#[test]
 fn a_link_that_drops_instead_of_queueing_limits_the_rate_too() {
     let sink = stream("no queue", 0, 12, |second, network| {
         if second == 1 {
