@@ -13,7 +13,6 @@ var _ownership: Dictionary[String, Array] = {}
 var _last_at: Dictionary[Throwable, Vector3] = {}
 var _meters: Dictionary[Throwable, float] = {}
 var _colors: Dictionary[int, Color] = {}
-var _hand_ages_usec := PackedInt64Array()
 
 
 func _init(bot: Bot) -> void:
@@ -40,8 +39,6 @@ func _process(_delta: float) -> void:
 		_colors[avatar.player_id] = avatar.color
 		if avatar.is_local():
 			continue
-		var hand: SyncedNode = avatar.right_hand.get_node(^"SyncedNode")
-		_hand_ages_usec.append(SyncedSession.get_session_time_usec() - hand.get_shown_time_usec())
 		if avatar.voice.get_level() > AUDIBLE_LEVEL:
 			_bot.count("voice_frames")
 	for ball in _last_at:
@@ -65,9 +62,7 @@ func report() -> Dictionary:
 	var tree := {}
 	for node in _synced_nodes():
 		tree[str(node.get_synced_id())] = _describe(node)
-	_hand_ages_usec.sort()
 	return {
-		hand_age_us = 0 if _hand_ages_usec.is_empty() else _hand_ages_usec[_hand_ages_usec.size() >> 1],
 		room = SyncedSession.get_room_code(),
 		winner = _winner,
 		tennis_points = _tennis_points,

@@ -1,26 +1,68 @@
 //! The two delays that a player feels.
 //!
-//! Both are medians. All programs of the demo share one machine and are not fully optimized, so
-//! their frame times and worst cases say nothing about a released game.
+//! The demo's games are not optimized, and saturate a small machine. The delays are therefore
+//! measured beforehand, with two players in an empty scene.
 
-use synced_harness::distribution::Distribution;
+use std::{fmt, path::Path, time::Duration};
 
-use crate::{report::Report, session::DemoResult};
+use synced_harness::{
+    Failure, Outcome, folder,
+    godot::Godot,
+    process::Process,
+    server::{ServerOptions, SyncedServer},
+};
 
-/// Formats the figures with their conditions. The late joiner only watches, and does not count.
-pub(crate) fn summary(played: &DemoResult) -> String {
-    let mean_of_players = |median_us: fn(&Report) -> u64| {
-        let medians = played
-            .players
-            .iter()
-            .map(|player| median_us(&player.report) as f64 / 1e3);
-        medians.collect::<Distribution>().mean()
-    };
-    let hand_age = mean_of_players(|report| report.hand_age_us);
-    let confirmation = mean_of_players(|report| report.stats.client.confirm.p50_us);
-    format!(
-        "Medians on loopback, with all programs on this machine, in a development build:\n\
-         {hand_age:7.1} ms  age of another player's hand, before prediction\n\
-         {confirmation:7.1} ms  from sending a change to its confirmation\n"
-    )
+use crate::host::Game;
+
+const SCENE: &str = "res://tools/probe/probe.tscn";
+/// Allows for a busy machine.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+
+/// The medians, which are displayed with their conditions.
+#[derive(Debug)]
+pub(crate) struct Delays {
+    hand_age_ms: f64,
+    confirmation_ms: f64,
+}
+
+impl Delays {
+    pub(crate) fn measure(godot: &Godot, project: &Path, (game, version): &Game) -> Outcome<Self> {
+        let folder = folder::fresh("demo-delays")?;
+        let server = SyncedServer::start(&folder, &ServerOptions::new(game, version))?;
+        let url = server.url_by(server.address());
+        let start = |name: &str, arguments: &[&str]| {
+            let mut command = godot.headless(project, &folder.join(name))?;
+            command
+                .args([SCENE, "--", "--server", &url])
+                .args(arguments);
+            Process::spawn(name, &mut command, &folder.join(format!("{name}.log")))
+        };
+        let _sender = start("sender", &[])?;
+        let mut viewer = start("viewer", &["--measures"])?;
+        viewer.wait(WAIT_MAX)?;
+        let output = viewer.output();
+        let medians_us: [f64; 2] = output
+            .lines()
+            .find_map(|line| serde_json::from_str(line.strip_prefix("medians ")?).ok())
+            .ok_or_else(|| {
+                Failure::new("no delays were measured").with("the viewer's log", &output)
+            })?;
+        let [hand_age_ms, confirmation_ms] = medians_us.map(|micros| micros / 1e3);
+        Ok(Self {
+            hand_age_ms,
+            confirmation_ms,
+        })
+    }
+}
+
+impl fmt::Display for Delays {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(
+            formatter,
+            "Medians for two players in an empty scene, on loopback, in a development build:\n\
+             {:7.1} ms  age of another player's hand, before prediction\n\
+             {:7.1} ms  from sending a change to its confirmation",
+            self.hand_age_ms, self.confirmation_ms
+        )
+    }
 }

@@ -31,7 +31,7 @@ fn main() -> ExitCode {
 /// Returns whether all checks passed.
 fn run(options: &Options) -> Outcome<bool> {
     let played = session::play(options)?;
-    println!("\n{}", figures::summary(&played));
+    println!("\n{}", played.delays);
     let checks = verdict::checks(&played);
     for check in &checks {
         println!("{check}");

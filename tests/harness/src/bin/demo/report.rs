@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use serde::Deserialize;
 use synced_harness::{Failure, Outcome};
-use synced_protocol::latency::LatencySummary;
 
 /// A player's report.
 #[derive(Debug, Deserialize)]
@@ -28,8 +27,6 @@ pub(crate) struct Report {
     pub(crate) score: u32,
     /// The distance that a ball traveled after its thrower had left.
     pub(crate) flown_on_meters: f64,
-    /// The median age of the other players' hands before prediction, over all frames.
-    pub(crate) hand_age_us: u64,
     pub(crate) actions: BTreeMap<String, u64>,
     /// The ownership changes of each mug, in the order in which the player saw them.
     pub(crate) ownership_changes: BTreeMap<String, Vec<(u32, u32)>>,
@@ -45,7 +42,6 @@ pub(crate) struct PlayerStats {
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct ClientStats {
-    pub(crate) confirm: LatencySummary,
     pub(crate) counters: ClientCounters,
 }
 

@@ -13,6 +13,7 @@ use synced_harness::{
 
 use crate::{
     bots::{Bot, BotOptions, BotResult},
+    figures::Delays,
     host::{DemoServer, Failover, Game},
     options::Options,
 };
@@ -38,6 +39,7 @@ pub(crate) struct DemoResult {
     pub(crate) stats: Stats,
     /// The result of the failover, if a cluster was used.
     pub(crate) failover: Option<Failover>,
+    pub(crate) delays: Delays,
 }
 
 impl DemoResult {
@@ -91,6 +93,7 @@ pub(crate) fn play(options: &Options) -> Outcome<DemoResult> {
         has_microphone: run.microphone.is_some(),
         stats,
         failover,
+        delays: run.delays,
     })
 }
 
@@ -101,6 +104,7 @@ struct DemoRun<'a> {
     project: PathBuf,
     folder: PathBuf,
     server: DemoServer,
+    delays: Delays,
     /// The sound server, and the process that speaks into its microphone.
     microphone: Option<(SoundServer, Process)>,
     /// The code of the first player's room, once it is known.
@@ -113,6 +117,7 @@ impl<'a> DemoRun<'a> {
         let folder = folder::fresh("demo")?;
         let project = folder::repository().join(PROJECT);
         let game = game_of(&project)?;
+        let delays = Delays::measure(&godot, &project, &game)?;
         let server = if options.cluster {
             DemoServer::cluster(&folder, &game)?
         } else {
@@ -129,6 +134,7 @@ impl<'a> DemoRun<'a> {
             project,
             folder,
             server,
+            delays,
         })
     }
 
