@@ -82,7 +82,9 @@ pub(crate) fn show_late_pose(session: &SessionHandle, id: NodeId) {
             && state.scene.get(id).and_then(SceneNode::binding).is_some()
             && state.replicated.get(id).is_some_and(|known| {
                 ![known.owner(), known.simulator().player].contains(&me)
-                    && state.roots.file_of(known.round().level).is_some()
+                    && [state.replicated.level_around(id), known.round().level]
+                        .into_iter()
+                        .any(|level| state.roots.file_of(level).is_some())
             })
     });
     if is_late {

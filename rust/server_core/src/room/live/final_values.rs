@@ -13,7 +13,7 @@ use synced_protocol::{
     value::BodyState,
     value::Value,
 };
-use synced_world::{Node, Player, World};
+use synced_world::{Node, World};
 
 use super::{positions::NodePositions, values::LiveValues};
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
@@ -48,19 +48,20 @@ pub(super) fn owned_by(
     (values, positions): (&LiveValues, &NodePositions),
     last_entry_before: impl Fn(Micros) -> LogIndex,
 ) -> Vec<Vec<FinalValue>> {
+    let has_others = |level| {
+        world.players().any(|(id, other)| {
+            id != player
+                && other
+                    .whereabouts()
+                    .is_none_or(|report| report.scene(level).is_some())
+        })
+    };
     let ends = |node: &Node| {
-        let has_it = |other: &Player| {
-            other
-                .whereabouts()
-                .is_none_or(|report| report.scene(world.level_of_body(node)).is_some())
-        };
         if !node.is_body() {
             return world.is_sender(player, node);
         }
         [node.owner(), node.simulator().player].contains(&player)
-            && !world
-                .players()
-                .any(|(id, other)| id != player && has_it(other))
+            && !has_others(world.level_of_body(node))
     };
     let nodes = world.nodes().filter(|node| is_wanted(node) && ends(node));
     let entries = nodes.flat_map(|node| {
