@@ -29,7 +29,7 @@ impl Delays {
     pub(crate) fn measure(godot: &Godot, project: &Path, (game, version): &Game) -> Outcome<Self> {
         let folder = folder::fresh("demo-delays")?;
         let server = SyncedServer::start(&folder, &ServerOptions::new(game, version))?;
-        let url = server.url_by(server.address());
+        let url = server.url();
         let start = |name: &str, arguments: &[&str]| {
             let mut command = godot.headless(project, &folder.join(name))?;
             command
@@ -59,7 +59,7 @@ impl fmt::Display for Delays {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             formatter,
-            "Medians for two players in an empty scene, on loopback, in a development build:\n\
+            "Medians for two players in an empty scene (one server, loopback, debug build):\n\
              {:7.1} ms  age of another player's hand, before prediction\n\
              {:7.1} ms  from sending a change to its confirmation",
             self.hand_age_ms, self.confirmation_ms
