@@ -238,6 +238,7 @@ fn data_sent_before_a_close_is_delivered_before_the_close_code() {
 fn only_the_closed_event_is_delivered_after_a_close() {
     let pair = ConnectedPair::new();
     pair.server.closes(pair.at_server, CloseCode::Done);
+    pair.server.await_outputs();
     pair.client.sends(pair.at_client, "too late");
     pair.client.sends_datagram(pair.at_client, "too late");
     assert_eq!(

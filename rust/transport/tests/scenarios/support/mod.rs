@@ -138,6 +138,13 @@ impl<E> ScriptedEndpoint<E> {
         self.waker.wake();
     }
 
+    /// Waits until the driver has taken all outputs, so that they precede any later event.
+    pub(crate) fn await_outputs(&self) {
+        while !self.script.lock().unwrap().outputs.is_empty() {
+            std::thread::yield_now();
+        }
+    }
+
     pub(crate) fn next(&self) -> E {
         let event = self.events.recv_timeout(TEST_TIMEOUT);
         event.expect("timed out waiting for an event")
