@@ -254,7 +254,8 @@ func _spawn_own() -> void:
 		return
 	_unwanted = _unwanted.filter(func(it: Variant) -> bool: return _is_alive(it) and it != _own and it.synced.is_owner())
 	for avatar: Body in _unwanted:
-		avatar.synced.despawn()
+		if avatar.synced.is_in_view():
+			avatar.synced.despawn()
 	if _is_alive(_own):
 		return
 	# The viewer of a recording is no player.

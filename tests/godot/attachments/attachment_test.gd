@@ -4,6 +4,23 @@ extends "res://addons/synced_node/testing/player_test.gd"
 var hand: Node3D
 
 
+class Output extends Logger:
+	## The errors and warnings.
+	var problems: Array[String] = []
+	var _messages: Array[String] = []
+
+	func _log_error(_function: String, _file: String, _line: int, code: String, _rationale: String, _notify: bool,
+			_type: int, _backtraces: Array[ScriptBacktrace]) -> void:
+		problems.append(code)
+
+	func _log_message(message: String, _error: bool) -> void:
+		_messages.append(message)
+
+	## Returns the plain messages that contain a text.
+	func notices(part: String) -> Array[String]:
+		return _messages.filter(func(message: String) -> bool: return part in message)
+
+
 func begin() -> void:
 	await open("res://yard.tscn")
 	spawn_hand()

@@ -5,19 +5,6 @@ var coins := 0
 var _output := Output.new()
 
 
-class Output extends Logger:
-	var problems: Array[String] = []
-	var counts: Array[String] = []
-
-	func _log_error(_function: String, _file: String, _line: int, code: String, _rationale: String, _notify: bool,
-			_type: int, _backtraces: Array[ScriptBacktrace]) -> void:
-		problems.append(code)
-
-	func _log_message(message: String, _error: bool) -> void:
-		if message.begins_with("Occurred"):
-			counts.append(message.strip_edges())
-
-
 func _test() -> void:
 	OS.add_logger(_output)
 	var data := SyncedPlayerData.new()
@@ -27,8 +14,9 @@ func _test() -> void:
 	await begin()
 	_add_fruit("Apricot", {})
 	_add_fruit("Tomato", {})
+	_add_fruit("Plum", {write_access = SyncedNode.ACCESS_ANYONE})
 	_add_fruit("Melon", {write_access = SyncedNode.ACCESS_SERVER, call_access = SyncedNode.ACCESS_SERVER})
-	for fruit: String in ["Tomato", "Melon"]:
+	for fruit: String in ["Tomato", "Melon", "Plum"]:
 		await until(fruit + " is shared", func() -> bool: return at(fruit + "/SyncedNode").get_property_version("cuts") > 0)
 	await meet()
 	if player == 3:
@@ -43,6 +31,10 @@ func _test() -> void:
 		await _ask_in_vain(data)
 		await _repeat()
 		await _handle()
+		await _ask_while_spawning()
+		await _commit_wrong_values(data)
+		await _hide_in_a_handler()
+		await _despawn_from_a_socket()
 	await meet()
 	await expect("Pear", null, Vector3(3, 0.05, 2), 0.1)
 	if player > 1:
@@ -54,11 +46,12 @@ func _test() -> void:
 	check("nothing else is printed, not even for a race: %s" % [_output.problems], _output.problems.is_empty())
 	await meet()
 	if player == 2:
-		SyncedSession.leave()
-		await SyncedSession.session_left
-		check("the total is printed: %s" % [_output.counts], _output.counts.any(
-				func(line: String) -> bool: return "120 times" in line and "Card/SyncedNode" in line))
+		await _ask_from_another_level()
+		await _ask_while_leaving()
+		check("the total is printed", _output.notices("120 times").any(
+				func(line: String) -> bool: return "Card/SyncedNode" in line))
 		await _fail_to_start()
+	await meet()
 	OS.remove_logger(_output)
 
 
@@ -130,6 +123,9 @@ func _ask_in_vain(data: SyncedPlayerData) -> void:
 	for request: Callable in requests:
 		request.call()
 		await _told(requests[request])
+	for method: Callable in [at("Card/SyncedGrab").grab, tomato.reparent_synced, tomato.attach, at("Bowl").insert]:
+		_mistake(method.bind(null))
+		await _told([str(method.get_object().get_path()), method.get_method()])
 	at("Spawner").despawn_all()
 	await _told(["Yard/Spawner: despawn_all: 3 of the scenes stay"])
 	spawn_hand()
@@ -161,7 +157,8 @@ func _repeat() -> void:
 		await frames(1)
 	check("a local refusal is printed", "typo" in _output.problems.pop_front())
 	await _told(["Card/SyncedNode", "guard_failed"])
-	check("both are counted: %s" % [_output.counts], _output.counts.size() == 2 and "100 times" in _output.counts[1])
+	var counts := _output.notices("Occurred")
+	check("both are counted: %s" % [counts], counts.size() == 2 and "100 times" in counts[1])
 	SyncedTransaction.new().require_version(at("Melon/SyncedNode"), "cuts", 0).despawn(at("Card/SyncedNode")).commit()
 	await _told(["Card/SyncedNode", "require_version(", "Melon", "\"cuts\""])
 
@@ -172,6 +169,93 @@ func _handle() -> void:
 		other.request_ownership()
 		await handled
 		await _settle()
+
+
+func _ask_while_spawning() -> void:
+	var requests := {
+		release_ownership = func(thing: Node) -> void: thing.get_node("SyncedNode").release_ownership(),
+		grab = func(thing: Node) -> void: thing.get_node("SyncedGrab").grab(hand.get_node("SyncedNode")),
+		transaction = func(thing: Node) -> void: SyncedTransaction.new().despawn(thing.get_node("SyncedNode")).commit(),
+	}
+	for request: String in requests:
+		var ask_when_ready := func(thing: Node) -> void: thing.ready.connect(_mistake.bind(requests[request].bind(thing)))
+		scene.child_entered_tree.connect(ask_when_ready, CONNECT_ONE_SHOT)
+		var thing: Node = at("Spawner").spawn("res://thing.tscn", {position = hand.position})
+		await _told([thing.name, request, "after spawn() has returned"])
+		requests[request].call(thing)
+		await _settle()
+	var outside := SyncedNode.new()
+	_mistake(outside.request_ownership)
+	await _told(["outside the tree", "add_child()"])
+	outside.free()
+
+
+func _commit_wrong_values(data: SyncedPlayerData) -> void:
+	var plum: SyncedNode = at("Plum/SyncedNode")
+	var transaction := SyncedTransaction.new()
+	check("nothing is sent", _mistake(transaction.set_property(plum, "cuts", "many").commit) == 0)
+	await _told(["Plum/SyncedNode", "\"cuts\"", "STRING"])
+	check("nothing is stored", _mistake(transaction.set_player_data(data, "coins", "many").commit) == 0)
+	await _told([str(data.get_path()), "\"coins\"", "STRING"])
+	transaction.set_property(plum, "mass", 3).add_to_property(plum, "mass", -0.5).commit()
+	await until("an int has become a float", func() -> bool: return at("Plum").mass == 2.5)
+	_mistake(transaction.despawn(null).commit)
+	await _told(["despawn", "null"])
+
+
+func _hide_in_a_handler() -> void:
+	var other: SyncedNode = hand_of(3).get_node("SyncedNode")
+	SyncedSession.mutation_confirmed.connect(other.set.bind("public_visibility", false).unbind(1), CONNECT_ONE_SHOT)
+	at("Plum/SyncedNode").call_synced("cut")
+	await until("it is refused", func() -> bool: return _output.notices("can change who sees it").size() == 1)
+
+
+func _despawn_from_a_socket() -> void:
+	var seat: SyncedSocket = at("Car/Seat")
+	var raw: Node3D = at("Thing_3_2")
+	seat.insert(raw)
+	await _settle()
+	var synced: SyncedNode = raw.get_node("SyncedNode")
+	synced.despawn()
+	check("the despawn is predicted", seat.get_content() == null and not synced.is_in_view())
+	await _told([raw.name, "the despawn was rejected"])
+	check("a rejection undoes that", seat.get_content() == raw and synced.is_in_view())
+	var changes := []
+	seat.removed.connect(func(_thing: Node3D) -> void: changes.append("removed"))
+	seat.inserted.connect(func(_thing: Node3D) -> void: changes.append("inserted"))
+	synced.request_ownership()
+	synced.despawn()
+	var cooked: Node3D = at("Spawner").spawn("res://thing.tscn")
+	check("the socket is free at once", seat.insert(cooked))
+	synced.despawn()
+	await _told([raw.name, "is_in_view()"])
+	await frames(2)
+	check("the first thing is gone", not is_instance_valid(raw))
+	check("once: %s" % [changes], seat.get_content() == cooked and changes == ["removed", "inserted"])
+
+
+func _ask_from_another_level() -> void:
+	get_tree().change_scene_to_file("res://house.tscn")
+	await get_tree().scene_changed
+	_add_fruit("Fig", {write_access = SyncedNode.ACCESS_SERVER})
+	var fig: SyncedNode = at("Fig/SyncedNode")
+	await until("the host is elsewhere", func() -> bool:
+		return fig.get_property_version("cuts") > 0 and not SyncedSession.is_in_same_level(1))
+	SyncedTransaction.new().set_property(fig, "cuts", 1).commit()
+	await _told(["Fig/SyncedNode", "write_access is Server"])
+	fig.call_synced_to(1, "cut")
+	await _told(["Fig/SyncedNode", "player 1 is in another level"])
+
+
+func _ask_while_leaving() -> void:
+	var vase: SyncedNode = at("Vase/SyncedNode")
+	SyncedSession.leave()
+	check("no request is sent", vase.request_ownership() == 0 and SyncedTransaction.new().despawn(vase).commit() == 0)
+	check("no message is sent", SyncedSession.send_message([1]) == ERR_UNAVAILABLE)
+	check("each says so", _output.notices("this player is leaving").size() == 3)
+	check("no session starts", _mistake(SyncedSession.quick_start.bind({port = port})) == ERR_ALREADY_EXISTS)
+	await SyncedSession.session_left
+	await _told(["quick_start", "session_left"])
 
 
 func _write_what_the_host_changes() -> void:
@@ -196,11 +280,19 @@ func _add_fruit(fruit_name: String, settings: Dictionary) -> void:
 	fruit.scene_file_path = ""
 	fruit.set_script(load("res://fruit.gd"))
 	fruit.name = fruit_name
-	fruit.position = Vector3(fruit_name.length(), 0.05, 0)
-	settings.confirmed_properties = PackedStringArray(["cuts"])
+	fruit.position = Vector3(fruit_name.length() + 0.5, 0.05, 0)
+	settings.confirmed_properties = PackedStringArray(["cuts", "mass"])
 	for setting: String in settings:
 		fruit.get_node("SyncedNode").set(setting, settings[setting])
 	scene.add_child(fruit)
+
+
+## Makes a request that prints an error. The runner blames that on a player who does not exist.
+func _mistake(request: Callable) -> Variant:
+	OS.set_environment("SYNCED_TEST_PLAYER", "0")
+	var result: Variant = request.call()
+	OS.set_environment("SYNCED_TEST_PLAYER", str(player))
+	return result
 
 
 ## Checks that exactly one message was printed, and that it has these parts.

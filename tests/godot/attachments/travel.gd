@@ -4,14 +4,6 @@ extends "res://attachment_test.gd"
 const SPAWNED := "Thing_2_2"
 
 
-class Output extends Logger:
-	var notices: Array[String] = []
-
-	func _log_message(message: String, _error: bool) -> void:
-		if "missing from its own level" in message:
-			notices.append(message)
-
-
 func _test() -> void:
 	await begin()
 	if player == 2:
@@ -74,13 +66,14 @@ func _leave_things_behind() -> void:
 	at("Pear").linear_velocity = Vector3.ZERO
 	await until("the pear falls", func() -> bool: return at("Pear").position.y < 0 and not at("Pear/SyncedNode").is_pending())
 	await _enter("res://yard.tscn")
-	await until("only the apple returns", func() -> bool: return output.notices and at("Apple") and not at("Pear"))
+	var notices := output.notices.bind("missing from its own level")
+	await until("only the apple returns", func() -> bool: return notices.call() and at("Apple") and not at("Pear"))
 	await _enter("res://house.tscn")
 	await until("the pear is where it was left", func() -> bool: return at("Pear") and at("Pear").position.x > 20)
 	var height: float = at("Pear").position.y
 	await until("it falls on", func() -> bool: return at("Pear").position.y < height - 0.5)
 	OS.remove_logger(output)
-	check("one notice: %s" % [output.notices], output.notices.size() == 1 and "Pear" in output.notices[0])
+	check("one notice: %s" % [notices.call()], notices.call().size() == 1 and "Pear" in notices.call()[0])
 
 
 func _until_carried() -> void:

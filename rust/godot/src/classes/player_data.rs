@@ -105,8 +105,8 @@ impl SyncedPlayerData {
         let node = self.base().instance_id();
         context::state().with(|state| {
             let data = &state.player_data;
-            data.section_of(node)
-                .is_some_and(|section| data.section(section).is_loaded())
+            data.binding_of(node)
+                .is_some_and(|binding| data.section(binding.section()).is_loaded())
         })
     }
 
@@ -132,6 +132,8 @@ pub(super) struct DataProperty {
     pub value: Value,
     /// Whether the calling script still sees an earlier value.
     pub is_unshown: bool,
+    /// This game's own property of that name.
+    pub target: PropertyTarget,
 }
 
 impl SyncedPlayerData {
@@ -149,9 +151,10 @@ impl SyncedPlayerData {
         player_data::take_assignments(&session);
         session.with(|state| {
             let (data, me) = (&state.player_data, state.connection.me());
-            let section = data.section_of(this.instance_id_unchecked());
-            let number =
-                section.ok_or("the SyncedPlayerData is not in the tree, or has an error")?;
+            let binding = data.binding_of(this.instance_id_unchecked());
+            let binding =
+                binding.ok_or("the SyncedPlayerData is not in the tree, or has an error")?;
+            let number = binding.section();
             let section = data.section(number);
             let SectionSpec {
                 name, properties, ..
@@ -187,6 +190,7 @@ impl SyncedPlayerData {
                 property,
                 value: value.clone(),
                 is_unshown: player == me && data.is_unshown(number, index),
+                target: binding.target(index).clone(),
             })
         })
     }

@@ -84,8 +84,8 @@ impl SyncedSocket {
 
     /// Returns `true` if the socket is empty and accepts `thing`, which no other player owns.
     #[func(gd_self)]
-    fn can_insert(this: Gd<Self>, thing: Gd<Node3D>) -> bool {
-        id_of(&thing).is_some_and(|id| {
+    fn can_insert(this: Gd<Self>, thing: Option<Gd<Node3D>>) -> bool {
+        id_of(thing.as_ref()).is_some_and(|id| {
             context::session().with(|state| {
                 let is_in_other_hand = state.attachments.shown(id).is_some_and(|held| {
                     held.mount.is_hand() && held.mount.player != state.connection.me()
@@ -101,9 +101,9 @@ impl SyncedSocket {
     /// the root of a [SyncedNode] with a live `transform`. Returns [method can_insert], and prints
     /// the reason if that is `false`.
     #[func(gd_self)]
-    fn insert(this: Gd<Self>, thing: Gd<Node3D>) -> bool {
+    fn insert(this: Gd<Self>, thing: Option<Gd<Node3D>>) -> bool {
         let (session, target) = (context::session(), sockets::target(&this.clone().upcast()));
-        let id = id_of(&thing).ok_or("the thing is not the root of a SyncedNode");
+        let id = id_of(thing.as_ref()).ok_or("the thing is null, or not the root of a SyncedNode");
         let result = id.and_then(|id| {
             session.with(|state| attach::check(state, id, &target))?;
             if !Self::can_insert(this.clone(), thing) {
@@ -144,8 +144,8 @@ fn obstacle(state: &SessionState, socket: &Gd<Node3D>, id: NodeId) -> String {
     }
 }
 
-fn id_of(thing: &Gd<Node3D>) -> Option<NodeId> {
-    context::session().with(|state| state.directory.id_of(thing.instance_id_unchecked()))
+fn id_of(thing: Option<&Gd<Node3D>>) -> Option<NodeId> {
+    context::session().with(|state| state.directory.id_of(thing?.instance_id_unchecked()))
 }
 
 #[godot_api]

@@ -10,22 +10,26 @@ use synced_protocol::{
 };
 
 use super::{
-    context, handles, node::SyncedNode, optional::OptionalArray, player_data::SyncedPlayerData,
+    context, handles,
+    node::SyncedNode,
+    optional::OptionalArray,
+    player_data::{DataProperty, SyncedPlayerData},
 };
 use crate::{
     engine::{
         directory::NodeDirectory,
         error_log, hierarchy,
+        property::PropertyTarget,
         property_path::PropertyPath,
         variant::{self, Unsupported},
     },
     scene::{player_data, report, shift, tree, unseen},
     send::{
-        call,
+        call, propose,
         room_parts::{self, RoomParts},
         written,
     },
-    state::{DataLabel, OptimisticChange, Proposal, Urgency},
+    state::{DataLabel, OptimisticChange, PropertyKey, Proposal, Urgency},
 };
 
 /// A group of changes that are applied atomically, and only if all requirements are met.
@@ -52,30 +56,36 @@ pub(crate) struct SyncedTransaction {
     /// The results of `in_room`. They keep this object alive, so it must not keep them alive.
     room_objects: Vec<(String, InstanceId)>,
     /// The first error. If set, the transaction is not sent.
-    fault: Option<String>,
+    fault: Option<Fault>,
     base: Base<RefCounted>,
 }
 
+/// Why a transaction is not sent.
+struct Fault {
+    /// The node that is concerned, or else [`COMMIT`].
+    place: String,
+    text: String,
+}
+
+const COMMIT: &str = "SyncedTransaction.commit";
 /// The engine can pass a freed object if a script's typed variable still refers to it.
-const FREED: &str = "A node that was passed has already been freed.";
+const NO_NODE: &str = "a node that was passed is null or has already been freed";
 
 #[godot_api]
 impl SyncedTransaction {
     /// Requires that the node is in the session.
     #[func]
-    fn require_exists(&mut self, node: Gd<SyncedNode>) -> Gd<Self> {
-        self.guard(&node, |node| Guard::Exists { node })
+    fn require_exists(&mut self, node: Option<Gd<SyncedNode>>) -> Gd<Self> {
+        self.guard("require_exists", node, |node| Ok(Guard::Exists { node }))
     }
 
     /// Requires that the given player owns the node. Use `0` to require that it is unowned.
     #[func]
-    fn require_owner(&mut self, node: Gd<SyncedNode>, player_id: i64) -> Gd<Self> {
-        match player(player_id) {
-            Some(owner) => self.guard(&node, |node| Guard::OwnerIs { node, owner }),
-            None => self.fail(format!(
-                "require_owner: {player_id} is not a valid player id"
-            )),
-        }
+    fn require_owner(&mut self, node: Option<Gd<SyncedNode>>, player_id: i64) -> Gd<Self> {
+        self.guard("require_owner", node, |node| {
+            let owner = player(player_id)?;
+            Ok(Guard::OwnerIs { node, owner })
+        })
     }
 
     /// Requires that the property has not changed since it had this version. See
@@ -83,47 +93,42 @@ impl SyncedTransaction {
     #[func]
     fn require_version(
         &mut self,
-        node: Gd<SyncedNode>,
+        node: Option<Gd<SyncedNode>>,
         property: GString,
         version: i64,
     ) -> Gd<Self> {
-        match property_id(&node, &property) {
-            Some(property) => {
-                let version = LogIndex(version.max(0).cast_unsigned());
-                self.guard(&node, |node| Guard::VersionIs {
-                    node,
-                    property,
-                    version,
-                })
-            }
-            None => self.fail_property("require_version", &node, &property),
-        }
+        self.guard("require_version", node, |node| {
+            Ok(Guard::VersionIs {
+                node,
+                property: property_id(node, &property)?,
+                version: LogIndex(version.max(0).cast_unsigned()),
+            })
+        })
     }
 
-    /// Sets a synchronized property.
+    /// Sets a synchronized property. A number is converted to the property's type.
     #[func]
     fn set_property(
         &mut self,
-        node: Gd<SyncedNode>,
+        node: Option<Gd<SyncedNode>>,
         property: GString,
         value: Variant,
     ) -> Gd<Self> {
-        let Some(id) = property_id(&node, &property) else {
-            return self.fail_property("set_property", &node, &property);
-        };
-        let synced = node.bind().id();
-        let value = match synced {
-            Some(node) => shift::to_shared(&context::session(), node, id, &value),
-            None => value,
-        };
-        match context::session().with(|state| variant::to_value(&value, &state.directory)) {
-            Ok(value) => self.step(&node, |node| {
-                let mut properties = vec![(id, value)];
-                context::session().with(|state| unseen::keep_all(state, node, &mut properties));
-                Mutation::SetProperties { node, properties }
-            }),
-            Err(fault) => self.fail(format!("set_property(\"{property}\"): {fault}")),
-        }
+        self.step(&format!("set_property(\"{property}\")"), node, |node| {
+            let (session, property) = (context::session(), property_id(node, &property)?);
+            shift::follow(&session);
+            let target = session.with(|state| {
+                let synced = state.scene.property_mut(PropertyKey { node, property })?;
+                Some(synced.target().clone())
+            });
+            let target = target.unwrap_or_else(PropertyTarget::off);
+            let value = target.to_shared(&value);
+            let sent = session.with(|state| variant::to_value(&value, &state.directory));
+            let sent = target.conform(&value, sent.map_err(|fault| fault.to_string())?)?;
+            let mut properties = vec![(property, sent)];
+            session.with(|state| unseen::keep_all(state, node, &mut properties));
+            Ok(Mutation::SetProperties { node, properties })
+        })
     }
 
     /// Adds a number, which may be negative, to the confirmed value that a property has when the
@@ -135,23 +140,21 @@ impl SyncedTransaction {
     #[func]
     fn add_to_property(
         &mut self,
-        node: Gd<SyncedNode>,
+        node: Option<Gd<SyncedNode>>,
         property: GString,
         value: Variant,
         #[opt(default = f64::NEG_INFINITY)] sum_min: f64,
         #[opt(default = f64::INFINITY)] sum_max: f64,
     ) -> Gd<Self> {
-        let Some(id) = property_id(&node, &property) else {
-            return self.fail_property("add_to_property", &node, &property);
-        };
-        let fault = match addition(id, &value, sum_min, sum_max) {
-            Ok(build) => return self.step(&node, build),
-            Err(fault) => fault,
-        };
-        let path = report::path(&node.upcast());
-        self.fail(format!(
-            "add_to_property(\"{property}\") at {path}: {fault}"
-        ))
+        self.step(&format!("add_to_property(\"{property}\")"), node, |node| {
+            addition(
+                node,
+                property_id(node, &property)?,
+                &value,
+                sum_min,
+                sum_max,
+            )
+        })
     }
 
     /// Like [method add_to_property], for a property of a player's own data. `player_id` is `0` for
@@ -159,19 +162,20 @@ impl SyncedTransaction {
     #[func]
     fn add_to_player_data(
         &mut self,
-        data: Gd<SyncedPlayerData>,
+        data: Option<Gd<SyncedPlayerData>>,
         property: GString,
         value: Variant,
         #[opt(default = f64::NEG_INFINITY)] sum_min: f64,
         #[opt(default = f64::INFINITY)] sum_max: f64,
         #[opt(default = 0)] player_id: i64,
     ) -> Gd<Self> {
-        let step = SyncedPlayerData::find(&data, player_id, &property).and_then(|found| {
-            Ok(addition(found.property, &value, sum_min, sum_max)?(
-                found.node,
-            ))
-        });
-        self.data_step("add_to_player_data", &data, &property, step)
+        self.data_step(
+            "add_to_player_data",
+            data,
+            &property,
+            player_id,
+            |_, found| addition(found.node, found.property, &value, sum_min, sum_max),
+        )
     }
 
     /// Sets a property of a player's own data. The transaction is rejected with `conflict` unless
@@ -180,54 +184,60 @@ impl SyncedTransaction {
     #[func]
     fn set_player_data(
         &mut self,
-        data: Gd<SyncedPlayerData>,
+        data: Option<Gd<SyncedPlayerData>>,
         property: GString,
         value: Variant,
         #[opt(default = 0)] player_id: i64,
     ) -> Gd<Self> {
-        let step = SyncedPlayerData::find(&data, player_id, &property).and_then(|found| {
-            let (node, property, hash) = (found.node, found.property, value_hash(&found.value));
-            // The script's new value is then based on an outdated one, so the guard must fail.
-            let hash = if found.is_unshown { !hash } else { hash };
-            let guard = Guard::ValueIs {
-                node,
-                property,
-                hash,
-            };
-            if !self.data_guards.contains(&guard) {
-                self.data_guards.push(guard);
-            }
-            let properties = vec![(property, player_data::to_value(&value)?)];
-            Ok(Mutation::SetProperties { node, properties })
-        });
-        self.data_step("set_player_data", &data, &property, step)
+        self.data_step(
+            "set_player_data",
+            data,
+            &property,
+            player_id,
+            |guards, found| {
+                let (node, property, hash) = (found.node, found.property, value_hash(&found.value));
+                // The script's new value is then based on an outdated one, so the guard must fail.
+                let hash = if found.is_unshown { !hash } else { hash };
+                let guard = Guard::ValueIs {
+                    node,
+                    property,
+                    hash,
+                };
+                if !guards.contains(&guard) {
+                    guards.push(guard);
+                }
+                let sent = found
+                    .target
+                    .conform(&value, player_data::to_value(&value)?)?;
+                let properties = vec![(property, sent)];
+                Ok(Mutation::SetProperties { node, properties })
+            },
+        )
     }
 
     /// Transfers ownership of the node to a player. Use `0` to make it unowned.
     #[func]
-    fn transfer_ownership(&mut self, node: Gd<SyncedNode>, player_id: i64) -> Gd<Self> {
-        match player(player_id) {
-            Some(to) => self.step(&node, |node| Mutation::TransferOwnership { node, to }),
-            None => self.fail(format!(
-                "transfer_ownership: {player_id} is not a valid player id"
-            )),
-        }
+    fn transfer_ownership(&mut self, node: Option<Gd<SyncedNode>>, player_id: i64) -> Gd<Self> {
+        self.step("transfer_ownership", node, |node| {
+            let to = player(player_id)?;
+            Ok(Mutation::TransferOwnership { node, to })
+        })
     }
 
     /// Reparents the node's root.
     #[func]
-    fn reparent(&mut self, node: Gd<SyncedNode>, new_parent: Gd<Node>) -> Gd<Self> {
-        if !new_parent.is_instance_valid() {
-            return self.fail(FREED.to_owned());
-        }
-        let parent = context::session().with(|state| tree::parent_ref(state, &new_parent));
-        self.step(&node, |node| Mutation::Reparent { node, parent })
+    fn reparent(&mut self, node: Option<Gd<SyncedNode>>, new_parent: Option<Gd<Node>>) -> Gd<Self> {
+        self.step("reparent", node, |node| {
+            let parent = new_parent.filter(Gd::is_instance_valid).ok_or(NO_NODE)?;
+            let parent = context::session().with(|state| tree::parent_ref(state, &parent));
+            Ok(Mutation::Reparent { node, parent })
+        })
     }
 
     /// Removes the node, as [method SyncedNode.despawn] does.
     #[func]
-    fn despawn(&mut self, node: Gd<SyncedNode>) -> Gd<Self> {
-        self.step(&node, |node| Mutation::Despawn { node })
+    fn despawn(&mut self, node: Option<Gd<SyncedNode>>) -> Gd<Self> {
+        self.step("despawn", node, |node| Ok(Mutation::Despawn { node }))
     }
 
     /// Calls a method that is marked with `@rpc`, like [method SyncedNode.call_synced]. If this
@@ -236,27 +246,31 @@ impl SyncedTransaction {
     #[func]
     fn call_method(
         &mut self,
-        node: Gd<SyncedNode>,
+        node: Option<Gd<SyncedNode>>,
         method: StringName,
         #[opt(default = OptionalArray::default())] args: OptionalArray,
     ) -> Gd<Self> {
-        if node.is_instance_valid()
-            && let Err(refusal) = call::check_marked(&handles::node(&node), &method)
-        {
-            let path = report::path(&node.upcast());
-            return self.fail(format!("call_method(\"{method}\") at {path}: {refusal}"));
-        }
-        match context::session().with(|state| variant::to_values(&args, &state.directory)) {
-            Ok(arguments) => self.step(&node, |node| Mutation::Call {
-                node,
-                method: method.to_string(),
-                arguments,
-                receivers: Receivers::Everyone,
-            }),
-            Err(fault) => self.fail(format!(
-                "call_method(\"{method}\"): invalid argument: {fault}"
-            )),
-        }
+        self.add(
+            &format!("call_method(\"{method}\")"),
+            node,
+            |this, synced, node| {
+                call::check_marked(&handles::node(synced), &method)
+                    .map_err(|fault| fault.to_string())?;
+                let arguments =
+                    context::session().with(|state| variant::to_values(&args, &state.directory));
+                this.push(
+                    node,
+                    Mutation::Call {
+                        node,
+                        method: method.to_string(),
+                        arguments: arguments
+                            .map_err(|fault| format!("invalid argument: {fault}"))?,
+                        receivers: Receivers::Everyone,
+                    },
+                );
+                Ok(())
+            },
+        )
     }
 
     /// Returns the part of this transaction for another room of the same server. `room` is a code,
@@ -320,20 +334,20 @@ impl SyncedTransaction {
     #[func]
     fn transfer_to_room(
         &mut self,
-        node: Gd<SyncedNode>,
+        node: Option<Gd<SyncedNode>>,
         room: GString,
         #[opt(default = "")] parent_path: GString,
         #[opt(default = "")] password: GString,
     ) -> Gd<Self> {
-        if self.id_of(&node).is_some() {
-            self.rooms.transfer(
-                handles::node(&node),
+        self.add("transfer_to_room", node, |this, node, _| {
+            this.rooms.transfer(
+                handles::node(node),
                 &room.to_string(),
                 &password.to_string(),
                 &parent_path.to_string(),
             );
-        }
-        self.to_gd()
+            Ok(())
+        })
     }
 
     /// Proposes the transaction and clears this object. Returns the proposal's sequence number. If
@@ -341,72 +355,115 @@ impl SyncedTransaction {
     /// returns `0`.
     #[func]
     fn commit(&mut self) -> i64 {
-        match self.send() {
-            Ok(seq) => seq.0.cast_signed(),
-            Err(fault) => {
-                error_log::error("SyncedTransaction.commit", &fault);
-                0
-            }
-        }
+        let seq = self.send().unwrap_or_else(|Fault { place, text }| {
+            error_log::error(&place, &format!("the transaction was not sent: {text}"));
+            None
+        });
+        seq.map_or(0, |seq| seq.0.cast_signed())
     }
 
-    fn send(&mut self) -> Result<ClientSeq, String> {
+    /// Returns `None` if the player is leaving.
+    fn send(&mut self) -> Result<Option<ClientSeq>, Fault> {
         let (mut proposal, rooms) = (
             std::mem::take(&mut self.proposal),
             std::mem::take(&mut self.rooms),
         );
         proposal.transaction.guards.append(&mut self.data_guards);
-        let not_sent = |fault| format!("nothing was sent. {fault}");
-        if let Some(fault) = self.fault.take() {
-            return Err(not_sent(fault));
-        }
+        self.fault.take().map_or(Ok(()), Err)?;
         let session = context::session();
         session.ensure();
+        if propose::is_too_late(&session, "commit", || "SyncedTransaction".to_owned()) {
+            return Ok(None);
+        }
+        for change in &proposal.changes {
+            if let Some(node) = session.with(|state| state.synced_node(change.node()))
+                && let Some(fault) = propose::unfinished_spawn(&session, &node)
+            {
+                return Err(Fault::at(&node, fault.to_owned()));
+            }
+        }
         written::flush(&session, proposal.transaction.first_node());
         if proposal.transaction.is_between_rooms() {
             player_data::send(&session, Urgency::Now);
         }
-        rooms.add_to(&session, &mut proposal).map_err(not_sent)?;
+        rooms.add_to(&session, &mut proposal).map_err(Fault::new)?;
         if proposal.transaction.steps.is_empty() {
-            return Err("nothing was sent, because the transaction has no changes".to_owned());
+            return Err(Fault::new("it has no changes"));
         }
         let seq = session.with(|state| state.propose(proposal.labeled()));
-        seq.ok_or_else(|| {
-            "the session has not joined yet. Wait for SyncedSession.session_joined.".to_owned()
+        seq.map(Some).ok_or_else(|| Fault::new(propose::NOT_JOINED))
+    }
+
+    fn guard(
+        &mut self,
+        method: &str,
+        node: Option<Gd<SyncedNode>>,
+        build: impl FnOnce(NodeId) -> Result<Guard, String>,
+    ) -> Gd<Self> {
+        self.add(method, node, |this, _, id| {
+            this.proposal.transaction.guards.push(build(id)?);
+            Ok(())
         })
     }
 
-    fn guard(&mut self, node: &Gd<SyncedNode>, build: impl FnOnce(NodeId) -> Guard) -> Gd<Self> {
-        if let Some(id) = self.id_of(node) {
-            self.proposal.transaction.guards.push(build(id));
-        }
-        self.to_gd()
+    fn step(
+        &mut self,
+        method: &str,
+        node: Option<Gd<SyncedNode>>,
+        build: impl FnOnce(NodeId) -> Result<Mutation, String>,
+    ) -> Gd<Self> {
+        self.add(method, node, |this, _, id| {
+            build(id).map(|step| this.push(id, step))
+        })
     }
 
-    fn step(&mut self, node: &Gd<SyncedNode>, build: impl FnOnce(NodeId) -> Mutation) -> Gd<Self> {
-        if let Some(id) = self.id_of(node) {
-            self.proposal.transaction.steps.push(build(id));
-            self.proposal.changes.push(OptimisticChange::Step(id));
-        }
-        self.to_gd()
+    fn push(&mut self, id: NodeId, step: Mutation) {
+        self.proposal.transaction.steps.push(step);
+        self.proposal.changes.push(OptimisticChange::Step(id));
     }
 
+    /// Runs `add` for a node that is in the tree, and keeps any error for the commit.
+    fn add(
+        &mut self,
+        method: &str,
+        node: Option<Gd<SyncedNode>>,
+        add: impl FnOnce(&mut Self, &Gd<SyncedNode>, NodeId) -> Result<(), String>,
+    ) -> Gd<Self> {
+        context::session().ensure();
+        let Some(node) = node.filter(Gd::is_instance_valid) else {
+            return self.fail(Fault::new(format!("{method}: {NO_NODE}")));
+        };
+        let id = node.bind().id();
+        let added = id
+            .ok_or_else(|| propose::absence(&context::session(), &handles::node(&node)).to_owned())
+            .and_then(|id| add(self, &node, id));
+        match added {
+            Ok(()) => self.to_gd(),
+            Err(fault) => self.fail(Fault::at(&node, format!("{method}: {fault}"))),
+        }
+    }
+
+    /// `build` receives the guards of the player's data.
     fn data_step(
         &mut self,
         method: &str,
-        data: &Gd<SyncedPlayerData>,
+        data: Option<Gd<SyncedPlayerData>>,
         property: &GString,
-        step: Result<Mutation, String>,
+        player_id: i64,
+        build: impl FnOnce(&mut Vec<Guard>, DataProperty) -> Result<Mutation, String>,
     ) -> Gd<Self> {
-        match step {
+        let Some(data) = data.filter(Gd::is_instance_valid) else {
+            return self.fail(Fault::new(format!("{method}: {NO_NODE}")));
+        };
+        let path = report::path(&data.clone().upcast());
+        let found = SyncedPlayerData::find(&data, player_id, property);
+        match found.and_then(|found| build(&mut self.data_guards, found)) {
             Ok(step) => {
                 if let Some(mirror) = step.written_mirror() {
-                    let (path, property) =
-                        (report::path(&data.clone().upcast()), property.to_string());
                     let label = Box::new(DataLabel {
                         mirror,
                         path,
-                        property,
+                        property: property.to_string(),
                     });
                     self.proposal
                         .changes
@@ -415,45 +472,30 @@ impl SyncedTransaction {
                 self.proposal.transaction.steps.push(step);
                 self.to_gd()
             }
-            Err(_) if !data.is_instance_valid() => self.fail(FREED.to_owned()),
-            Err(fault) => {
-                let path = report::path(&data.clone().upcast());
-                self.fail(format!("{method}(\"{property}\") at {path}: {fault}"))
-            }
+            Err(fault) => self.fail(Fault::at(
+                &data,
+                format!("{method}(\"{property}\"): {fault}"),
+            )),
         }
     }
 
-    fn id_of(&mut self, node: &Gd<SyncedNode>) -> Option<NodeId> {
-        context::session().ensure();
-        if !node.is_instance_valid() {
-            self.fail(FREED.to_owned());
-            return None;
-        }
-        let id = node.bind().id();
-        if id.is_none() {
-            self.fail(format!("{} is not in the tree", node.get_name()));
-        }
-        id
-    }
-
-    fn fail(&mut self, fault: String) -> Gd<Self> {
+    fn fail(&mut self, fault: Fault) -> Gd<Self> {
         self.fault.get_or_insert(fault);
         self.to_gd()
     }
+}
 
-    fn fail_property(
-        &mut self,
-        method: &str,
-        node: &Gd<SyncedNode>,
-        property: &GString,
-    ) -> Gd<Self> {
-        if !node.is_instance_valid() {
-            return self.fail(FREED.to_owned());
+impl Fault {
+    fn new(text: impl Into<String>) -> Self {
+        Self {
+            place: COMMIT.to_owned(),
+            text: text.into(),
         }
-        let path = report::path(&node.clone().upcast());
-        self.fail(format!(
-            "{method}: \"{property}\" is not a synced property of {path}"
-        ))
+    }
+
+    fn at(node: &impl report::Subject, text: String) -> Self {
+        let place = report::place(node);
+        Self { place, text }
     }
 }
 
@@ -592,48 +634,50 @@ impl SyncedRoomTransaction {
                 .part(&self.room, &self.password)
                 .operations
                 .push(Operation { path, action }),
-            Err(Unsupported::UnsyncedNode) => _ = whole.fail(format!(
+            Err(Unsupported::UnsyncedNode) => _ = whole.fail(Fault::new(format!(
                 "{place}: a value for another room cannot refer to a node. Pass the node's path \
                  instead"
-            )),
-            Err(fault) => _ = whole.fail(format!("{place}: {fault}")),
+            ))),
+            Err(fault) => _ = whole.fail(Fault::new(format!("{place}: {fault}"))),
         }
         drop(whole);
         self.to_gd()
     }
 }
 
-/// Returns a function that builds the addition for a node.
 fn addition(
+    node: NodeId,
     property: PropertyId,
     value: &Variant,
     sum_min: f64,
     sum_max: f64,
-) -> Result<impl FnOnce(NodeId) -> Mutation + use<>, &'static str> {
+) -> Result<Mutation, String> {
     match variant::to_value(value, &NodeDirectory::default()) {
-        _ if (sum_min..=sum_max).is_empty() => Err("sum_min must not be greater than sum_max"),
-        Ok(amount @ (Value::Int(_) | Value::Float(_))) => Ok(move |node| {
-            Mutation::Add(Addition {
-                node,
-                property,
-                amount,
-                sum_min,
-                sum_max,
-            })
-        }),
-        _ => Err("the value must be an int or a float"),
+        _ if (sum_min..=sum_max).is_empty() => {
+            Err("sum_min must not be greater than sum_max".to_owned())
+        }
+        Ok(amount @ (Value::Int(_) | Value::Float(_))) => Ok(Mutation::Add(Addition {
+            node,
+            property,
+            amount,
+            sum_min,
+            sum_max,
+        })),
+        _ => Err("the value must be an int or a float".to_owned()),
     }
 }
 
-fn player(id: i64) -> Option<PlayerId> {
-    u32::try_from(id)
-        .ok()
-        .map(PlayerId)
+fn player(id: i64) -> Result<PlayerId, String> {
+    let player = u32::try_from(id).ok().map(PlayerId);
+    player
         .filter(|player| *player <= PlayerId::MAX)
+        .ok_or_else(|| format!("{id} is not a valid player id"))
 }
 
-fn property_id(node: &Gd<SyncedNode>, property: &GString) -> Option<PropertyId> {
+fn property_id(node: NodeId, property: &GString) -> Result<PropertyId, String> {
     let path = PropertyPath::parse(&property.to_string()).canonical();
-    let id = node.is_instance_valid().then(|| node.bind().id())??;
-    context::session().with(|state| state.scene.get(id)?.property_id(&path))
+    let id = context::session().with(|state| state.scene.get(node)?.property_id(&path));
+    id.ok_or_else(|| {
+        format!("\"{property}\" is not a synced property. Check its spelling, or add it to them")
+    })
 }

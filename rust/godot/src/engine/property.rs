@@ -8,6 +8,7 @@ use godot::{
     prelude::*,
 };
 use synced_client::playout::Meaning;
+use synced_protocol::value::Value;
 
 use super::{
     cache::{self, ObjectAddress},
@@ -273,6 +274,14 @@ impl PropertyTarget {
     /// Whether the property accepts only the type of its value. This is slow, and may run a script.
     pub(crate) fn is_typed(&self) -> bool {
         self.0.check.as_ref().is_some_and(ValueCheck::is_typed)
+    }
+
+    /// See [`ValueCheck::conform`].
+    pub(crate) fn conform(&self, value: &Variant, sent: Value) -> Result<Value, String> {
+        match &self.0.check {
+            Some(check) => check.conform(value, sent),
+            None => Ok(sent),
+        }
     }
 
     /// Prefetches what a read or a write needs, except for the node.

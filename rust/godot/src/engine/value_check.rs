@@ -11,6 +11,7 @@ use godot::{
     obj::EngineEnum as _,
     prelude::*,
 };
+use synced_protocol::value::Value;
 
 use super::{raw::EngineValue, typed, variant};
 
@@ -42,26 +43,45 @@ impl ValueCheck {
     /// Returns whether the property accepts the value, and reports an error if not. May run a
     /// script's getter.
     pub(crate) fn passes(&self, value: &EngineValue) -> bool {
-        let kind = value.kind();
+        let fault = self.fault(value, value.kind());
+        fault.inspect(|fault| self.report(fault)).is_none()
+    }
+
+    /// Returns `sent`, the network's form of `value`, with the property's type of number. The
+    /// server adds to the stored number, so an int must not stand for a float. May run a getter.
+    ///
+    /// # Errors
+    /// Returns a message if the property does not accept the value.
+    pub(crate) fn conform(&self, value: &Variant, sent: Value) -> Result<Value, String> {
+        let kind = value.get_type();
+        if let Some(fault) = self.fault(value, kind) {
+            return Err(format!("the property does not accept {fault}"));
+        }
+        let is_unusual = kind != self.usual && self.node.is_instance_valid();
+        Ok(match (sent, is_unusual.then(|| self.declared())) {
+            (Value::Int(number), Some(VariantType::FLOAT)) => Value::Float(number as f64),
+            (Value::Float(number), Some(VariantType::INT)) => Value::Int(number as i64),
+            (sent, _) => sent,
+        })
+    }
+
+    /// Describes a value that the property does not accept.
+    fn fault(&self, value: &Variant, kind: VariantType) -> Option<String> {
         let is_finite = is_finite(value, kind);
         let is_container = variant::is_container(kind);
         if kind == self.usual && is_finite && !is_container {
-            return true;
-        }
-        if !self.node.is_instance_valid() {
-            return false;
-        }
-        let fault = if !is_finite && !self.is_script_variable() {
-            "a number that is not finite".to_owned()
+            None
+        } else if !self.node.is_instance_valid() {
+            Some("any value, because its node was freed".to_owned())
+        } else if !is_finite && !self.is_script_variable() {
+            Some("a number that is not finite".to_owned())
         } else if kind != self.usual && !self.converts(kind) {
-            format!("a value of type {kind:?}")
+            Some(format!("a value of type {kind:?}"))
         } else if is_container && !self.accepts_items(value) {
-            "an element of the wrong type".to_owned()
+            Some("an element of the wrong type".to_owned())
         } else {
-            return true;
-        };
-        self.report(&fault);
-        false
+            None
+        }
     }
 
     fn accepts_items(&self, value: &Variant) -> bool {
@@ -71,7 +91,7 @@ impl ValueCheck {
 
     fn report(&self, fault: &str) {
         let key = (self.node.instance_id_unchecked(), self.property.clone());
-        if !error_log::admits_remote(key) || !self.node.is_instance_valid() {
+        if !self.node.is_instance_valid() || !error_log::admits_remote(key) {
             return;
         }
         let path = if self.node.is_inside_tree() {

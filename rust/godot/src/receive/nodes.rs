@@ -326,9 +326,8 @@ pub(super) fn show_parent(session: &SessionHandle, id: NodeId) {
 /// Restores a node that the game freed but the session kept.
 pub(super) fn restore(session: &SessionHandle, id: NodeId) {
     let is_missing = session.with(|state| {
-        let is_missing = state.replicated.contains(id)
-            && !state.scene.contains(id)
-            && !state.proposals.has(&OptimisticChange::Despawn(id));
+        let is_missing =
+            state.replicated.contains(id) && !state.scene.contains(id) && !state.is_despawning(id);
         if is_missing {
             state.waiting.bring_back(&[id]);
         }

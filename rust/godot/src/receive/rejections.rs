@@ -133,14 +133,17 @@ fn is_excused(state: &SessionState, change: &OptimisticChange, reason: Rejection
     use OptimisticChange::{Despawn, FreedBelow, GiveAway, Grab, Property, Settle};
     use Rejection::{
         AgainstRules, NodeDespawned, NodeMissing, NotOwner, OutOfReach, RoleMissing, RoundEnded,
-        ServerOnly,
+        ServerOnly, WouldCycle,
     };
     let node = state.replicated.get(change.node());
     let transfer = node.map(|node| node.spawn().policy.transfer);
     let is_gone = matches!(reason, NodeMissing(_) | NodeDespawned(_) | RoundEnded(_));
     match (change, reason) {
         // These fail at every attempt, and often only for guests.
-        (Grab(_), ServerOnly(_) | RoleMissing { .. } | OutOfReach(_) | AgainstRules(_)) => false,
+        (
+            Grab(_),
+            ServerOnly(_) | RoleMissing { .. } | OutOfReach(_) | AgainstRules(_) | WouldCycle(_),
+        ) => false,
         (
             Grab(_),
             NotOwner {

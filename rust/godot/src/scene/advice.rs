@@ -37,7 +37,8 @@ pub(crate) fn for_rights(state: &SessionState, id: NodeId, goal: Goal) -> String
         .get(id)
         .is_some_and(|node| node.config().is_grabbable);
     let may_write_as_owner = me.has_access(policy.write, policy, me.player);
-    let has_host = state.roster.acts_as_server(state.roster.host());
+    let host = state.roster.host();
+    let has_host = state.roster.acts_as_server(host) && state.is_in_level_of(host, id);
     let ask = |whom: &str, action: &str, check: &str| {
         let may_call = me.has_access(policy.call, policy, owner);
         format!(
@@ -109,7 +110,7 @@ fn for_change(code: &str) -> Option<&'static str> {
     Some(match code {
         "not_owner" => "Let the node's owner make the change, or set write_access to Anyone",
         "server_only" => "Let the host or a game server do it",
-        "role_missing" => "Add the role to the player's token",
+        "role_missing" => "Add the role to the player's token, or choose a setting without a role",
         "guard_failed" => "Read the present values, and commit again",
         "node_missing" => "It may be despawned or hidden. Check is_in_view() first",
         "node_despawned" | "node_exists" | "foreign_id" => "Spawn a new instance",

@@ -221,8 +221,7 @@ fn cause(session: &SessionHandle, departure: &Departure) -> DepartureCause {
 /// Returns the nodes that are despawned with it.
 fn leave_behind(state: &mut SessionState, departure: &Departure) -> Vec<NodeId> {
     let id = departure.id;
-    let is_going =
-        state.waiting.is_ending(id) || state.proposals.has(&OptimisticChange::Despawn(id));
+    let is_going = state.waiting.is_ending(id) || state.is_despawning(id);
     let Some(node) = state.replicated.get(id).filter(|_| !is_going) else {
         return Vec::new();
     };

@@ -22,10 +22,7 @@ use crate::{
         raw::EngineValue,
         variant::{self, Unsupported},
     },
-    state::{
-        OptimisticChange, PropertyKey, ReplicationConfig, SceneInstance, SessionHandle,
-        SpawnerHandle,
-    },
+    state::{PropertyKey, ReplicationConfig, SceneInstance, SessionHandle, SpawnerHandle},
 };
 
 /// Adds a spawned node's scene to the tree, or defers that until its spawner and its parent exist.
@@ -139,7 +136,7 @@ fn find_parent(
 ) -> Option<(Spawn, u16, SpawnerHandle, Gd<Node>)> {
     let root = hierarchy::tree_root()?;
     let (spawn, scene, spawner, parent) = session.with(|state| {
-        let is_going = state.proposals.has(&OptimisticChange::Despawn(id));
+        let is_going = state.is_despawning(id);
         if is_going
             || state.waiting.is_ending(id)
             || state.scene.contains(id)

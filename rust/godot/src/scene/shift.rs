@@ -1,7 +1,7 @@
 //! Keeps everything in its place in shared space when the game moves the world root.
 
 use godot::prelude::*;
-use synced_protocol::id::{NodeId, PlayerId, PropertyId};
+use synced_protocol::id::PlayerId;
 
 use crate::{
     engine::{
@@ -13,7 +13,7 @@ use crate::{
             root::{self, RootPose},
         },
     },
-    state::{PropertyKey, SceneNode, SessionHandle, SharedBody},
+    state::{SceneNode, SessionHandle, SharedBody},
 };
 
 /// What is needed of a node that has values in global coordinates.
@@ -76,26 +76,6 @@ pub(crate) fn follow(session: &SessionHandle) {
             root::pose().at(&top, &top).since(before.at(&top, &top)),
         );
     }
-}
-
-/// Converts a value that a script could assign to a property into shared space.
-pub(crate) fn to_shared(
-    session: &SessionHandle,
-    node: NodeId,
-    property: PropertyId,
-    value: &Variant,
-) -> Variant {
-    follow(session);
-    let target = session.with(|state| {
-        Some(
-            state
-                .scene
-                .property_mut(PropertyKey { node, property })?
-                .target()
-                .clone(),
-        )
-    });
-    target.map_or_else(|| value.clone(), |target| target.to_shared(value))
 }
 
 fn step_of(node: &Gd<Node>, before: RootPose) -> Isometry {

@@ -78,6 +78,16 @@ pub(crate) fn one_player(
         report::error(node, &message);
         return 0;
     };
+    let id = node.class().id();
+    if session.with(|state| id.is_some_and(|id| !state.is_in_level_of(player, id))) {
+        // The player may arrive there before the call does, so it is sent nevertheless.
+        let fault = "is in another level, and does not have the node. Check is_in_same_level(), \
+            or call a node in an autoload";
+        report::warning(
+            node,
+            &format!("call_synced_to(\"{method}\"): {player} {fault}"),
+        );
+    }
     let receivers = Receivers::Player(player);
     OutgoingCall::new(session, node, "call_synced_to", method, args, receivers)
         .map_or(0, |call| call.propose(session, node, "call_synced_to"))
@@ -140,6 +150,7 @@ impl OutgoingCall {
                 && !state.proposals.may_change_access(node.spawn().node)
         };
         let is_direct = self.rpc.delivery != Delivery::Reliable
+            && !state.connection.is_leaving()
             && state.admits_call(node, me)
             && state.replicated.ancestry(node).all(is_everywhere);
         let call = is_direct.then(|| UnreliableCall {

@@ -9,17 +9,25 @@ use synced_protocol::{
 
 use super::{spawn, written};
 use crate::{
-    engine::{hierarchy::self_and_ancestors, property::PropertyTarget, raw::EngineValue},
+    engine::{
+        error_log::{self, Severity},
+        hierarchy::self_and_ancestors,
+        property::PropertyTarget,
+        raw::EngineValue,
+    },
     scene::{
+        attachments,
         binding::{self, BindingTime},
         confirm, declaration, instantiate, report, tree, view,
     },
     state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
-pub(super) const NOT_JOINED: &str = "the session has not joined yet. Wait for session_joined";
+pub(crate) const NOT_JOINED: &str = "the session has not joined yet. Wait for session_joined";
 const NOT_YET_KNOWN: &str =
     "the node is not in the session yet. Wait for SyncedSession.session_joined.";
+const BEING_SPAWNED: &str = "the node's scene is still being spawned. Make the request after \
+    spawn() has returned, or with call_deferred()";
 
 /// Proposes the result of `build`, and returns the proposal's sequence number. If the node is not
 /// in the session yet, reports an error and returns 0.
@@ -31,8 +39,8 @@ pub(crate) fn propose(
 ) -> i64 {
     let id = node.class().id();
     prepare(session, id);
-    if !node.is_instance_valid() {
-        // A getter has freed the node.
+    // A getter may have freed the node.
+    if !node.is_instance_valid() || is_too_late(session, method, || report::place(node)) {
         return 0;
     }
     if let Some(id) = id {
@@ -49,19 +57,40 @@ pub(crate) fn propose(
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
 }
 
+/// Whether the session is ending, so that no request reaches the server. Prints only a notice,
+/// because a script cannot check for that state.
+pub(crate) fn is_too_late(
+    session: &SessionHandle,
+    method: &str,
+    place: impl FnOnce() -> String,
+) -> bool {
+    let is_leaving = session.with(|state| state.connection.is_leaving());
+    if is_leaving {
+        let fault = "nothing was sent, because this player is leaving the session";
+        let advice = ". Make the request before leave() or change_room()";
+        error_log::print(
+            Severity::Notice,
+            &place(),
+            &format!("{method}: {fault}"),
+            advice,
+        );
+    }
+    is_leaving
+}
+
 /// Says why a request was not proposed.
 fn report_unsent(session: &SessionHandle, node: &NodeHandle, method: &str) {
     let id = node.class().id();
     if node.class().is_despawned() || is_left_over(session, node) {
-        // A node that is gone has no owner either, so these two have their effect.
-        if !["despawn", "give_ownership"].contains(&method) {
+        // A node that is gone has no owner either, so these have their effect.
+        if !["despawn", "give_ownership", "release_ownership"].contains(&method) {
             let fault = "the node has left the session. Check is_in_view() first";
             report::warning(node, &format!("{method}: {fault}"));
         }
     } else if is_known(session, id) {
-        report::warning(node, &format!("{method}: {NOT_YET_KNOWN}"));
+        report::warning(node, &format!("{method}: {}", absence(session, node)));
     } else {
-        report::error(node, &format!("{method}: {}", absence(session, id)));
+        report::error(node, &format!("{method}: {}", absence(session, node)));
     }
 }
 
@@ -74,6 +103,23 @@ pub(super) fn prepare(session: &SessionHandle, id: Option<NodeId>) {
         binding::run(session, BindingTime::WithinCommit);
     }
     written::flush(session, id);
+}
+
+/// Despawns a node. It stays in the scene until that is confirmed, but not in its socket.
+pub(crate) fn despawn(session: &SessionHandle, node: &NodeHandle) -> i64 {
+    let id = node.class().id();
+    let is_repeated = session.with(|state| id.is_some_and(|id| state.is_despawning(id)));
+    let sequence = propose(session, node, "despawn", |id, _| Proposal::despawn(id));
+    if is_repeated {
+        let fault = "the node is being despawned already, and stays for a round trip. Check \
+            is_in_view() before you count or use it, or call queue_free() instead";
+        report::warning(node, &format!("despawn: {fault}"));
+    } else if let Some(id) = id.filter(|_| sequence != 0) {
+        let seq = ClientSeq(sequence.cast_unsigned());
+        session.with(|state| state.attachments.entry(id).despawning(seq));
+        attachments::update_node(session, id);
+    }
+    sequence
 }
 
 /// Requests ownership of a node. The request counts as granted while it is pending.
@@ -134,9 +180,11 @@ pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: Pla
         // A getter has freed the node.
         return 0;
     }
-    propose(session, node, "give_ownership", |node, _| {
-        Proposal::give(node, to)
-    })
+    let method = match to {
+        PlayerId::SERVER => "release_ownership",
+        _ => "give_ownership",
+    };
+    propose(session, node, method, |node, _| Proposal::give(node, to))
 }
 
 /// Like [`release_ownership`], but scripts are not told the result.
@@ -203,13 +251,26 @@ fn is_left_over(session: &SessionHandle, node: &NodeHandle) -> bool {
 }
 
 /// Explains why a node takes no proposals.
-fn absence(session: &SessionHandle, id: Option<NodeId>) -> &'static str {
-    let is_outside = session.with(|state| id.is_some_and(|id| state.view.is_outside(id)));
-    if is_outside {
+pub(crate) fn absence(session: &SessionHandle, node: &NodeHandle) -> &'static str {
+    let id = node.class().id();
+    if session.with(|state| id.is_some_and(|id| state.view.is_outside(id))) {
         view::OUTSIDE
+    } else if let Some(fault) = unfinished_spawn(session, node) {
+        fault
+    } else if !node.is_inside_tree() {
+        "the node is not in the tree. Call add_child() first"
     } else {
         NOT_YET_KNOWN
     }
+}
+
+/// Explains that a node belongs to a scene that is entering the tree, if that is so. The spawn is
+/// proposed only afterwards, so that it includes what `_ready()` has set.
+pub(crate) fn unfinished_spawn(session: &SessionHandle, node: &NodeHandle) -> Option<&'static str> {
+    let scene = node.class().spawned_with()?;
+    let is_unfinished =
+        session.with(|state| state.waiting.is_spawning() && !state.replicated.contains(scene));
+    is_unfinished.then_some(BEING_SPAWNED)
 }
 
 /// Proposes the current values of the live properties of a node that this player holds.
@@ -236,7 +297,7 @@ fn reparent_fault(
     } else if !new_parent.is_inside_tree() {
         Some("the new parent is not in the tree")
     } else if !is_known(session, node.class().id()) {
-        Some(absence(session, node.class().id()))
+        Some(absence(session, node))
     } else if session.with(|state| view::is_hidden(state, new_parent)) {
         Some("the new parent is outside this player's view")
     } else {

@@ -12,7 +12,7 @@ use crate::{
     engine::rigid_body::RigidBody,
     scene::{
         advice::{self, Goal},
-        report,
+        report, view,
     },
     state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
@@ -21,6 +21,10 @@ use crate::{
 /// move the node. Returns the root that was teleported.
 pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) -> Option<InstanceId> {
     let (id, mut root) = (node.class().id(), node.class().get_root()?);
+    if session.with(|state| id.is_some_and(|id| state.view.is_outside(id))) {
+        report::warning(node, &format!("teleport: {}", view::OUTSIDE));
+        return None;
+    }
     root.reset_physics_interpolation();
     // The next physics tick would overwrite a position that was set in an input handler.
     if root.is_instance_valid() && root.is_inside_tree() && RigidBody::of(&root).is_some() {

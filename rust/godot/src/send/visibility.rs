@@ -8,6 +8,7 @@ use synced_protocol::{
 
 use super::{call, propose, written};
 use crate::{
+    engine::error_log::{self, Severity},
     scene::{report, view},
     state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
@@ -41,7 +42,18 @@ pub(crate) fn change(
         }
         Ok(status) => status,
         Err(fault) => {
-            report::error(node, &format!("{api}: {fault}"));
+            // Code that runs for every player, such as `_ready()`, takes effect at the authority.
+            let severity = if session.with(|state| state.scene.runs_shared_code()) {
+                Severity::Notice
+            } else {
+                Severity::Error
+            };
+            error_log::print(
+                severity,
+                &report::place(node),
+                &format!("{api}: {fault}"),
+                "",
+            );
             ChangeStatus::Refused
         }
     }
@@ -70,21 +82,17 @@ fn check(
     let Some(id) = node.class().id() else {
         return Ok(ChangeStatus::Unsent);
     };
-    let fault = if state.view.is_outside(id) {
-        view::OUTSIDE
+    if state.view.is_outside(id) {
+        Err(view::OUTSIDE)
     } else if !state.connection.is_joined() || !state.replicated.contains(id) {
-        return Ok(ChangeStatus::Unsent);
+        Ok(ChangeStatus::Unsent)
     } else if call::lacks_authority(state, id) {
-        "only the node's authority can change who sees it: its owner, or the host while nobody \
-         owns it. Check is_authority() first"
+        Err(
+            "only the node's authority can change who sees it: its owner, or the host while \
+             nobody owns it. Check is_authority() first",
+        )
     } else {
-        return Ok(ChangeStatus::Proposed);
-    };
-    // Code that runs for every player, such as `_ready()`, takes effect at the authority.
-    if state.scene.runs_shared_code() {
-        Ok(ChangeStatus::Refused)
-    } else {
-        Err(fault)
+        Ok(ChangeStatus::Proposed)
     }
 }
 

@@ -247,6 +247,15 @@ impl SessionState {
         policy.stand_in(self.levels.rounds().level(level), host)
     }
 
+    /// Whether a player has the level of a node open. An unknown level counts as open.
+    pub(crate) fn is_in_level_of(&self, player: PlayerId, id: NodeId) -> bool {
+        let level = self.replicated.level_around(id);
+        let known = self.roster.whereabouts(player);
+        level == SceneKey::NONE
+            || self.roster.shares_level(player, self.connection.me())
+            || known.is_none_or(|known| known.scene(level).is_some())
+    }
+
     /// Whether a player may call the node's `authority` methods. The owner may, or the host and the
     /// level's authority if the node is unowned. The server's mods always may.
     pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
@@ -290,9 +299,14 @@ impl SessionState {
     pub(crate) fn own_spawns(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
         self.replicated.spawned_by(spawner).filter(|id| {
             self.accepted_owner(*id) == Some(self.connection.me())
-                && !self.proposals.has(&OptimisticChange::Despawn(*id))
+                && !self.is_despawning(*id)
                 && !self.waiting.is_ending(*id)
         })
+    }
+
+    /// Whether this player's despawn of a node is pending.
+    pub(crate) fn is_despawning(&self, id: NodeId) -> bool {
+        self.proposals.has(&OptimisticChange::Despawn(id))
     }
 
     /// Records that this player owns a node only because it has spawned it.

@@ -1,7 +1,7 @@
 //! The state machine of one node's attachment.
 
 use synced_protocol::{
-    attachment::{Attachment, Mount},
+    attachment::{Attachment, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
     mutation::{Guard, Mutation, Transaction},
     time::Micros,
@@ -117,6 +117,18 @@ impl AttachmentState {
     pub fn take_off(&mut self, is_borrowed: bool) {
         self.grip = None;
         self.ask(Wish::TakeOff, is_borrowed);
+    }
+
+    /// Empties the node's socket while the despawn with the sequence number `seq` is pending. A
+    /// script that consumes a socket's content would otherwise find it again for a round trip.
+    pub fn despawning(&mut self, seq: ClientSeq) {
+        if self
+            .shown()
+            .is_some_and(|held| held.mount.kind == HolderKind::Socket)
+        {
+            self.take_off(false);
+            self.sent(seq);
+        }
     }
 
     /// Returns the request that has not been proposed yet.

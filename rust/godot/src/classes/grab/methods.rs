@@ -26,7 +26,7 @@ impl SyncedGrab {
     /// the node was not grabbed. If another player owns it and does not share it,
     /// [signal grab_denied] is emitted. The node must be within 4 m of the hand.
     #[func(gd_self)]
-    fn grab(this: Gd<Self>, hand: Gd<SyncedNode>) -> bool {
+    fn grab(this: Gd<Self>, hand: Option<Gd<SyncedNode>>) -> bool {
         let id = this.bind().id();
         let is_locked = |id| {
             context::session().with(|state| context::features().sockets.borrow().locks(state, id))
@@ -38,7 +38,7 @@ impl SyncedGrab {
                 "grab: its socket is disabled. Enable the socket, or check can_grab() first",
             );
             Ok(false)
-        } else if hand.is_instance_valid() {
+        } else if let Some(hand) = hand.filter(Gd::is_instance_valid) {
             let (handle, hand) = (handles::grab(&this), handles::node(&hand));
             grab::begin(
                 &context::session(),
@@ -48,7 +48,7 @@ impl SyncedGrab {
                 grab::Trigger::Script,
             )
         } else {
-            Err("the hand was freed".to_owned())
+            Err("the hand is null, or was freed".to_owned())
         };
         if begun == Ok(false)
             && this.is_instance_valid()

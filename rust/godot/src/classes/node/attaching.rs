@@ -18,7 +18,8 @@ use crate::{
 impl SyncedNode {
     /// Fixes the root to `holder` for every player, at its present offset. It keeps its parent,
     /// sends no pose, and is frozen if it is a body. The change is applied locally at once. Returns
-    /// the proposal's sequence number, or prints an error and returns `0`.
+    /// the proposal's sequence number, or prints an error and returns `0`. While the session is
+    /// connecting or the scene is being spawned, the request waits, and the result is `0` too.
     ///
     /// The root needs `transform` as a live property, and this player must be able to take its
     /// ownership. The holder is any [Node3D] that every game has. If it belongs to another player,
@@ -27,13 +28,17 @@ impl SyncedNode {
     /// With `loose`, this player keeps the ownership and moves the root itself, and the other games
     /// receive that motion relative to the holder. Use it for an avatar in a vehicle.
     #[func(gd_self)]
-    fn attach(this: Gd<Self>, holder: Gd<Node3D>, #[opt(default = false)] loose: bool) -> i64 {
+    fn attach(
+        this: Gd<Self>,
+        holder: Option<Gd<Node3D>>,
+        #[opt(default = false)] loose: bool,
+    ) -> i64 {
         let (session, id) = (context::session(), this.bind().id().unwrap_or(NodeId::ROOT));
         let target = session.with(|state| {
             let root = holders::root(state, id).ok_or("the root is not a Node3D in the tree")?;
-            if !holder.is_instance_valid() || !holder.is_inside_tree() {
-                return Err("the holder is not in the tree");
-            }
+            let holder = holder
+                .filter(|holder| holder.is_instance_valid() && holder.is_inside_tree())
+                .ok_or("the holder is not in the tree")?;
             let is_socket = holder.is_class("SyncedSocket");
             if is_socket && !sockets::takes(state, &holder, id) {
                 return Err("the socket does not take the node. Check can_insert() first");

@@ -10,7 +10,7 @@ use crate::{
     features::contacts,
     scene::report,
     send::{call, propose, teleport},
-    state::{Proposal, SessionState},
+    state::SessionState,
 };
 
 #[godot_api(secondary)]
@@ -183,7 +183,8 @@ impl SyncedNode {
     /// the node's authority may call it (see [method is_authority]). With `"any_peer"`, every
     /// player may call it, and [method SyncedSession.get_remote_sender_id] returns the caller. With
     /// `"call_local"`, the method also runs in the caller's game. Confirmed properties written
-    /// before the call arrive before it.
+    /// before the call arrive before it. Each game that is to run the method checks the arguments,
+    /// and prints an error if they do not fit.
     ///
     /// If the method's `@rpc` is `"unreliable"` or `"unreliable_ordered"`, the call is sent at once
     /// as a message, and the result is `-1`. It may then be lost or overtake other changes, and
@@ -216,9 +217,11 @@ impl SyncedNode {
 
     /// Like [method call_synced], but calls the method only for the player with the given id, which
     /// may be this player. A player who is reconnecting runs it after reconnecting. No other player
-    /// receives the call. Returns the proposal's sequence
-    /// number. If the player is not in the session, prints an error and
-    /// returns `0`.
+    /// receives the call. Returns the proposal's sequence number. If the player is not in the
+    /// session, prints an error and returns `0`.
+    ///
+    /// The method runs only if the node is in that player's level and view. Another level prints a
+    /// warning, but only the server knows a player's view.
     #[func(gd_self)]
     fn call_synced_to(
         this: Gd<Self>,
@@ -238,7 +241,14 @@ impl SyncedNode {
     /// Reparents the root for every player, keeping its global transform. The change is applied
     /// locally at once. Returns the proposal's sequence number.
     #[func(gd_self)]
-    fn reparent_synced(this: Gd<Self>, new_parent: Gd<Node>) -> i64 {
+    fn reparent_synced(this: Gd<Self>, new_parent: Option<Gd<Node>>) -> i64 {
+        let Some(new_parent) = new_parent else {
+            report::error(
+                &this,
+                "reparent_synced: the new parent is null. Check its path",
+            );
+            return 0;
+        };
         propose::reparent(&context::session(), &handles::node(&this), &new_parent)
     }
 
@@ -264,14 +274,13 @@ impl SyncedNode {
     /// that were reparented below it are moved to its parent instead. Unless this player is the
     /// host, despawning a scene node requires [member players_can_despawn]. Returns the proposal's
     /// sequence number.
+    ///
+    /// The root stays in the tree until the despawn is confirmed, which takes a round trip. It
+    /// leaves its [SyncedSocket] at once, and [method is_in_view] returns `false`. Another call in
+    /// that time prints a warning, because the script may be counting the node twice.
     #[func(gd_self)]
     fn despawn(this: Gd<Self>) -> i64 {
-        propose::propose(
-            &context::session(),
-            &handles::node(&this),
-            "despawn",
-            |node, _| Proposal::despawn(node),
-        )
+        propose::despawn(&context::session(), &handles::node(&this))
     }
 
     /// Returns `true` if one of this player's changes to the node has not been confirmed or

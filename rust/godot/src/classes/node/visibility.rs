@@ -67,11 +67,15 @@ impl SyncedNode {
     }
 
     /// Returns `false` while the node is outside this player's view. Its root is then hidden, and
-    /// its properties are neither sent nor received. Returns `true` without a session.
+    /// its properties are neither sent nor received. Also returns `false` once this player has
+    /// called [method despawn], unless that is rejected. Otherwise returns `true`, also without a
+    /// session.
     #[func]
     fn is_in_view(&self) -> bool {
-        let is_outside = |id| context::session().with(|state| state.view.is_outside(id));
-        !self.is_despawned && !self.id.is_some_and(is_outside)
+        let is_gone = |id| {
+            context::session().with(|state| state.view.is_outside(id) || state.is_despawning(id))
+        };
+        !self.is_despawned && !self.id.is_some_and(is_gone)
     }
 }
 

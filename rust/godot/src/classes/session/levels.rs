@@ -48,8 +48,12 @@ impl SyncedSession {
         if !session.with(|state| state.connection.is_joined() && state.myself().acts_as_server) {
             error_log::error(
                 "SyncedSession.change_level",
-                "only the host can take everyone to a level, and only \
-                 after session_joined. Ask the host with call_synced()",
+                if session.with(|state| state.connection.is_mine(state.roster.host())) {
+                    "this server gives the host no rights. Enable its setting host_rights"
+                } else {
+                    "only the host can take everyone to a level, and only after session_joined. \
+                     Ask the host with call_synced()"
+                },
             );
             return Error::ERR_UNAUTHORIZED;
         }

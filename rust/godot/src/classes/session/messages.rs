@@ -6,7 +6,7 @@ use super::SyncedSession;
 use crate::{
     classes::{context, optional::TransferModeValue, peer::SyncedMultiplayerPeer},
     engine::error_log,
-    send::message,
+    send::{message, propose},
 };
 
 #[godot_api(secondary)]
@@ -21,6 +21,7 @@ impl SyncedSession {
     ///
     /// Returns [constant OK], also if the player is alone. If an argument is invalid, or while
     /// connecting or replaying, prints an error and returns [constant ERR_INVALID_PARAMETER].
+    /// Returns [constant ERR_UNAVAILABLE] between [method leave] and [signal session_left].
     #[func(gd_self)]
     fn send_message(
         _this: Gd<Self>,
@@ -74,10 +75,11 @@ fn send(
     TransferModeValue(transfer_mode): TransferModeValue,
     channel: i64,
 ) -> Error {
-    let bytes = bytes.as_slice();
-    match context::session()
-        .with(|state| message::send(state, players, bytes, transfer_mode, channel))
-    {
+    let (session, bytes) = (context::session(), bytes.as_slice());
+    if propose::is_too_late(&session, method, || "SyncedSession".to_owned()) {
+        return Error::ERR_UNAVAILABLE;
+    }
+    match session.with(|state| message::send(state, players, bytes, transfer_mode, channel)) {
         Ok(()) => Error::OK,
         Err(fault) => {
             error_log::error(&format!("SyncedSession.{method}"), &fault);

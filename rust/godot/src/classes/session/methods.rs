@@ -255,6 +255,7 @@ impl SyncedSession {
     ///
     /// A pending request may or may not take effect. It emits [signal mutation_rejected] with
     /// `session_ended`, and prints nothing. To be sure, wait for [signal mutation_confirmed] first.
+    /// Later requests are not sent, and another session can start only after [signal session_left].
     ///
     /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
     /// [signal session_left]. After the loss of a hosting game, it also resets the scene.

@@ -59,15 +59,25 @@ impl SyncedSession {
         shift::follow(&context::session());
         let ticket = game_server::ticket();
         let is_quick = method == "quick_start" && ticket.is_none();
-        let (is_offline, is_reopened) = context::session()
-            .with(|state| (state.connection.is_offline(), state.is_scene_reopened()));
-        if !is_offline && (is_reopened || is_quick || ticket.is_some()) {
+        let (is_offline, is_reopened, is_ending) = context::session().with(|state| {
+            // Another session follows a change of rooms by itself.
+            let is_ending = state.connection.is_leaving() && state.room_requests.change().is_none();
+            (
+                state.connection.is_offline(),
+                state.is_scene_reopened(),
+                is_ending,
+            )
+        });
+        if !is_offline && !is_ending && (is_reopened || is_quick || ticket.is_some()) {
             this.call_deferred("_show_joined", &[]);
             return Error::OK;
         }
         if !is_offline {
-            let fault =
-                "a session is already running. Call leave() and wait for session_left first.";
+            let fault = if is_ending {
+                "a session is already running, and still ending. Wait for session_left first."
+            } else {
+                "a session is already running. Call leave() and wait for session_left first."
+            };
             error_log::error(&format!("SyncedSession.{method}"), fault);
             return Error::ERR_ALREADY_EXISTS;
         }

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     features::sockets::{self, Occasion, Sockets},
     scene::{shift, view},
-    send::attach,
+    send::{attach, propose},
     state::{Holder, HolderChange, NodeHandle, SessionHandle, SessionState, Shared},
 };
 
@@ -62,7 +62,7 @@ fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Resu
             return Err(if is_hidden {
                 view::OUTSIDE
             } else {
-                "the node is not in the session yet"
+                propose::absence(session, hold.synced())
             }
             .to_owned());
         }

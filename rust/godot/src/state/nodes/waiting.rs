@@ -235,6 +235,11 @@ impl WaitingNodes {
         mem::replace(&mut self.spawned_within, list)
     }
 
+    /// Whether a scene that this player spawns is entering the tree.
+    pub(crate) const fn is_spawning(&self) -> bool {
+        self.spawned_within.is_some()
+    }
+
     /// Defers the spawns if another spawned scene is entering the tree. Otherwise returns them.
     pub(crate) fn defer_if_nested(
         &mut self,

@@ -37,6 +37,10 @@ impl DataBinding {
         self.section
     }
 
+    pub(crate) fn target(&self, index: usize) -> &PropertyTarget {
+        &self.properties[index].0
+    }
+
     /// Returns the index and the value of each property that a script has changed.
     pub(crate) fn take_changes(&self) -> impl Iterator<Item = (usize, EngineValue)> {
         self.properties

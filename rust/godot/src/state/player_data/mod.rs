@@ -79,13 +79,10 @@ impl PlayerData {
         Rc::clone(&self.bindings)
     }
 
-    /// Returns the index of the section of a `SyncedPlayerData` in the tree.
-    pub(crate) fn section_of(&self, node: InstanceId) -> Option<usize> {
-        let binding = self
-            .bindings
-            .iter()
-            .find(|binding| binding.node().instance_id_unchecked() == node)?;
-        Some(binding.section())
+    /// Returns the binding of a `SyncedPlayerData` in the tree.
+    pub(crate) fn binding_of(&self, node: InstanceId) -> Option<&Rc<DataBinding>> {
+        let mut bindings = self.bindings.iter();
+        bindings.find(|binding| binding.node().instance_id_unchecked() == node)
     }
 
     /// Switches to the files of another profile.
