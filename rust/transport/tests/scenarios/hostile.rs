@@ -193,7 +193,10 @@ async fn a_client_that_stops_reading_is_disconnected_and_others_are_not_affected
         }
     };
     assert_eq!(reason, CloseReason::ByUs(CloseCode::TooSlow));
-    assert_eq!(close_code(&raw.connection).await, CloseCode::TooSlow);
+    // The burst may have filled the client's socket, and QUIC does not retransmit a close.
+    if raw.connection.closed().await != ConnectionError::TimedOut {
+        assert_eq!(close_code(&raw.connection).await, CloseCode::TooSlow);
+    }
     let sent_bytes = rounds as usize * BURST * MAX_FRAME_BYTES;
     assert!(
         sent_bytes >= SEND_QUEUE_BYTES_MAX,
