@@ -59,27 +59,8 @@ impl SyncedSession {
         shift::follow(&context::session());
         let ticket = game_server::ticket();
         let is_quick = method == "quick_start" && ticket.is_none();
-        let (is_offline, is_reopened, is_ending) = context::session().with(|state| {
-            // Another session follows a change of rooms by itself.
-            let is_ending = state.connection.is_leaving() && state.room_requests.change().is_none();
-            (
-                state.connection.is_offline(),
-                state.is_scene_reopened(),
-                is_ending,
-            )
-        });
-        if !is_offline && !is_ending && (is_reopened || is_quick || ticket.is_some()) {
-            this.call_deferred("_show_joined", &[]);
-            return Error::OK;
-        }
-        if !is_offline {
-            let fault = if is_ending {
-                "a session is already running, and still ending. Wait for session_left first."
-            } else {
-                "a session is already running. Call leave() and wait for session_left first."
-            };
-            error_log::error(&format!("SyncedSession.{method}"), fault);
-            return Error::ERR_ALREADY_EXISTS;
+        if !context::session().with(|state| state.connection.is_offline()) {
+            return Self::begin_again(this, method, is_quick || ticket.is_some());
         }
         // What scripts have assigned so far belongs to the device.
         player_data::take_assignments(&context::session());
@@ -130,6 +111,26 @@ impl SyncedSession {
                 Error::ERR_INVALID_PARAMETER
             }
         }
+    }
+
+    /// Answers a start during a session. A start that `accepts_any` session succeeds, as does one
+    /// from a scene that the session has reloaded.
+    fn begin_again(mut this: Gd<Self>, method: &str, accepts_any: bool) -> Error {
+        let (is_reopened, is_ending) = context::session().with(|state| {
+            // Another session follows a change of rooms by itself.
+            let is_ending = state.connection.is_leaving() && state.room_requests.change().is_none();
+            (state.is_scene_reopened(), is_ending)
+        });
+        let fault = if is_ending {
+            "the session is still ending. Wait for session_left first."
+        } else if is_reopened || accepts_any {
+            this.call_deferred("_show_joined", &[]);
+            return Error::OK;
+        } else {
+            "a session is already running. Call leave() and wait for session_left first."
+        };
+        error_log::error(&format!("SyncedSession.{method}"), fault);
+        Error::ERR_ALREADY_EXISTS
     }
 
     pub(super) fn start<L>(
