@@ -126,7 +126,14 @@ func _ask_in_vain(data: SyncedPlayerData) -> void:
 	for method: Callable in [at("Card/SyncedGrab").grab, tomato.reparent_synced, tomato.attach, at("Bowl").insert]:
 		_mistake(method.bind(null))
 		await _told([str(method.get_object().get_path()), method.get_method()])
+	var seated: Node3D = at("Spawner").spawn("res://thing.tscn")
+	at("Car/Seat").insert(seated)
+	await _settle()
+	seated.get_node("SyncedNode").request_ownership()
+	await _settle()
+	check("the socket is full", at("Car/Seat").get_content() == seated)
 	at("Spawner").despawn_all()
+	check("despawn_all() empties it at once", at("Car/Seat").get_content() == null)
 	await _told(["Yard/Spawner: despawn_all: 3 of the scenes stay"])
 	spawn_hand()
 	at("Spawner").spawn("res://hand.tscn", {}, false).position.x = 5
@@ -252,7 +259,11 @@ func _ask_while_leaving() -> void:
 	SyncedSession.leave()
 	check("no request is sent", vase.request_ownership() == 0 and SyncedTransaction.new().despawn(vase).commit() == 0)
 	check("no message is sent", SyncedSession.send_message([1]) == ERR_UNAVAILABLE)
-	check("each says so", _output.notices("this player is leaving").size() == 3)
+	check("no node moves", vase.reparent_synced(at("Fig")) == 0 and vase.attach(at("Fig")) == 0)
+	check("nobody is kicked", SyncedSession.moderation.kick_player(3) == 0)
+	check("a spawn stays local", at("Spawner").spawn("res://thing.tscn") != null)
+	at("Spawner").despawn_all()
+	check("each says so", _output.notices("this player is leaving").size() == 8)
 	check("no session starts", _mistake(SyncedSession.quick_start.bind({port = port})) == ERR_ALREADY_EXISTS)
 	await SyncedSession.session_left
 	await _told(["quick_start", "session_left"])

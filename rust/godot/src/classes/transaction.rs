@@ -1,5 +1,7 @@
 //! `SyncedTransaction` and `SyncedRoomTransaction`, which refer to each other.
 
+use std::fmt::Display;
+
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -23,7 +25,7 @@ use crate::{
         property_path::PropertyPath,
         variant::{self, Unsupported},
     },
-    scene::{player_data, report, shift, tree, unseen},
+    scene::{advice, player_data, report, shift, tree, unseen},
     send::{
         call, propose,
         room_parts::{self, RoomParts},
@@ -114,7 +116,8 @@ impl SyncedTransaction {
         property: GString,
         value: Variant,
     ) -> Gd<Self> {
-        self.step(&format!("set_property(\"{property}\")"), node, |node| {
+        let label = format_args!("set_property(\"{property}\")");
+        self.step(label, node, |node| {
             let (session, property) = (context::session(), property_id(node, &property)?);
             shift::follow(&session);
             let target = session.with(|state| {
@@ -146,7 +149,8 @@ impl SyncedTransaction {
         #[opt(default = f64::NEG_INFINITY)] sum_min: f64,
         #[opt(default = f64::INFINITY)] sum_max: f64,
     ) -> Gd<Self> {
-        self.step(&format!("add_to_property(\"{property}\")"), node, |node| {
+        let label = format_args!("add_to_property(\"{property}\")");
+        self.step(label, node, |node| {
             addition(
                 node,
                 property_id(node, &property)?,
@@ -251,7 +255,7 @@ impl SyncedTransaction {
         #[opt(default = OptionalArray::default())] args: OptionalArray,
     ) -> Gd<Self> {
         self.add(
-            &format!("call_method(\"{method}\")"),
+            format_args!("call_method(\"{method}\")"),
             node,
             |this, synced, node| {
                 call::check_marked(&handles::node(synced), &method)
@@ -391,7 +395,7 @@ impl SyncedTransaction {
             return Err(Fault::new("it has no changes"));
         }
         let seq = session.with(|state| state.propose(proposal.labeled()));
-        seq.map(Some).ok_or_else(|| Fault::new(propose::NOT_JOINED))
+        seq.map(Some).ok_or_else(|| Fault::new(advice::NOT_JOINED))
     }
 
     fn guard(
@@ -408,7 +412,7 @@ impl SyncedTransaction {
 
     fn step(
         &mut self,
-        method: &str,
+        method: impl Display,
         node: Option<Gd<SyncedNode>>,
         build: impl FnOnce(NodeId) -> Result<Mutation, String>,
     ) -> Gd<Self> {
@@ -425,7 +429,7 @@ impl SyncedTransaction {
     /// Runs `add` for a node that is in the tree, and keeps any error for the commit.
     fn add(
         &mut self,
-        method: &str,
+        method: impl Display,
         node: Option<Gd<SyncedNode>>,
         add: impl FnOnce(&mut Self, &Gd<SyncedNode>, NodeId) -> Result<(), String>,
     ) -> Gd<Self> {

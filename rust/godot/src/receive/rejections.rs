@@ -132,18 +132,13 @@ fn main_change(changes: &[OptimisticChange], blamed: Option<NodeId>) -> Option<&
 fn is_excused(state: &SessionState, change: &OptimisticChange, reason: Rejection) -> bool {
     use OptimisticChange::{Despawn, FreedBelow, GiveAway, Grab, Property, Settle};
     use Rejection::{
-        AgainstRules, NodeDespawned, NodeMissing, NotOwner, OutOfReach, RoleMissing, RoundEnded,
-        ServerOnly, WouldCycle,
+        GuardFailed, Locked, NodeDespawned, NodeMissing, NotOwner, PlayerMissing, RoundEnded,
+        SocketFull,
     };
     let node = state.replicated.get(change.node());
     let transfer = node.map(|node| node.spawn().policy.transfer);
     let is_gone = matches!(reason, NodeMissing(_) | NodeDespawned(_) | RoundEnded(_));
     match (change, reason) {
-        // These fail at every attempt, and often only for guests.
-        (
-            Grab(_),
-            ServerOnly(_) | RoleMissing { .. } | OutOfReach(_) | AgainstRules(_) | WouldCycle(_),
-        ) => false,
         (
             Grab(_),
             NotOwner {
@@ -151,6 +146,10 @@ fn is_excused(state: &SessionState, change: &OptimisticChange, reason: Rejection
                 ..
             },
         ) => transfer != Some(Transfer::ByOwner),
+        (
+            Grab(_),
+            NotOwner { .. } | GuardFailed(_) | SocketFull(_) | PlayerMissing(_) | Locked(_),
+        ) => true,
         (Settle(_), NotOwner { .. }) => true,
         // The script cannot know yet that the node was snatched.
         (Property(_), NotOwner { owner, .. }) => {
@@ -164,7 +163,7 @@ fn is_excused(state: &SessionState, change: &OptimisticChange, reason: Rejection
             },
         ) => true,
         (GiveAway(id, _), _) => is_gone || !state.scene.contains(*id),
-        (Despawn(_) | FreedBelow(_) | Property(_) | Settle(_), _) => is_gone,
+        (Grab(_) | Despawn(_) | FreedBelow(_) | Property(_) | Settle(_), _) => is_gone,
         _ => change.is_automatic(),
     }
 }

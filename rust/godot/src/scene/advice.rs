@@ -7,6 +7,9 @@ use synced_protocol::{
 
 use crate::state::SessionState;
 
+pub(crate) const NOT_JOINED: &str =
+    "the session has not joined yet. Wait for SyncedSession.session_joined";
+
 /// What a script wanted to do with a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Goal {

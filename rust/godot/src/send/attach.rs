@@ -16,7 +16,7 @@ use crate::{
     scene::{
         advice::{self, Goal},
         attachments::{self, Moment, holders},
-        tree, view,
+        report, tree, view,
     },
     state::{HolderChange, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
@@ -282,12 +282,15 @@ pub(super) fn submit(
             propose::settle(session, id);
         }
     }
-    let changes = Vec::from_iter(
-        nodes
-            .last()
-            .filter(|_| caller == Caller::Script)
-            .map(|id| OptimisticChange::Step(*id)),
-    );
+    let asked = nodes.last().copied().filter(|_| caller == Caller::Script);
+    if let Some(id) = asked
+        && propose::is_too_late(session, "the change of its holder", || {
+            session.with(|state| report::place_of(state, id))
+        })
+    {
+        return None;
+    }
+    let changes = Vec::from_iter(asked.map(OptimisticChange::Step));
     session.with(|state| {
         attachments::send(
             state,

@@ -6,7 +6,7 @@ use synced_protocol::{
     messaging::{Channel, Recipients, Service},
 };
 
-use crate::{engine::transfer, state::SessionState};
+use crate::{engine::transfer, scene::advice, state::SessionState};
 
 /// Sends a message to the listed players, or with `None` to all others.
 ///
@@ -28,7 +28,7 @@ pub(crate) fn send(
         };
     }
     if !state.connection.is_joined() {
-        return Err(super::propose::NOT_JOINED.to_owned());
+        return Err(advice::NOT_JOINED.to_owned());
     }
     if state.connection.is_replaying() {
         return Err("a recording has no receivers. Check replay.is_active() first".to_owned());

@@ -10,7 +10,10 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use super::visibility::change_player;
-use crate::state::{OptimisticChange, Proposal, SessionHandle, SessionState};
+use crate::{
+    scene::advice,
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+};
 
 /// Proposes to mute or unmute a player, and returns the proposal's sequence number.
 ///
@@ -108,7 +111,7 @@ pub(crate) fn unban(session: &SessionHandle, player_id: i64) -> Result<i64, Stri
         });
         let change = OptimisticChange::Visibility(NodeId::ROOT);
         let sequence = state.propose(Proposal::new(Mutation::Unban { player }, change));
-        Ok(sequence.ok_or(super::propose::NOT_JOINED)?.0.cast_signed())
+        Ok(sequence.ok_or(advice::NOT_JOINED)?.0.cast_signed())
     })
 }
 

@@ -23,7 +23,6 @@ use crate::{
     state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
-pub(crate) const NOT_JOINED: &str = "the session has not joined yet. Wait for session_joined";
 const NOT_YET_KNOWN: &str =
     "the node is not in the session yet. Wait for SyncedSession.session_joined.";
 const BEING_SPAWNED: &str = "the node's scene is still being spawned. Make the request after \
@@ -55,6 +54,22 @@ pub(crate) fn propose(
         report_unsent(session, node, method);
     }
     sequence.map_or(0, |sequence| sequence.0.cast_signed())
+}
+
+/// Makes a request that is about no node, and returns its sequence number. If it cannot be sent,
+/// reports the reason and returns 0. `method` is the member's path below `SyncedSession`.
+pub(crate) fn for_session(
+    session: &SessionHandle,
+    method: &str,
+    request: impl FnOnce(&SessionHandle) -> Result<i64, String>,
+) -> i64 {
+    if is_too_late(session, method, || "SyncedSession".to_owned()) {
+        return 0;
+    }
+    request(session).unwrap_or_else(|fault| {
+        error_log::error(&format!("SyncedSession.{method}"), &fault);
+        0
+    })
 }
 
 /// Whether the session is ending, so that no request reaches the server. Prints only a notice,
@@ -115,8 +130,6 @@ pub(crate) fn despawn(session: &SessionHandle, node: &NodeHandle) -> i64 {
             is_in_view() before you count or use it, or call queue_free() instead";
         report::warning(node, &format!("despawn: {fault}"));
     } else if let Some(id) = id.filter(|_| sequence != 0) {
-        let seq = ClientSeq(sequence.cast_unsigned());
-        session.with(|state| state.attachments.entry(id).despawning(seq));
         attachments::update_node(session, id);
     }
     sequence
@@ -212,8 +225,9 @@ pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &
     let id = node.class().id();
     session.ensure();
     written::flush(session, id);
-    if !node.is_instance_valid() {
-        // A getter has freed the node.
+    // A getter may have freed the node.
+    if !node.is_instance_valid() || is_too_late(session, "reparent_synced", || report::place(node))
+    {
         return 0;
     }
     let root = node.class().get_root();

@@ -18,7 +18,7 @@ use crate::{
         variant::{self, Unsupported},
     },
     scene::{
-        audience,
+        advice, audience,
         binding::{self, BindingTime},
         declaration,
         instance::{self, Blueprint, FUNCTION},
@@ -46,9 +46,7 @@ pub(crate) enum SpawnFault {
 impl fmt::Display for SpawnFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoSession => f.write_str(
-                "the session has not joined yet. Wait for SyncedSession.session_joined.",
-            ),
+            Self::NoSession => f.write_str(advice::NOT_JOINED),
             Self::NotListed => f.write_str("the scene is not in spawnable_scenes"),
             Self::NoParent => f.write_str("spawn_path does not point to a node"),
             Self::NoSpawner => f.write_str("its SyncedSpawner is no longer in the tree"),

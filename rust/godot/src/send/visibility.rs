@@ -9,7 +9,7 @@ use synced_protocol::{
 use super::{call, propose, written};
 use crate::{
     engine::error_log::{self, Severity},
-    scene::{report, view},
+    scene::{advice, report, view},
     state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
@@ -130,7 +130,7 @@ pub(super) fn change_player(
         }
         let change = OptimisticChange::Visibility(NodeId::ROOT);
         let sequence = state.propose(Proposal::new(mutation, change));
-        Ok(sequence.ok_or(propose::NOT_JOINED)?.0.cast_signed())
+        Ok(sequence.ok_or(advice::NOT_JOINED)?.0.cast_signed())
     })
 }
 

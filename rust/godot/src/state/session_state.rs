@@ -702,6 +702,10 @@ impl SessionState {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
                 self.inherited.remove(node);
+            } else if let OptimisticChange::Despawn(node) = change
+                && let Some(attachment) = self.attachments.get_mut(*node)
+            {
+                attachment.despawning(seq);
             }
             let node = self.scene.get_mut(change.node());
             let Some(binding) = node.and_then(SceneNode::binding_mut) else {

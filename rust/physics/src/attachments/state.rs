@@ -452,6 +452,24 @@ mod tests {
     }
 
     #[test]
+    fn a_despawn_empties_a_socket_until_it_is_refused_but_not_a_hand() {
+        for (kind, pending) in [
+            (HolderKind::Socket, vec![]),
+            (HolderKind::Hand, vec![OTHER]),
+        ] {
+            let mut held = hand(OTHER);
+            held.mount.kind = kind;
+            let mut state = confirmed(held);
+            assert_eq!(holders(&mut state, 2_000), [OTHER]);
+            state.despawning(ClientSeq(2));
+            assert_eq!(holders(&mut state, 2_000), pending);
+            assert!(state.outgoing(NODE, ME).is_none());
+            state.resolve(ClientSeq(2));
+            assert_eq!(holders(&mut state, 2_000), [OTHER]);
+        }
+    }
+
+    #[test]
     fn another_players_grab_and_throw_are_shown_with_its_hand() {
         let mut state = confirmed(hand(OTHER));
         assert_eq!(holders(&mut state, 999), []);

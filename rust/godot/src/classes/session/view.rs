@@ -11,7 +11,7 @@ use crate::{
     classes::context,
     engine::{error_log, space::root, viewpoint},
     scene::{report, shift},
-    send::visibility,
+    send::{propose, visibility},
     session::room_cache,
 };
 
@@ -58,9 +58,8 @@ impl SyncedSession {
     /// is confirmed. If the call is invalid, prints an error and returns `0`.
     #[func(gd_self)]
     fn set_player_team(_this: Gd<Self>, player_id: i64, team: i64) -> i64 {
-        visibility::set_team(&context::session(), player_id, team).unwrap_or_else(|fault| {
-            error_log::error("SyncedSession.set_player_team", &fault);
-            0
+        propose::for_session(&context::session(), "set_player_team", |session| {
+            visibility::set_team(session, player_id, team)
         })
     }
 

@@ -9,8 +9,9 @@ use synced_protocol::id::{PlayerId, SpawnerId};
 use super::SyncedSpawner;
 use crate::{
     classes::{change_type, context, handles, late_setting, optional::OptionalDictionary},
-    scene::{departure, ending, instantiate, levels, report, tree},
+    scene::{attachments, departure, ending, instantiate, levels, report, tree},
     send::{
+        propose,
         spawn::{self, SpawnFault},
         written,
     },
@@ -89,8 +90,12 @@ impl SyncedSpawner {
         let Some(spawner) = id else {
             return report::warning(&this, "despawn_all: the spawner is not in the tree");
         };
-        written::flush(&context::session(), None);
-        let skipped = context::session().with(|state| {
+        let (session, mut despawned) = (context::session(), Vec::new());
+        if propose::is_too_late(&session, "despawn_all", || report::place(&this)) {
+            return;
+        }
+        written::flush(&session, None);
+        let skipped = session.with(|state| {
             let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
             if state.connection.is_hosting() {
                 ending::propose_end(state, &spawned);
@@ -100,6 +105,7 @@ impl SyncedSpawner {
             for id in spawned {
                 if me != PlayerId::SERVER && state.is_authority(id, me) {
                     state.propose(Proposal::despawn(id));
+                    despawned.push(id);
                 } else {
                     skipped += 1;
                 }
@@ -113,6 +119,9 @@ impl SyncedSpawner {
                  is_authority() is true, or let the host restart the level with change_level()"
             );
             report::warning(&this, &message);
+        }
+        for id in despawned {
+            attachments::update_node(&session, id);
         }
     }
 
@@ -260,8 +269,10 @@ fn living(
     spawned: Result<Gd<Node>, SpawnFault>,
 ) -> Option<Gd<Node>> {
     let report = |fault: &SpawnFault| report::error(spawner, &format!("{call}: {fault}"));
-    let instance = spawned.inspect_err(report).ok();
-    instance.filter(Gd::is_instance_valid)
+    let instance = spawned.inspect_err(report).ok()?;
+    // Scripts use the result unchecked, so a leaving player still gets a local instance.
+    propose::is_too_late(&context::session(), call, || report::place(spawner));
+    Some(instance).filter(Gd::is_instance_valid)
 }
 
 const fn first_owner(is_owned: bool) -> spawn::FirstOwner {

@@ -15,7 +15,7 @@ use crate::{
     engine::error_log,
     features::blocking::parse_identity,
     receive::reports,
-    send::moderation,
+    send::{moderation, propose},
     session::network,
     state::{RoomAnswer, SessionState},
 };
@@ -78,9 +78,9 @@ impl SyncedSessionModeration {
         player_id: i64,
         #[opt(default = true)] muted: bool,
     ) -> i64 {
-        moderation::set_muted(&context::session(), player_id, muted).unwrap_or_else(|fault| {
-            error_log::error("SyncedSession.moderation.set_player_muted", &fault);
-            0
+        let method = "moderation.set_player_muted";
+        propose::for_session(&context::session(), method, |session| {
+            moderation::set_muted(session, player_id, muted)
         })
     }
 
@@ -115,10 +115,9 @@ impl SyncedSessionModeration {
         #[opt(default = "")] reason: GString,
         #[opt(default = 0)] ban_seconds: i64,
     ) -> i64 {
-        let (session, reason) = (context::session(), Reason::new(&reason.to_string()));
-        moderation::kick(&session, player_id, reason, ban_seconds).unwrap_or_else(|fault| {
-            error_log::error("SyncedSession.moderation.kick_player", &fault);
-            0
+        let reason = Reason::new(&reason.to_string());
+        propose::for_session(&context::session(), "moderation.kick_player", |session| {
+            moderation::kick(session, player_id, reason, ban_seconds)
         })
     }
 
@@ -132,9 +131,8 @@ impl SyncedSessionModeration {
     /// `synced players unban NAME --room CODE`.
     #[func(gd_self)]
     fn unban_player(_this: Gd<Self>, player_id: i64) -> i64 {
-        moderation::unban(&context::session(), player_id).unwrap_or_else(|fault| {
-            error_log::error("SyncedSession.moderation.unban_player", &fault);
-            0
+        propose::for_session(&context::session(), "moderation.unban_player", |session| {
+            moderation::unban(session, player_id)
         })
     }
 
