@@ -339,7 +339,11 @@ fn keep_pooled<'a>(
             if is_kept {
                 pool::keep(session, id, &root, departure.listed);
             } else {
-                // The scene is instantiated again if the server detaches it.
+                // The scene is instantiated again if the server detaches it. It must not reenter
+                // the tree with a pooled scene that returns in this frame.
+                if let Some(mut parent) = root.get_parent() {
+                    parent.remove_child(&root);
+                }
                 root.queue_free();
             }
         }

@@ -218,11 +218,12 @@ tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/World/Deck\")"
         )?;
         assert_eq!(seen, json!([true, true, true, true, 0]));
     }
-    // The scene is like any other: it can be pooled, and sent on.
+    // The scene is like any other: it can be pooled, and sent on. The query pools it at once, so
+    // that it returns in the frame in which the gem, which is not Ben's, is being freed.
     there[1].run(
         "one(\"bag\").synced.request_ownership()\nawait SyncedSession.mutation_confirmed\n\
-         var bag := one(\"bag\")\nbag.get_parent().remove_child(bag)\nawait seconds(0.1)\n\
-         world.add_child(bag)",
+         var bag := one(\"bag\")\nbag.get_parent().remove_child(bag)\n\
+         spawner().has_own_instance()\nworld.add_child(bag)",
     )?;
     there[0].until("is_below(\"bag\", world)")?;
     wait_for_same_tree(&mut there)?;
