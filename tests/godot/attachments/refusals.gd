@@ -26,6 +26,7 @@ func _test() -> void:
 	await expect("Tomato", hand_of(3), Vector3(3, 1, 2))
 	if player == 2:
 		await _move_bodies()
+		await _separate_in_sleep()
 		await _put_on_plate()
 		await _cut_in_another_hand()
 		await _ask_in_vain(data)
@@ -151,6 +152,30 @@ func _move_bodies() -> void:
 		await _told(row)
 	at("Pear").position.z = 2
 	at("Pear/SyncedNode").teleport()
+
+
+## Godot Physics can push a body out of an obstacle and put it to sleep again within one step.
+func _separate_in_sleep() -> void:
+	var body: RigidBody3D = at("Apple")
+	await until("the body sleeps", func() -> bool: return body.sleeping)
+	var space := body.get_world_3d().space
+	var parameter := PhysicsServer3D.SPACE_PARAM_BODY_TIME_TO_SLEEP
+	var time_to_sleep := PhysicsServer3D.space_get_param(space, parameter)
+	PhysicsServer3D.space_set_param(space, parameter, 0.0)
+	var rest := body.position
+	var obstacle := StaticBody3D.new()
+	obstacle.add_child(body.get_node("Shape").duplicate())
+	obstacle.position = rest + Vector3(0.04, 0, 0)
+	scene.add_child(obstacle)
+	# As when a neighbor wakes the body, its node does not learn of that before the step.
+	PhysicsServer3D.body_set_state(body.get_rid(), PhysicsServer3D.BODY_STATE_SLEEPING, false)
+	await until("the body gives way", func() -> bool: return body.sleeping and body.position.distance_to(rest) > 0.02)
+	await until("the body returns", func() -> bool: return body.position.distance_to(rest) < 0.005)
+	await frames(72)
+	check("no script is blamed: %s" % [_output.problems], _output.problems.is_empty())
+	check("the body stays at its confirmed pose", body.position.distance_to(rest) < 0.005)
+	obstacle.free()
+	PhysicsServer3D.space_set_param(space, parameter, time_to_sleep)
 
 
 func _overdraw(data: SyncedPlayerData) -> void:

@@ -5,6 +5,7 @@
 
 use godot::prelude::*;
 use smallvec::SmallVec;
+use synced_physics::BodyEvent;
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
     limits::MAX_TREE_DEPTH,
@@ -73,6 +74,8 @@ struct Findings {
     reverts: Vec<PropertyWrite>,
     /// The confirmed transforms of sleeping bodies.
     exact: Vec<(NodeId, PropertyWrite)>,
+    /// The sleeping bodies that have left their confirmed poses, and when that was first noticed.
+    moved_in_sleep: Vec<(NodeId, Micros)>,
     /// The resting bodies that a script has moved in vain.
     moved: Vec<NodeId>,
     refused: Vec<RefusedWrite>,
@@ -234,6 +237,11 @@ impl ChangeDetector {
             }
             self.found.send(state, id);
         }
+        for (id, at) in self.found.moved_in_sleep.drain(..) {
+            if let Some(node) = state.scene.get_mut(id) {
+                node.tell_body(BodyEvent::MovedInSleep { at });
+            }
+        }
     }
 }
 
@@ -320,9 +328,10 @@ impl Comparison<'_> {
                     property.set_diverged_at(diverged_at);
                     watched.is_read = true;
                 }
+                Some(_) if is_body => found.moved_in_sleep.push((at.node, diverged_at)),
                 Some(value) => {
                     revert(value);
-                    self.refuse_live(at, is_body, found);
+                    found.refused.push(self.refused(at, WriteRefusal::NotOwned));
                 }
                 None => {}
             },
@@ -339,14 +348,6 @@ impl Comparison<'_> {
         let is_still = self.rights.is_placed && !self.rights.is_awake && !self.has_just_lost;
         live.overwritten(value)
             .filter(|rest| !is_body || (is_still && difference::is_clear(rest, value)))
-    }
-
-    fn refuse_live(&self, at: PropertyKey, is_body: bool, found: &mut Findings) {
-        if is_body {
-            found.moved.push(at.node);
-        } else {
-            found.refused.push(self.refused(at, WriteRefusal::NotOwned));
-        }
     }
 
     fn check(&self, value: &Variant) -> Result<Value, WriteRefusal> {

@@ -82,6 +82,12 @@ pub enum BodyEvent {
     Seated,
     /// This player has teleported the body.
     Teleported,
+    /// A script or the engine has moved the sleeping body away from its confirmed pose. No tick has
+    /// seen that, because a sleeping body is not read.
+    MovedInSleep {
+        /// The local time at which the move was first noticed.
+        at: Micros,
+    },
     /// The local pose or velocity is unusable, so the body returns to its confirmed pose.
     Invalid,
 }
@@ -134,7 +140,8 @@ pub struct Body {
     displacement: Option<Displacement>,
 }
 
-/// A script's move of a resting body that this player does not simulate.
+/// A move of a resting body that this player does not simulate. [`Body::place`] drops it unless a
+/// script must have caused it.
 #[derive(Debug, Clone, Copy)]
 struct Displacement {
     at: Micros,
@@ -258,6 +265,10 @@ impl Body {
                 self.mark = self.mark.next();
                 // The next tick would otherwise count the same move again.
                 self.sensed.state = None;
+            }
+            BodyEvent::MovedInSleep { at } => {
+                self.note_displacement(at);
+                self.put_back();
             }
             BodyEvent::Invalid => {
                 self.forget_local_motion();

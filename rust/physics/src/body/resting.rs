@@ -7,12 +7,12 @@ use crate::{
     correction::BodyOffset,
     engine::{Velocities, speed},
     ownership::Mover,
-    thresholds::{LOCAL_FORCE_TIME, SETTLING_ATTEMPTS, SLIP_TIME_MAX, SLOW_M_S},
+    thresholds::{LOCAL_FORCE_TIME, SEPARATION_M, SETTLING_ATTEMPTS, SLIP_TIME_MAX, SLOW_M_S},
     tick::{Step, Tick},
 };
 
-/// Physics does not push a resting body this far in one tick without giving it a velocity.
-const DISPLACEMENT_MIN_M: f32 = 0.25;
+/// An engine does not turn a resting body this far while it pushes the body out of an obstacle.
+const SCRIPTED_TURN_MIN_RAD: f32 = 1.0;
 
 impl Body {
     pub(super) fn rest(&mut self, step: &mut Step<'_>) -> Option<Need> {
@@ -67,10 +67,13 @@ impl Body {
     /// the `confirmed` one, in a tick of the given `length`.
     pub fn place(&mut self, local: &BodyState, confirmed: &BodyState, length: Micros) -> Placement {
         let offset = BodyOffset::between(local, confirmed);
-        // A body that has moved with its parent is still at its confirmed pose.
+        // A body that has moved with its parent is still at its confirmed pose, and one that the
+        // engine has pushed out of an obstacle is near it.
+        let is_scripted =
+            offset.distance.length() > SEPARATION_M || offset.angle() > SCRIPTED_TURN_MIN_RAD;
         self.displacement = self
             .displacement
-            .filter(|moved| moved.is_undone || offset.distance.length() > DISPLACEMENT_MIN_M)
+            .filter(|moved| moved.is_undone || is_scripted)
             .map(|moved| Displacement {
                 is_undone: true,
                 ..moved
@@ -133,12 +136,16 @@ impl Body {
         tick: &Tick,
     ) {
         let explained_m = 2.0 * speed(after) * tick.simulated.as_secs_f64() as f32;
-        if BodyOffset::between(before, after).distance.length() > DISPLACEMENT_MIN_M + explained_m {
-            self.displacement.get_or_insert(Displacement {
-                at: tick.now,
-                is_undone: false,
-            });
+        if BodyOffset::between(before, after).distance.length() > SEPARATION_M + explained_m {
+            self.note_displacement(tick.now);
         }
+    }
+
+    pub(super) fn note_displacement(&mut self, at: Micros) {
+        self.displacement.get_or_insert(Displacement {
+            at,
+            is_undone: false,
+        });
     }
 
     /// Returns `true` once if a script's move was undone, and no other player has moved the body
@@ -166,5 +173,42 @@ impl Body {
             .last_state()
             .is_some_and(|state| speed(state) > SLOW_M_S);
         self.pushes.is_recent(now) || (is_moving && self.motion.awake() >= LOCAL_FORCE_TIME)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use glam::Quat;
+    use synced_protocol::id::PropertyId;
+
+    use super::*;
+    use crate::{BodyConfig, BodyEvent, Mode};
+
+    /// Whether a script is blamed for a body that has moved in its sleep, in meters and radians.
+    fn is_blamed(distance: f32, angle: f32) -> bool {
+        let pose = |x, angle| BodyState {
+            position: [x, 0.0, 0.0],
+            rotation: Quat::from_rotation_y(angle).to_array(),
+            ..BodyState::default()
+        };
+        let config = BodyConfig {
+            property: PropertyId(0),
+            is_vehicle: false,
+            hides_latency: false,
+            confirms_contacts: false,
+        };
+        let tick = Micros::from_millis(16);
+        let mut body = Body::new(config, Mode::Asleep);
+        body.handle(BodyEvent::MovedInSleep { at: Micros::ZERO });
+        let placement = body.place(&pose(distance, angle), &pose(0.0, 0.0), tick);
+        assert_eq!(placement, Placement::Exact);
+        body.take_undone_move(tick, Micros::ZERO)
+    }
+
+    #[test]
+    fn a_move_in_sleep_is_undone_and_reported_unless_a_separation_explains_it() {
+        assert!(!is_blamed(0.07, 0.2));
+        assert!(is_blamed(0.5, 0.0));
+        assert!(is_blamed(0.0, 1.5));
     }
 }
