@@ -281,14 +281,19 @@ func _ask_from_another_level() -> void:
 
 func _ask_while_leaving() -> void:
 	var vase: SyncedNode = at("Vase/SyncedNode")
+	var shelf := SyncedSocket.new()
+	shelf.name = "Shelf"
+	get_tree().current_scene.add_child(shelf)
 	SyncedSession.leave()
+	check("nothing is inserted", not shelf.insert(at("Vase")) and shelf.get_content() == null)
 	check("no request is sent", vase.request_ownership() == 0 and SyncedTransaction.new().despawn(vase).commit() == 0)
 	check("no message is sent", SyncedSession.send_message([1]) == ERR_UNAVAILABLE)
 	check("no node moves", vase.reparent_synced(at("Fig")) == 0 and vase.attach(at("Fig")) == 0)
 	check("nobody is kicked", SyncedSession.moderation.kick_player(3) == 0)
+	check("no team changes", SyncedSession.set_player_team(2, 1) == 0)
 	check("a spawn stays local", at("Spawner").spawn("res://thing.tscn") != null)
 	at("Spawner").despawn_all()
-	check("each says so", _output.notices("this player is leaving").size() == 8)
+	check("each says so", _output.notices("this player is leaving").size() == 10)
 	check("no session starts", _mistake(SyncedSession.quick_start.bind({port = port})) == ERR_ALREADY_EXISTS)
 	await SyncedSession.session_left
 	await _told(["quick_start", "session_left"])

@@ -14,7 +14,10 @@ use crate::{
         attachments::holders,
         report,
     },
-    send::attach::{self, Caller},
+    send::{
+        attach::{self, Caller},
+        propose,
+    },
     state::SessionState,
 };
 
@@ -99,10 +102,13 @@ impl SyncedSocket {
 
     /// Puts a thing into the socket from any distance, and from this player's hand too. `thing` is
     /// the root of a [SyncedNode] with a live `transform`. Returns [method can_insert], and prints
-    /// the reason if that is `false`.
+    /// the reason if that is `false`. Also returns `false` while this player leaves the session.
     #[func(gd_self)]
     fn insert(this: Gd<Self>, thing: Option<Gd<Node3D>>) -> bool {
         let (session, target) = (context::session(), sockets::target(&this.clone().upcast()));
+        if propose::is_too_late(&session, "insert", || report::place(&this)) {
+            return false;
+        }
         let id = id_of(thing.as_ref()).ok_or("the thing is null, or not the root of a SyncedNode");
         let result = id.and_then(|id| {
             session.with(|state| attach::check(state, id, &target))?;
