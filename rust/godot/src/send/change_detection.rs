@@ -285,10 +285,6 @@ impl Comparison<'_> {
         let is_written = property.is_written(value);
         let diverged_at = property.take_diverged_at().unwrap_or(self.frame.now);
         let is_tolerated = !self.has_just_lost && self.frame.now.since(diverged_at) < self.grace;
-        let mut revert = |value| {
-            let target = target.clone();
-            found.reverts.push(PropertyWrite { target, value });
-        };
         let has_ended = |shown: &EngineValue| target.has_ended(shown, value);
         match property.state_mut() {
             PropertyState::Confirmed(_) if !is_written => property.drop_stale_read_back(value),
@@ -306,7 +302,7 @@ impl Comparison<'_> {
                 }
                 Ok(value) => found.changed.push((at.property, value)),
                 Err(reason) => {
-                    revert(slot.shown().clone());
+                    found.revert(watched, slot.shown().clone());
                     found.refused.push(self.refused(at, reason));
                 }
             },
@@ -315,7 +311,7 @@ impl Comparison<'_> {
             }
             PropertyState::Live(live) if is_body && rights.is_frozen && live.is_moved_to(value) => {
                 let (value, is_moved_again) = live.set_back();
-                revert(value);
+                found.revert(watched, value);
                 if is_moved_again {
                     found.refused.push(self.refused(at, WriteRefusal::NotOwned));
                 }
@@ -330,7 +326,7 @@ impl Comparison<'_> {
                 }
                 Some(_) if is_body => found.moved_in_sleep.push((at.node, diverged_at)),
                 Some(value) => {
-                    revert(value);
+                    found.revert(watched, value);
                     found.refused.push(self.refused(at, WriteRefusal::NotOwned));
                 }
                 None => {}
@@ -375,12 +371,12 @@ impl Comparison<'_> {
         if self.rights.is_awake || (self.rights.is_held && live.is_moved_to(value)) {
             live.left_to_others();
         } else if let Some(value) = live.guard(value) {
-            let target = watched.target.clone();
-            let write = PropertyWrite { target, value };
             if is_body {
+                let target = watched.target.clone();
+                let write = PropertyWrite { target, value };
                 found.exact.push((watched.at.node, write));
             } else {
-                found.reverts.push(write);
+                found.revert(watched, value);
             }
         }
     }
@@ -430,6 +426,11 @@ impl Comparison<'_> {
 }
 
 impl Findings {
+    fn revert(&mut self, watched: &WatchedProperty, value: EngineValue) {
+        let target = watched.target.clone();
+        self.reverts.push(PropertyWrite { target, value });
+    }
+
     fn send(&mut self, state: &mut SessionState, node: NodeId) {
         if !self.settled.is_empty() {
             confirm::propose_settled(state, node, std::mem::take(&mut self.settled));
