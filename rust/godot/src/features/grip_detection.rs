@@ -43,10 +43,17 @@ pub(crate) struct GripDetector {
 #[derive(Debug, Clone, Copy)]
 struct Hand {
     id: NodeId,
-    local: Pose,
     /// The poses of this frame and the last. Hands move after the scripts, so a script may follow
     /// either.
-    poses: [Pose; 2],
+    poses: [HandPose; 2],
+}
+
+/// A hand's pose in one frame.
+#[derive(Debug, Clone, Copy)]
+struct HandPose {
+    shared: Pose,
+    /// The pose relative to the hand's parent.
+    local: Pose,
 }
 
 /// An object that is held, or that moves near a hand.
@@ -139,14 +146,21 @@ impl GripDetector {
             .filter(|(.., tracker)| tracker.is_hand() && tracker.mode() == CaptureMode::Streamed)
             .filter_map(|(id, ..)| Some((id, holders::root(state, id)?, shared_pose(state, id)?)));
         self.hands = self.hands.map(|before| {
-            let (id, root, pose) = hands.next()?;
-            let before = before.filter(|before| before.id == id);
-            Some(Hand {
-                id,
-                local: math::pose(root.get_transform()),
-                poses: [pose, before.map_or(pose, |before| before.poses[0])],
-            })
+            let (id, root, shared) = hands.next()?;
+            let local = math::pose(root.get_transform());
+            Some(Hand::after(before, id, HandPose { shared, local }))
         });
+    }
+}
+
+impl Hand {
+    /// The hand with this frame's pose. `before` is the last frame's hand in the same slot.
+    fn after(before: Option<Self>, id: NodeId, pose: HandPose) -> Self {
+        let before = before.filter(|before| before.id == id);
+        Self {
+            id,
+            poses: [pose, before.map_or(pose, |before| before.poses[0])],
+        }
     }
 }
 
@@ -182,7 +196,7 @@ fn is_near(state: &SessionState, hands: &[Option<Hand>], id: NodeId) -> bool {
         hands
             .iter()
             .flatten()
-            .any(|hand| hand.poses[0].position.distance(pose.position) < REACH_M)
+            .any(|hand| hand.poses[0].shared.position.distance(pose.position) < REACH_M)
     }) && is_free(state, id)
 }
 
@@ -196,8 +210,8 @@ impl Candidate {
         let (mut found, mut is_kept) = (None, false);
         for (hand, streaks) in hands.iter().flatten().zip(&mut self.streaks) {
             for (from, streak) in hand.poses.iter().zip(streaks) {
-                let offset = from.inverse() * pose;
-                if streak.extend(offset, hand.local) {
+                let offset = from.shared.inverse() * pose;
+                if streak.extend(offset, from.local) {
                     found.get_or_insert((hand.id, offset));
                 }
                 is_kept |= self
@@ -227,5 +241,45 @@ impl Streak {
         self.frames >= FRAMES_MIN
             && separation_m(self.hand, hand) >= TRAVEL_M
             && offset.position.length() < REACH_M
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use glam::Vec3;
+
+    use super::*;
+
+    /// Returns whether an object is held in any frame. A frame is the hand's position and the
+    /// object's along one axis, in meters.
+    fn is_ever_held(frames: &[(f32, f32)]) -> bool {
+        let at = |x| Pose {
+            position: Vec3::X * x,
+            ..Pose::default()
+        };
+        let (mut candidate, mut hand) = (Candidate::default(), None);
+        let now = Micros::from_secs(1);
+        let tick = Some(now);
+        frames.iter().any(|&(hand_x, object_x)| {
+            let (shared, local) = (at(hand_x), at(hand_x));
+            hand = Some(Hand::after(hand, NodeId::ROOT, HandPose { shared, local }));
+            candidate.follow(at(object_x), &[hand], FrameTime { now, tick });
+            candidate.grip.is_some()
+        })
+    }
+
+    #[test]
+    fn an_object_is_held_if_it_follows_a_hand_at_once_or_one_frame_later() {
+        for lag in [0, 1] {
+            let x = |frame: i32| 0.02 * frame.max(0).pow(2) as f32;
+            let frames = Vec::from_iter((0..5).map(|frame| (x(frame), x(frame - lag) + 0.1)));
+            assert!(is_ever_held(&frames), "{lag} frames later");
+        }
+    }
+
+    #[test]
+    fn a_resting_object_is_not_held_by_a_hand_that_starts_to_move() {
+        let frames = [0.0, 0.0, 0.0, 0.0, 0.05, 0.1, 0.15].map(|hand_x| (hand_x, 0.3));
+        assert!(!is_ever_held(&frames));
     }
 }
