@@ -184,7 +184,8 @@ func _shoot(who: int) -> void:
 	if player == who:
 		await tap(KEY_E)
 		await stand(-4, -3)
-	await all_see("the gun is free", at("Gun/SyncedGrab").can_grab)
+	# A hand's poses can overtake its release, so a free gun may still be shown where the hand went.
+	await all_see("the gun has fallen", func() -> bool: return at("Gun/SyncedGrab").can_grab() and at("Gun").global_position.y < 0.3)
 
 
 func _pull_trigger() -> void:
