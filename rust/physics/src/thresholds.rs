@@ -61,6 +61,8 @@ pub(crate) const LOCAL_FORCE_TIME: Micros = Micros::from_millis(200);
 pub(crate) const SEPARATION_RAD: f32 = 0.1;
 /// The most that an engine moves a body in one step to separate it from bodies deep inside it.
 pub(crate) const SEPARATION_M: f32 = 0.25;
+/// An engine does not turn a resting body this far while it pushes the body out of an obstacle.
+pub(crate) const SCRIPTED_TURN_MIN_RAD: f32 = 1.0;
 /// The assumed distance from a body's origin to its center of mass, about which it turns.
 pub(crate) const LEVER_M: f32 = 0.5;
 

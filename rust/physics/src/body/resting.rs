@@ -7,12 +7,12 @@ use crate::{
     correction::BodyOffset,
     engine::{Velocities, speed},
     ownership::Mover,
-    thresholds::{LOCAL_FORCE_TIME, SEPARATION_M, SETTLING_ATTEMPTS, SLIP_TIME_MAX, SLOW_M_S},
+    thresholds::{
+        LOCAL_FORCE_TIME, SCRIPTED_TURN_MIN_RAD, SEPARATION_M, SETTLING_ATTEMPTS, SLIP_TIME_MAX,
+        SLOW_M_S,
+    },
     tick::{Step, Tick},
 };
-
-/// An engine does not turn a resting body this far while it pushes the body out of an obstacle.
-const SCRIPTED_TURN_MIN_RAD: f32 = 1.0;
 
 impl Body {
     pub(super) fn rest(&mut self, step: &mut Step<'_>) -> Option<Need> {
