@@ -208,9 +208,7 @@ impl Spectator {
             Some(Mutation::Spawn(spawn)) if self.world.is_despawned(spawn.node) => {
                 Rejection::NodeDespawned(spawn.node)
             }
-            _ => Rejection::AgainstRules(Reason::new(
-                "a recording cannot be changed: check SyncedSession.replay.is_active()",
-            )),
+            _ => Rejection::AgainstRules(Reason::new("a recording cannot be changed")),
         }
     }
 }

@@ -137,7 +137,7 @@ pub(crate) fn path_of(state: &SessionState, id: NodeId) -> String {
     node.map(|node| node.get_path().to_string())
         .or_else(|| state.former_paths.get(id).map(str::to_owned))
         .or_else(|| state.replicated.path(id))
-        .unwrap_or_else(|| "a node that is no longer in the session".to_owned())
+        .unwrap_or_else(|| "an unknown node".to_owned())
 }
 
 /// The synced ancestors of a node in the local scene, the nearest first.
