@@ -49,7 +49,7 @@ struct Hand {
 }
 
 /// A hand's pose in one frame.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Default, Clone, Copy)]
 struct HandPose {
     shared: Pose,
     /// The pose relative to the hand's parent.
@@ -72,8 +72,8 @@ struct Candidate {
 #[derive(Debug, Default)]
 struct Streak {
     offset: Pose,
-    /// The hand's local pose at the start. A walking player does not hold all that it wears.
-    hand: Pose,
+    /// The hand's pose at the start.
+    hand: HandPose,
     frames: u8,
 }
 
@@ -164,6 +164,14 @@ impl Hand {
     }
 }
 
+impl HandPose {
+    /// How far the hand has moved both in the world and relative to its parent, in meters. A
+    /// walking player does not hold all that it wears, and a resting hand not all that rests.
+    fn travel_m(self, start: Self) -> f32 {
+        separation_m(start.shared, self.shared).min(separation_m(start.local, self.local))
+    }
+}
+
 fn shared_pose(state: &SessionState, id: NodeId) -> Option<Pose> {
     Some(space::root::shared_pose(&holders::root(state, id)?))
 }
@@ -211,7 +219,7 @@ impl Candidate {
         for (hand, streaks) in hands.iter().flatten().zip(&mut self.streaks) {
             for (from, streak) in hand.poses.iter().zip(streaks) {
                 let offset = from.shared.inverse() * pose;
-                if streak.extend(offset, from.local) {
+                if streak.extend(offset, *from) {
                     found.get_or_insert((hand.id, offset));
                 }
                 is_kept |= self
@@ -228,7 +236,7 @@ impl Candidate {
 
 impl Streak {
     /// Adds a frame, or starts over with it. Returns whether the object is held.
-    fn extend(&mut self, offset: Pose, hand: Pose) -> bool {
+    fn extend(&mut self, offset: Pose, hand: HandPose) -> bool {
         let is_rigid = separation_m(self.offset, offset) < RIGID_M;
         if !is_rigid || self.frames == 0 {
             *self = Self {
@@ -239,7 +247,7 @@ impl Streak {
         }
         self.frames = self.frames.saturating_add(1);
         self.frames >= FRAMES_MIN
-            && separation_m(self.hand, hand) >= TRAVEL_M
+            && hand.travel_m(self.hand) >= TRAVEL_M
             && offset.position.length() < REACH_M
     }
 }
@@ -250,9 +258,9 @@ mod tests {
 
     use super::*;
 
-    /// Returns whether an object is held in any frame. A frame is the hand's position and the
-    /// object's along one axis, in meters.
-    fn is_ever_held(frames: &[(f32, f32)]) -> bool {
+    /// Returns whether an object is held in any frame. A frame has the positions of the hand, its
+    /// parent and the object along one axis, in meters.
+    fn is_ever_held(frames: &[(f32, f32, f32)]) -> bool {
         let at = |x| Pose {
             position: Vec3::X * x,
             ..Pose::default()
@@ -260,8 +268,8 @@ mod tests {
         let (mut candidate, mut hand) = (Candidate::default(), None);
         let now = Micros::from_secs(1);
         let tick = Some(now);
-        frames.iter().any(|&(hand_x, object_x)| {
-            let (shared, local) = (at(hand_x), at(hand_x));
+        frames.iter().any(|&(hand_x, parent_x, object_x)| {
+            let (shared, local) = (at(hand_x), at(hand_x - parent_x));
             hand = Some(Hand::after(hand, NodeId::ROOT, HandPose { shared, local }));
             candidate.follow(at(object_x), &[hand], FrameTime { now, tick });
             candidate.grip.is_some()
@@ -272,14 +280,26 @@ mod tests {
     fn an_object_is_held_if_it_follows_a_hand_at_once_or_one_frame_later() {
         for lag in [0, 1] {
             let x = |frame: i32| 0.02 * frame.max(0).pow(2) as f32;
-            let frames = Vec::from_iter((0..5).map(|frame| (x(frame), x(frame - lag) + 0.1)));
+            let frames = Vec::from_iter((0..5).map(|frame| (x(frame), 0.0, x(frame - lag) + 0.1)));
             assert!(is_ever_held(&frames), "{lag} frames later");
         }
     }
 
     #[test]
     fn a_resting_object_is_not_held_by_a_hand_that_starts_to_move() {
-        let frames = [0.0, 0.0, 0.0, 0.0, 0.05, 0.1, 0.15].map(|hand_x| (hand_x, 0.3));
+        let frames = [0.0, 0.0, 0.0, 0.0, 0.05, 0.1, 0.15].map(|hand_x| (hand_x, 0.0, 0.3));
+        assert!(!is_ever_held(&frames));
+    }
+
+    #[test]
+    fn a_resting_hand_does_not_hold_its_parent_after_that_has_jumped() {
+        let frames = [0.0, 0.0, 0.5, 0.5, 0.5, 0.5].map(|parent_x| (0.3, parent_x, parent_x));
+        assert!(!is_ever_held(&frames));
+    }
+
+    #[test]
+    fn a_walking_player_does_not_hold_what_it_wears() {
+        let frames = [0.0, 0.05, 0.1, 0.15, 0.2, 0.25].map(|x| (x + 0.3, x, x + 0.1));
         assert!(!is_ever_held(&frames));
     }
 }

@@ -27,6 +27,7 @@ fn join(session: &GameSession, name: &str, main: &str, level: &str) -> Outcome<P
 }
 
 fn quit(player: Player) -> Outcome {
+    assert_eq!(player.count_in_log("WARNING: Synced"), 0);
     let mut printed = OWN_ERRORS.to_vec();
     printed.retain(|text| player.count_in_log(text) > 0);
     // The headless renderer occasionally loses a texture that a thread loads.
@@ -270,9 +271,6 @@ fn tour(session: GameSession) -> Outcome {
         "if SyncedSession.is_host(): SyncedSession.change_level(world.file_of('poke'))",
     )?;
     meet(&mut players, ["poke"; 3])?;
-    for player in &players {
-        assert_eq!(player.count_in_log("WARNING: Synced"), 0);
-    }
     end(session, players)
 }
 
