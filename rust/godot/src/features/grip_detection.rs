@@ -98,7 +98,7 @@ impl GripDetector {
         let (me, frame) = (state.connection.me(), state.clock.frame_time(clock::now()));
         for &id in streamed
             .iter()
-            .filter(|id| self.hands[0].is_some() && is_near(state, &self.hands, **id))
+            .filter(|id| self.hands[0].is_some() && can_be_held(state, &self.hands, **id))
         {
             self.candidates.entry(id).or_default().streamed_at = frame.now;
         }
@@ -199,13 +199,16 @@ fn is_free(state: &SessionState, id: NodeId) -> bool {
             .any(|above| is_hand(above.spawn().node))
 }
 
-fn is_near(state: &SessionState, hands: &[Option<Hand>], id: NodeId) -> bool {
+/// Whether a node is free and near a hand. A node that contains a hand, such as an avatar's root,
+/// cannot be held.
+fn can_be_held(state: &SessionState, hands: &[Option<Hand>], id: NodeId) -> bool {
+    let hands = || hands.iter().flatten();
     shared_pose(state, id).is_some_and(|pose| {
-        hands
-            .iter()
-            .flatten()
-            .any(|hand| hand.poses[0].shared.position.distance(pose.position) < REACH_M)
+        hands().any(|hand| hand.poses[0].shared.position.distance(pose.position) < REACH_M)
     }) && is_free(state, id)
+        && hands()
+            .flat_map(|hand| state.replicated.ancestry(hand.id))
+            .all(|above| above.spawn().node != id)
 }
 
 impl Candidate {
