@@ -165,8 +165,9 @@ impl Hand {
 }
 
 impl HandPose {
-    /// How far the hand has moved both in the world and relative to its parent, in meters. A
-    /// walking player does not hold all that it wears, and a resting hand not all that rests.
+    /// How far the hand has moved both in the world and relative to its parent, in meters. One
+    /// motion alone proves no grip: worn objects keep their offset while the player walks, and
+    /// resting objects keep theirs while only the hand's parent moves.
     fn travel_m(self, start: Self) -> f32 {
         separation_m(start.shared, self.shared).min(separation_m(start.local, self.local))
     }
