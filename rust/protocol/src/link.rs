@@ -8,7 +8,7 @@ use std::{fmt, net::SocketAddr};
 
 use bytes::Bytes;
 
-use crate::{live::Loss, time::Micros};
+use crate::{live::Loss, network::NetworkHash, time::Micros};
 
 /// The id of a connection. It is chosen by the driver on a server and by the logic on a client, and
 /// is never reused within a process.
@@ -92,7 +92,40 @@ pub enum Measurement {
         /// The size in bytes, rounded down to a multiple of [`UNSENT_STEP_BYTES`].
         bytes: usize,
     },
+    /// The processor time that a server's logic has spent on one uninterrupted task.
+    Work {
+        /// The task, as the logic has announced it to its [`TaskObserver`].
+        task: Task,
+        /// The time, without that in which the thread did not run.
+        time: Micros,
+    },
 }
+
+/// For whom a server's logic is working.
+///
+/// The driver cannot tell that from an event, because a request may wait for a timer, arrive from
+/// another server, or be applied once the disk has stored it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Task {
+    /// A frame from this network, or what follows from it, such as a log entry or a snapshot.
+    Request(NetworkHash),
+    /// A datagram from this network.
+    Datagram(NetworkHash),
+}
+
+impl Task {
+    /// The network that pays for the task.
+    #[must_use]
+    pub const fn network(self) -> NetworkHash {
+        let (Self::Request(network) | Self::Datagram(network)) = self;
+        network
+    }
+}
+
+/// A function of the driver that a server's logic calls whenever its task changes. `None` is work
+/// that nobody pays for. The function returns nothing, so the logic stays deterministic: the times
+/// arrive later, as [`Measurement::Work`].
+pub type TaskObserver = fn(Option<Task>);
 
 /// The recent quality and traffic of a connection, as QUIC has measured them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -65,12 +65,20 @@ pub const MESSAGE_BURST_BYTES_MIN: usize = 8 * 1024;
 /// The number of rooms in which one network can use its whole quotas at the same time, per server.
 pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
 /// The work that one network may cause in all rooms of a server. A unit stands for about a
-/// microsecond of the server's thread. Requests wait while the network is in debt.
+/// microsecond of the server's thread. Requests wait while the network is in debt. The same limit
+/// applies to the measured time of its requests.
 pub const NETWORK_WORK: RateLimit = RateLimit::new(200_000, 100_000);
 /// The [work](NETWORK_WORK) of relaying one network's trackers and voices, in all rooms.
 pub const NETWORK_PRESENCE_WORK: RateLimit = RateLimit::new(250_000, 40_000);
 /// The [work](NETWORK_WORK) of relaying one network's messages and live values.
 pub const NETWORK_DATA_WORK: RateLimit = RateLimit::new(200_000, 40_000);
+/// The measured time for reading and relaying one network's datagrams, in microseconds. Further
+/// datagrams are dropped. It is the sum of the two rates above, so it matters only if a price is
+/// too low.
+pub const NETWORK_DATAGRAM_TIME: RateLimit = RateLimit::new(
+    NETWORK_PRESENCE_WORK.per_second + NETWORK_DATA_WORK.per_second,
+    NETWORK_PRESENCE_WORK.burst + NETWORK_DATA_WORK.burst,
+);
 /// A network that owes this much [work](NETWORK_WORK) has its requests refused.
 pub const WORK_DEBT_REFUSED: u32 = 1_000_000;
 /// A network that owes this much [work](NETWORK_WORK) loses each connection that sends anything.

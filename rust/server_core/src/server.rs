@@ -7,7 +7,7 @@ use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_events::{FeedEvent, Follower};
 use synced_protocol::{
     id::{GroupId, LogIndex, PlayerId, ServerId},
-    link::{ConnectionId, Event, Logic, Measurement, Output},
+    link::{ConnectionId, Event, Logic, Measurement, Output, TaskObserver},
     message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,
@@ -319,6 +319,12 @@ impl Server {
         self.feed.poll()
     }
 
+    /// Tells `observer` for whom this server is working, so that the driver can answer with
+    /// [`Measurement::Work`]. Without these measurements, only prices limit an address.
+    pub const fn observe_tasks(&mut self, observer: TaskObserver) {
+        self.port.ledger.observe_tasks(observer);
+    }
+
     /// Requires a valid signed token from every new player.
     pub fn require_tokens(&mut self, verifier: Box<dyn TokenVerifier>) {
         self.port.admission.set_verifier(verifier);
@@ -556,6 +562,9 @@ impl Logic for Server {
             Event::Measured(Measurement::Load { busy_percent }) => {
                 io.port.on_load(*busy_percent);
                 return io.cluster.set_overloaded(io.port.refuses_players());
+            }
+            Event::Measured(Measurement::Work { task, time }) => {
+                return io.port.ledger.charge_time(now, *task, *time);
             }
             Event::Connected { .. } => None,
             Event::Woken => {

@@ -77,7 +77,7 @@ fn origin() -> Instant {
     SIMULATION_START.get().unwrap_or_else(process_start)
 }
 
-fn micros(span: Duration) -> Micros {
+pub(crate) fn micros(span: Duration) -> Micros {
     Micros(u64::try_from(span.as_micros()).unwrap_or(u64::MAX))
 }
 

@@ -134,6 +134,7 @@ pub mod process_usage;
 mod sanitize;
 mod socket;
 mod stats;
+pub mod stopwatch;
 #[cfg(test)]
 mod testing;
 mod timer;

@@ -1,6 +1,6 @@
 //! CPU time and resident memory (RSS) of a process, for the statistics of servers and benchmarks.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 /// Returns the CPU time of this process on all cores in seconds, or `None` if it is unavailable.
 #[must_use]
@@ -9,6 +9,18 @@ pub fn cpu_s() -> Option<f64> {
     {
         let spent = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
         Some(spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9)
+    }
+    #[cfg(not(unix))]
+    None
+}
+
+/// Returns the CPU time of the calling thread, or `None` if the system has no precise clock for it.
+#[must_use]
+pub fn thread_cpu_time() -> Option<Duration> {
+    #[cfg(unix)]
+    {
+        let spent = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+        spent.try_into().ok()
     }
     #[cfg(not(unix))]
     None

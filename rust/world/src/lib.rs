@@ -21,6 +21,7 @@ mod digest;
 mod effect;
 mod intents;
 mod leaky_bucket;
+mod level_finder;
 mod moderation;
 mod name_index;
 mod node;
@@ -36,11 +37,13 @@ mod spawn;
 mod spawn_counts;
 mod transaction;
 mod tree;
+mod visits;
 mod world;
 
 pub use addition::resolve_additions;
 pub use effect::{ApplyOutcome, Effect};
 pub use intents::{Blocker, Intents, SHARED_COMMITS_MAX};
+pub use level_finder::LevelFinder;
 pub use moderation::Moderation;
 pub use node::{Node, Property};
 pub use permissions::Proposer;
@@ -51,6 +54,7 @@ pub use shares::Amount;
 pub use sketch::WorldSketch;
 pub use snapshot_writer::{PlannedPart, SnapshotWriter};
 pub use tree::Effort;
+pub use visits::visits;
 pub use world::{
     LiveData, PatchReader, ReplicaMismatch, SnapshotError, SnapshotReader, World, push_differences,
 };

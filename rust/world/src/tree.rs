@@ -27,6 +27,7 @@ use crate::{
     node::{Node, VersionedValue},
     shares::{Amount, Shares},
     spawn_counts::SpawnCounts,
+    visits::{count_item, count_visit},
 };
 
 /// Visiting this many nodes costs about as much as despawning one node.
@@ -126,14 +127,16 @@ enum Undo {
 
 impl Tree {
     pub(crate) fn nodes(&self) -> impl ExactSizeIterator<Item = &Node> {
-        self.nodes.values().map(AsRef::as_ref)
+        self.nodes.values().inspect(count_item).map(AsRef::as_ref)
     }
 
     pub(crate) fn node(&self, id: NodeId) -> Option<&Node> {
+        count_visit();
         self.nodes.get(&id).map(AsRef::as_ref)
     }
 
-    /// The nodes from this id on. A node that two trees share is the same in both.
+    /// The nodes from this id on. A node that two trees share is the same in both. They
+    /// count as no visits, because sketches and snapshots pay by the step.
     pub(crate) fn shared_nodes(&self, from: NodeId) -> impl Iterator<Item = (&NodeId, &Arc<Node>)> {
         self.nodes.range(from..)
     }
@@ -167,7 +170,7 @@ impl Tree {
     }
 
     pub(crate) fn count_nodes_in(&self, ids: RangeInclusive<NodeId>) -> usize {
-        self.nodes.range(ids).count()
+        self.nodes.range(ids).inspect(count_item).count()
     }
 
     pub(crate) fn amount(&self) -> Amount {
@@ -198,10 +201,14 @@ impl Tree {
 
     /// Returns the tombstones in this id range, in order.
     pub(crate) fn tombstones(&self, ids: RangeFrom<NodeId>) -> impl Iterator<Item = NodeId> + '_ {
-        self.tombstones.range(ids).map(|(id, _)| *id)
+        self.tombstones
+            .range(ids)
+            .inspect(count_item)
+            .map(|(id, _)| *id)
     }
 
     pub(crate) fn tombstone(&self, node: NodeId) -> Tombstone {
+        count_visit();
         let level = self
             .tombstones
             .get(&node)
@@ -215,14 +222,8 @@ impl Tree {
             .tops
             .get_or_init(|| self.nodes().filter_map(top_key).collect());
         tops.range((level, NodeId(0))..=(level, NodeId(u64::MAX)))
+            .inspect(count_item)
             .map(|(_, node)| *node)
-    }
-
-    /// Returns the level that a node is in now, which need not be that of its round.
-    pub(crate) fn level_around(&self, id: NodeId) -> SceneKey {
-        self.lineage(id)
-            .find_map(top_key)
-            .map_or(SceneKey::NONE, |(level, _)| level)
     }
 
     pub(crate) fn is_tombstone(&self, id: NodeId) -> bool {
@@ -304,7 +305,10 @@ impl Tree {
 
     pub(crate) fn children(&self, id: NodeId) -> impl DoubleEndedIterator<Item = NodeId> + '_ {
         let all = (id, NodeId(0))..=(id, NodeId(u64::MAX));
-        self.children.range(all).map(|&(_, child)| child)
+        self.children
+            .range(all)
+            .inspect(count_item)
+            .map(|&(_, child)| child)
     }
 
     /// The node and its descendants, breadth first, within the limit of touched nodes.
@@ -478,7 +482,9 @@ impl Tree {
     /// Returns the nodes whose holder has this anchor.
     pub(crate) fn held_by(&self, anchor: NodeId) -> impl Iterator<Item = NodeId> {
         let later = self.held.range((anchor, SceneKey::NONE, NodeId(0))..);
-        later.map_while(move |&(holder, _, node)| (holder == anchor).then_some(node))
+        later
+            .inspect(count_item)
+            .map_while(move |&(holder, _, node)| (holder == anchor).then_some(node))
     }
 
     /// Returns the node in a socket.
@@ -592,7 +598,12 @@ impl Tree {
             digest,
             ..Self::default()
         };
-        for node in self.nodes.iter().filter_map(|(id, node)| select(*id, node)) {
+        for node in self
+            .nodes
+            .iter()
+            .inspect(count_item)
+            .filter_map(|(id, node)| select(*id, node))
+        {
             tree.digest = tree.digest.wrapping_add(node.hash());
             tree.bytes += node.bytes();
             tree.memory_bytes += node.memory_bytes();
@@ -838,6 +849,7 @@ impl Tree {
     }
 
     fn get_mut(&mut self, id: NodeId) -> Option<&mut Node> {
+        count_visit();
         let node = self.nodes.get_mut(&id)?;
         self.effort.retained_bytes += retained_bytes(node);
         Some(Arc::make_mut(node))

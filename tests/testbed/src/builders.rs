@@ -16,6 +16,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
     voice::{Frame, Payload, Scope, Source, Speech},
+    whereabouts::{OpenScene, Round, SceneKey, Whereabouts},
 };
 
 /// An authored node named `Cup` below the root, owned by the server, with the default policy and
@@ -248,4 +249,23 @@ pub fn attach(node: NodeId, holder: NodeId, kind: HolderKind, player: PlayerId) 
         attachment,
         beside: PlayerId::SERVER,
     }
+}
+
+/// The report of a player who has only this level open.
+#[must_use]
+pub fn level_report(level: &str) -> Mutation {
+    let level = SceneKey::of(level);
+    let scene = OpenScene {
+        round: Round {
+            level,
+            number: Round::UNKNOWN,
+        },
+        is_level: true,
+        visit: 0,
+    };
+    Mutation::SetWhereabouts(Box::new(Whereabouts {
+        level,
+        scenes: vec![scene],
+        ..Whereabouts::default()
+    }))
 }

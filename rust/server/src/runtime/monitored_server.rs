@@ -17,7 +17,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::{GameServerDemand, GameServerStatus, RuleFactory, Server, ServerStats};
-use synced_transport::clock;
+use synced_transport::{clock, stopwatch};
 
 use super::feed_readers::FeedReaders;
 
@@ -130,12 +130,13 @@ struct Batch {
 
 impl MonitoredServer {
     pub(crate) fn new(
-        server: Server,
+        mut server: Server,
         control: ServerControl,
         monitor: Monitor,
         readers: FeedReaders,
         has_game_servers: bool,
     ) -> Self {
+        server.observe_tasks(stopwatch::switch);
         Self {
             server,
             control,
@@ -211,6 +212,7 @@ impl Logic for MonitoredServer {
         }
         let is_woken = matches!(event, Event::Woken);
         self.server.handle(now, event);
+        stopwatch::deliver(now, &mut self.server);
         if is_woken {
             self.readers.on_woken(now, &mut self.server);
         }
@@ -274,6 +276,7 @@ impl PeerLogic for MonitoredServer {
             );
         }
         self.server.handle_peer(now, event);
+        stopwatch::deliver(now, &mut self.server);
         self.readers.deliver(&mut self.server);
     }
 

@@ -42,6 +42,13 @@ impl ConnectionState {
         )
     }
 
+    pub(crate) const fn player(self) -> Option<PlayerId> {
+        match self {
+            Self::Joining(player) | Self::Joined(player) => Some(player),
+            _ => None,
+        }
+    }
+
     pub(crate) const fn is_joined(self) -> bool {
         matches!(self, Self::Joined(_))
     }

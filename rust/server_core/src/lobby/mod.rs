@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, mem};
 use synced_consensus::GroupPresence;
 use synced_protocol::{
     id::GroupId,
-    link::{CloseCode, ConnectionId, Event},
+    link::{CloseCode, ConnectionId, Event, Task},
     live::Loss,
     message::{JoinKeyHash, Refusal, ServerMessage},
     network::Resource,
@@ -88,12 +88,15 @@ impl Lobby {
                 }
             }
             Event::Frame { connection, bytes } => {
-                if let Some(event) = gateway.on_frame(io.now, connection, bytes)
-                    && let Some((_, network)) = gateway.address(connection)
-                {
+                let network = gateway.network(connection);
+                let outer = gateway
+                    .ledger()
+                    .switch_task(io.now, Some(Task::Request(network)));
+                if let Some(event) = gateway.on_frame(io.now, connection, bytes) {
                     self.waiting.remove(&connection);
                     self.advance(connection, event, Inquiry::new(io.now, network), rooms, io);
                 }
+                io.port.ledger.switch_task(io.now, outer);
             }
             Event::Woken if self.retry_at.is_some_and(|at| at <= io.now) => self.retry(rooms, io),
             // The lobby sends too little for a link to show its limit.

@@ -5,7 +5,7 @@ use synced_protocol::{
     error::DecodeError,
     id::{ClientSeq, LogIndex, PlayerId, ServerId},
     internal_error,
-    link::{CloseCode, ConnectionId},
+    link::{CloseCode, ConnectionId, Task},
     live::{LiveDatagram, Positions},
     message::{Leader, Refusal},
     messaging::Packets,
@@ -19,7 +19,12 @@ use synced_protocol::{
 use synced_world::Player;
 
 use super::{
-    Room, io::RoomIo, kicks, players::PlayerEvent, publish::audit::digest_frame, start::Start,
+    Room,
+    io::{RoomIo, for_client, metered, network_of},
+    kicks,
+    players::PlayerEvent,
+    publish::audit::digest_frame,
+    start::Start,
     touch_check,
 };
 use crate::{
@@ -34,15 +39,17 @@ impl Room {
     pub(crate) fn on_client_event(&mut self, event: ClientEvent, io: &mut RoomIo<'_>) {
         self.handle_released(io);
         match event {
-            ClientEvent::Proposal(proposal) => self.on_proposal(proposal, io),
-            ClientEvent::Hello(id, hello) => {
+            ClientEvent::Proposal(proposal) => {
+                for_client(io, proposal.connection, |io| self.on_proposal(proposal, io))
+            }
+            ClientEvent::Hello(id, hello) => for_client(io, id, |io| {
                 if let Some(event) = self
                     .players
                     .on_hello(id, *hello, &self.world, &self.link, io)
                 {
                     self.on_player_event(event, io);
                 }
-            }
+            }),
             ClientEvent::ListRooms(id, _) => io.gateway.close(id, CloseCode::Malformed),
             ClientEvent::LeaderQuery(id) | ClientEvent::Watch(id, _) => {
                 let update = self.link.leader_update(io);
@@ -236,7 +243,11 @@ impl Room {
             self.live.on_released(id);
             self.voice.on_released(id);
             if let Some(event) = self.players.release(io.now, id, state) {
-                self.on_player_event(event, io);
+                // The closed connection has no network any more.
+                let payer = state.player().map(|player| network_of(&self.world, player));
+                metered(io, payer.map(Task::Request), |io| {
+                    self.on_player_event(event, io)
+                });
             }
         }
     }
@@ -295,14 +306,12 @@ impl Room {
             .welcome(id, player, Start::Resume, &self.world, io)
         {
             self.views.open(id, player, Start::Resume, &self.world, io);
-            let mut visited = 0;
             // The player may come from a replica that gave it a wrong world.
             if (self.views.has_ranges() || self.agreement.has_seen_mismatch())
-                && let Some(digest) = self.views.digest(id, &self.world, &mut visited)
+                && let Some(digest) = self.views.digest(id, &self.world, &mut 0)
             {
                 missed.extend(digest_frame(digest, Occasion::Resume));
             }
-            io.gateway.charge(io.now, id, price::scan(visited));
             io.gateway.send_paced(io.now, id, missed);
             self.send_outcome(player, io);
         }

@@ -8,8 +8,9 @@ use synced_events::FeedItem;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, PlayerId},
-    intent::Rights,
+    intent::{Intent, Record, Rights},
     internal_error,
+    link::Task,
     message::{Change, Commit, NetworkHash},
     mutation::{Mutation, Rejection, Transaction},
     time::Micros,
@@ -18,7 +19,7 @@ use synced_world::{ApplyOutcome, World};
 
 use super::{
     Room,
-    io::{RoomIo, network_of, report},
+    io::{RoomIo, metered, network_of, report},
     kicks,
     leader::LeaderState,
     live::LiveLane,
@@ -206,16 +207,18 @@ impl Room {
             self.backup.abandon();
         }
         self.effects.clear();
-        let (bill, effort) = (
-            self.bill(&commit.entry.change, proposal, io),
-            self.world.effort(),
-        );
+        let (payer, effort) = (self.payer(&commit.entry.change), self.world.effort());
+        let work = self.price(&commit.entry.change, io);
         let unlocked = player_data::unlocked_by(&commit.entry.change, &self.world, io);
-        match commit.entry.change {
-            Change::BetweenRooms(record) => self.apply_record(commit.log_index, hlc, &record, io),
-            _ => self.apply(commit, proposal, io),
-        }
-        if let Some((network, work)) = bill {
+        metered(io, payer.map(Task::Request), |io| {
+            match commit.entry.change {
+                Change::BetweenRooms(record) => {
+                    self.apply_record(commit.log_index, hlc, &record, io)
+                }
+                _ => self.apply(commit, proposal, io),
+            }
+        });
+        if let Some(network) = payer {
             let work = work + price::effort(effort, self.world.effort());
             io.gateway.ledger().charge(io.now, network, work);
         }
@@ -228,46 +231,50 @@ impl Room {
         self.log.on_applied(hlc, io);
     }
 
-    /// Returns who pays for applying a change, and the part of the price that is known in advance.
-    fn bill(
-        &self,
-        change: &Change,
-        proposal: Option<(PlayerId, ClientSeq)>,
-        io: &RoomIo<'_>,
-    ) -> Option<(NetworkHash, usize)> {
-        let scan = || price::scan(self.world.amount().nodes);
-        let (player, work) = match *change {
-            Change::PlayerLeft { player } => (player, scan()),
-            Change::PlayerReturned { ref player, .. } => (player.player, 4 * scan()),
-            Change::HostChanged { .. } => (self.world.host(), scan()),
-            Change::Transaction {
-                player,
-                ref transaction,
-                ..
-            } if matches!(
-                transaction.steps[..],
-                [Mutation::SetWhereabouts(_) | Mutation::EndRound(_)]
-            ) =>
-            {
-                let reports = self
-                    .world
-                    .players()
-                    .filter_map(|(_, known)| known.whereabouts());
-                (
-                    player,
-                    scan() + price::scan(reports.map(|report| 1 + 4 * report.scenes.len()).sum()),
-                )
+    /// Returns the network that pays for applying a change.
+    fn payer(&self, change: &Change) -> Option<NetworkHash> {
+        let present = |player| (player, network_of(&self.world, player));
+        let author = |intent: &Intent| (intent.part.rights.player, intent.part.rights.network);
+        let (player, network) = match change {
+            Change::Transaction { player, .. }
+            | Change::FinalValues { player, .. }
+            | Change::TokenUsed { player, .. }
+            | Change::PlayerLeft { player } => present(*player),
+            Change::PlayerJoined {
+                player, network, ..
             }
-            _ => (proposal?.0, 0),
+            | Change::PlayerReturned {
+                player, network, ..
+            } => (player.player, *network),
+            // The player who gives up a role has caused the change.
+            Change::HostChanged { .. } => present(self.world.host()),
+            Change::AuthorityChanged { level, .. } => present(self.world.level(*level)?.authority),
+            Change::BetweenRooms(record) => match &**record {
+                Record::Prepare(intent) => author(intent),
+                Record::Resolve { id, .. } => author(self.world.intents().get(*id)?),
+                Record::Refuse { player, .. } | Record::Claim(player) => present(*player),
+                Record::Prevent { .. } | Record::Forget(_) | Record::Seal(_) => return None,
+            },
+            Change::Restore { .. } => return None,
         };
         // Any other replica may be catching up with what the player did over a long time.
         let is_current = self.leader.is_some() || self.players.connection_of(player).is_some();
-        is_current.then(|| {
-            (
-                network_of(&self.world, player),
-                work + price::delivery(io.gateway.player_count()),
-            )
-        })
+        is_current.then_some(network)
+    }
+
+    /// Returns the price of the work for a change that visits no nodes.
+    fn price(&self, change: &Change, io: &RoomIo<'_>) -> usize {
+        let mut work = price::delivery(io.gateway.player_count());
+        if let Change::Transaction { transaction, .. } = change
+            && let [Mutation::SetWhereabouts(_) | Mutation::EndRound(_)] = transaction.steps[..]
+        {
+            let reports = self
+                .world
+                .players()
+                .filter_map(|(_, known)| known.whereabouts());
+            work += price::scan(reports.map(|report| 1 + 4 * report.scenes.len()).sum());
+        }
+        work
     }
 
     fn apply(

@@ -1,6 +1,12 @@
 //! The parts of a room that its leader works with.
 
-use synced_protocol::{id::PlayerId, intent::Record, message::Change, time::Micros};
+use synced_protocol::{
+    id::PlayerId,
+    intent::Record,
+    link::Task,
+    message::{Change, NetworkHash},
+    time::Micros,
+};
 use synced_world::{Node, World};
 
 use super::{io::RoomIo, live::LiveLane, log::RoomLog, rules::ActiveRules};
@@ -37,7 +43,7 @@ pub(super) fn append_record(record: Record, context: &mut LeaderContext<'_, '_>)
 /// Commits the last live values of a player's nodes for which `is_wanted` holds.
 pub(super) fn commit_final_values(
     player: PlayerId,
-    is_wanted: impl Fn(&Node) -> bool,
+    is_wanted: impl FnMut(&Node) -> bool,
     context: &mut LeaderContext<'_, '_>,
 ) {
     let (world, log) = (context.world, &*context.log);
@@ -51,4 +57,17 @@ pub(super) fn commit_final_values(
     {
         append(Change::FinalValues { player, values }, context);
     }
+}
+
+/// Like [`super::io::metered`], for a request of a network.
+pub(super) fn metered<'a, 'io, T>(
+    context: &mut LeaderContext<'a, 'io>,
+    network: NetworkHash,
+    action: impl FnOnce(&mut LeaderContext<'a, 'io>) -> T,
+) -> T {
+    let (now, task) = (context.io.now, Some(Task::Request(network)));
+    let outer = context.io.gateway.ledger().switch_task(now, task);
+    let result = action(context);
+    context.io.gateway.ledger().switch_task(now, outer);
+    result
 }

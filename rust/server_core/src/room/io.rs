@@ -5,6 +5,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     id::PlayerId,
     latency::LatencyHistogram,
+    link::{ConnectionId, Task},
     message::{Game, NetworkHash},
     room::RoomInfo,
     time::Micros,
@@ -106,4 +107,26 @@ pub(super) fn network_of(world: &World, player: PlayerId) -> NetworkHash {
         .player(player)
         .filter(|known| !known.hosts())
         .map_or(NetworkHash::UNKNOWN, Player::network)
+}
+
+/// Runs `action` at the expense of a task's network. The tasks inside it are paid separately.
+pub(crate) fn metered<'a, T>(
+    io: &mut RoomIo<'a>,
+    task: Option<Task>,
+    action: impl FnOnce(&mut RoomIo<'a>) -> T,
+) -> T {
+    let outer = io.gateway.ledger().switch_task(io.now, task);
+    let result = action(io);
+    io.gateway.ledger().switch_task(io.now, outer);
+    result
+}
+
+/// Runs `action` at the expense of a client's network.
+pub(crate) fn for_client<'a, T>(
+    io: &mut RoomIo<'a>,
+    id: ConnectionId,
+    action: impl FnOnce(&mut RoomIo<'a>) -> T,
+) -> T {
+    let task = Task::Request(io.gateway.network(id));
+    metered(io, Some(task), action)
 }

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use synced_consensus::{GroupPresence, RaftEvent};
 use synced_protocol::{
     id::{GroupId, ServerId},
-    link::ConnectionId,
+    link::{ConnectionId, Task},
     store::StoredGroup,
     time::Micros,
 };
@@ -47,7 +47,7 @@ use crate::{
     },
     room::{
         Room,
-        io::{Latencies, RoomIo},
+        io::{Latencies, RoomIo, for_client, metered},
     },
     stats::{BudgetStats, RoomStats, ServerStats},
     timers::earliest,
@@ -289,7 +289,7 @@ impl Rooms {
             slot.replica
                 .act(&mut self.latencies, io, |room, lifecycle, io| {
                     if has_timers {
-                        lifecycle.run_timers(room, io);
+                        metered(io, None, |io| lifecycle.run_timers(room, io));
                     }
                     action(room, lifecycle, io)
                 }),
@@ -319,9 +319,11 @@ impl Rooms {
         io: &mut ServerIo<'_>,
     ) {
         self.act(id, io, |room, lifecycle, io| {
-            if let Some(event) = io.gateway.on_frame(io.now, connection, frame) {
-                lifecycle.on_client_event(event, room, io);
-            }
+            for_client(io, connection, |io| {
+                if let Some(event) = io.gateway.on_frame(io.now, connection, frame) {
+                    lifecycle.on_client_event(event, room, io);
+                }
+            });
         });
     }
 
@@ -333,32 +335,35 @@ impl Rooms {
         io: &mut ServerIo<'_>,
     ) {
         self.with_room(id, io, |room, io| {
-            match io.gateway.on_datagram(io.now, connection, bytes) {
-                Some(ClientDatagram::Live { player, live }) => {
-                    room.on_datagram(connection, player, &live, io)
+            let task = Task::Datagram(io.gateway.network(connection));
+            metered(io, Some(task), |io| {
+                match io.gateway.on_datagram(io.now, connection, bytes) {
+                    Some(ClientDatagram::Live { player, live }) => {
+                        room.on_datagram(connection, player, &live, io)
+                    }
+                    Some(ClientDatagram::Positions(report)) => {
+                        room.on_positions(connection, &report, io)
+                    }
+                    Some(ClientDatagram::Values(player, values)) => {
+                        room.on_values(connection, player, &values, io)
+                    }
+                    Some(ClientDatagram::Check(player, check)) => {
+                        room.on_check(connection, player, &check, io)
+                    }
+                    Some(ClientDatagram::Messages(packets)) => {
+                        room.on_packets(Some(connection), &packets, io)
+                    }
+                    Some(ClientDatagram::Speech(speech)) => room.on_speech(connection, &speech, io),
+                    Some(ClientDatagram::Ack(ack)) => room.on_ack(connection, ack, io),
+                    Some(ClientDatagram::Ping { sent_at }) => {
+                        let (session_time, loss) =
+                            (io.cluster.session_time(io.now), io.cluster.highest_loss());
+                        io.gateway
+                            .pong(io.now, connection, sent_at, session_time, loss);
+                    }
+                    None => {}
                 }
-                Some(ClientDatagram::Positions(report)) => {
-                    room.on_positions(connection, &report, io)
-                }
-                Some(ClientDatagram::Values(player, values)) => {
-                    room.on_values(connection, player, &values, io)
-                }
-                Some(ClientDatagram::Check(player, check)) => {
-                    room.on_check(connection, player, &check, io)
-                }
-                Some(ClientDatagram::Messages(packets)) => {
-                    room.on_packets(Some(connection), &packets, io)
-                }
-                Some(ClientDatagram::Speech(speech)) => room.on_speech(connection, &speech, io),
-                Some(ClientDatagram::Ack(ack)) => room.on_ack(connection, ack, io),
-                Some(ClientDatagram::Ping { sent_at }) => {
-                    let (session_time, loss) =
-                        (io.cluster.session_time(io.now), io.cluster.highest_loss());
-                    io.gateway
-                        .pong(io.now, connection, sent_at, session_time, loss);
-                }
-                None => {}
-            }
+            });
         });
     }
 

@@ -35,3 +35,4 @@ mod scene_rules;
 mod tokens;
 mod touches;
 mod values;
+mod work;

@@ -12,6 +12,7 @@ use synced_protocol::{
 use crate::{
     digest,
     effect::{ApplyOutcome, Effect},
+    level_finder::LevelFinder,
     node::Node,
     permissions::Proposer,
     round_end::RoundEnd,
@@ -29,18 +30,6 @@ pub(super) struct Move {
 
 // Queries.
 impl World {
-    /// Returns the level that a player must have open to simulate a body. That is the level of its
-    /// round, unless it was carried into another one.
-    #[must_use]
-    pub fn level_of_body(&self, body: &Node) -> SceneKey {
-        let (own, around) = (body.round().level, self.tree.level_around(body.id()));
-        if self.level(around).is_none() {
-            own
-        } else {
-            around
-        }
-    }
-
     /// Returns a level that players are in, or whose restart the host has ordered.
     #[must_use]
     pub fn level(&self, level: SceneKey) -> Option<LevelEntry> {
@@ -272,8 +261,8 @@ impl World {
             .filter(|level| to.scene(*level).is_none())
             .collect();
         if left.iter().any(|level| !level.is_nested()) {
-            let is_left =
-                |world: &Self, body: &Node| left.contains(&world.tree.level_around(body.id()));
+            let mut levels = LevelFinder::default();
+            let is_left = |world: &Self, body: &Node| left.contains(&levels.around(world, body));
             self.stop_simulating(player, is_left, effects)?;
         }
         self.change_player(player, |known| known.whereabouts = Some(Box::new(to)));

@@ -573,7 +573,7 @@ impl World {
     fn stop_simulating(
         &mut self,
         player: PlayerId,
-        stops: impl Fn(&Self, &Node) -> bool,
+        mut stops: impl FnMut(&Self, &Node) -> bool,
         effects: &mut Vec<Effect>,
     ) -> Result<(), Rejection> {
         for node in self.nodes_where(|node| node.simulator().player == player && stops(self, node))
@@ -584,7 +584,7 @@ impl World {
         Ok(())
     }
 
-    fn nodes_where(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<NodeId> {
+    fn nodes_where(&self, mut is_wanted: impl FnMut(&Node) -> bool) -> Vec<NodeId> {
         let wanted = self.nodes().filter(|node| is_wanted(node));
         wanted.map(Node::id).collect()
     }

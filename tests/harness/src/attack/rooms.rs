@@ -13,7 +13,7 @@ use synced_protocol::{
     value::Value,
     voice::{FRAME_DURATION, VoiceSettings},
 };
-use synced_testbed::builders::{loud_speech, property, steps, under};
+use synced_testbed::builders::{level_report, loud_speech, property, steps, under};
 use tokio::time::sleep;
 
 use super::{
@@ -61,6 +61,18 @@ pub(super) async fn join_slowly(attacker: &Attacker) -> Outcome<Ending> {
         sleep(READ_PAUSE).await;
     }
     Ok(Ending::Completed)
+}
+
+/// Walks between two levels of a large room. Each report makes the server look at every node.
+pub(super) async fn report_levels(attacker: &Attacker) -> Outcome<Ending> {
+    let (mut owner, _) = enter(attacker, "levels", create()).await?;
+    let (hidden, mut ending) = spawn_hidden(&mut owner, Vec::new()).await?;
+    spawn_many(attacker, &mut owner, hidden).await?;
+    for _ in attacker.rounds(1) {
+        owner.propose(level_report("A")).await?;
+        ending = owner.request(level_report("B")).await?;
+    }
+    Ok(ending)
 }
 
 /// Repeats a hello with a device key, each of which makes the server look at every node.

@@ -240,6 +240,11 @@ pub static ATTACKS: &[Attack] = &[
         code: |attacker| Box::pin(rooms::look_up_paths(attacker)),
     },
     Attack {
+        name: "level reports",
+        expected: Ending::Confirmed,
+        code: |attacker| Box::pin(rooms::report_levels(attacker)),
+    },
+    Attack {
         name: "loud voices",
         expected: Ending::Completed,
         code: |attacker| Box::pin(rooms::shout(attacker)),
@@ -377,13 +382,14 @@ pub static ATTACKS: &[Attack] = &[
 ];
 
 /// The attacks that create rooms on a standalone server. They need about ten seconds to build up.
-pub const IN_OWN_ROOMS: [&str; 13] = [
+pub const IN_OWN_ROOMS: [&str; 14] = [
     "live values for a crowd",
     "baselines for a crowd",
     "trackers for a crowd",
     "messages for a crowd",
     "all live data in small rooms",
     "a probe for a hidden player",
+    "level reports",
     "slow joins",
     "returns to a large room",
     "path lookups",

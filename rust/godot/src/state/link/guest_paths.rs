@@ -16,6 +16,7 @@ use synced_protocol::{
     time::Micros,
 };
 use synced_server_core::Server;
+use synced_transport::stopwatch;
 
 #[derive(Debug)]
 struct GuestPath {
@@ -45,7 +46,8 @@ pub(crate) struct GuestPaths {
 }
 
 impl ObservedServer {
-    pub(crate) fn new(server: Server) -> (Self, GuestPaths) {
+    pub(crate) fn new(mut server: Server) -> (Self, GuestPaths) {
+        server.observe_tasks(stopwatch::switch);
         let (sender, receiver) = mpsc::channel();
         let observed = Self {
             server,
@@ -89,6 +91,7 @@ impl Logic for ObservedServer {
             path.round_trip_us.store(stats.round_trip.0, Relaxed);
         }
         self.server.handle(now, event);
+        stopwatch::deliver(now, &mut self.server);
         let version = self.server.connected_players_version();
         if std::mem::replace(&mut self.version, version) != version {
             self.report();

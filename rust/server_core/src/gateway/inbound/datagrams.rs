@@ -50,6 +50,14 @@ impl Gateway<'_> {
             return Err(CloseCode::Flooding);
         }
         let datagram = Datagram::decode(bytes).map_err(|_| CloseCode::Malformed)?;
+        // A game without answers to its pings would give up the connection.
+        if !matches!(datagram, Datagram::Ping { .. })
+            && !self.port.ledger.has_datagram_time(now, network)
+        {
+            self.port.counters.count_throttled();
+            self.log_audience(now, network);
+            return Ok(None);
+        }
         if let (Datagram::Messages(packets), ConnectionState::Joined(player)) =
             (&datagram, client.state())
         {

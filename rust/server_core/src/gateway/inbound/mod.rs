@@ -250,9 +250,10 @@ impl Gateway<'_> {
                         continue;
                     };
                     let turn = self.port.ledger.take_turn(now, site, room, cost);
-                    self.clients
-                        .timers
-                        .set(turn.err().unwrap_or(now), Timer::Pace(room, site));
+                    let next_at = turn
+                        .err()
+                        .unwrap_or_else(|| self.port.ledger.next_turn(now, site));
+                    self.clients.timers.set(next_at, Timer::Pace(room, site));
                     if turn.is_ok() {
                         return self.clients.pacer.pop(site).map(ClientEvent::Proposal);
                     }

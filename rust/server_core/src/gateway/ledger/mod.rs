@@ -6,12 +6,14 @@
 
 pub(crate) mod price;
 mod relay;
+mod work;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
     id::GroupId,
+    link::{Task, TaskObserver},
     message::NetworkHash,
     network::Resource,
     rate_limit::{Buckets, Idle, RateLimit, TokenBucket},
@@ -19,6 +21,7 @@ use synced_protocol::{
 };
 
 pub(crate) use self::relay::Relay;
+use self::work::{TaskMeter, WorkBudget};
 use super::attempts::{Attempt, Requester, Requesters};
 use crate::config::{
     Limits, NETWORK_BUSY_ROOMS_MAX, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_PACE,
@@ -29,6 +32,8 @@ use crate::config::{
 const HISTORY_BYTES_MIN: usize = 64 * 1024;
 /// The time between two steps of bulk work while an address has little work to spare.
 const BULK_PAUSE: Micros = Micros::from_millis(100);
+/// An address is busy while it has less than this part of its burst of work left.
+const BUSY_PERCENT: u64 = 95;
 /// The seconds after which an address can make one more report of a player.
 const REPORT_INTERVAL_S: u32 = 120;
 /// An address can make ten reports at once. A token is one second.
@@ -139,7 +144,7 @@ pub struct Statement {
 #[derive(Debug)]
 struct Account {
     opened_at: Micros,
-    work: TokenBucket,
+    work: WorkBudget,
     work_charged: u64,
     relay: [TokenBucket; 2],
     relay_charged: u64,
@@ -158,7 +163,7 @@ impl Account {
             |quota: RateLimit| TokenBucket::new(quota.multiplied_by(NETWORK_BUSY_ROOMS_MAX), now);
         Self {
             opened_at: now,
-            work: TokenBucket::new(NETWORK_WORK, now),
+            work: WorkBudget::new(now),
             work_charged: 0,
             relay: relay::LIMITS.map(|limit| TokenBucket::new(limit, now)),
             relay_charged: 0,
@@ -174,7 +179,8 @@ impl Account {
 impl Idle for Account {
     fn is_idle(&self, now: Micros) -> bool {
         self.held == Holding::NONE
-            && [self.work, self.reports].is_idle(now)
+            && self.work.is_idle(now)
+            && self.reports.is_idle(now)
             && self.traffic.is_idle(now)
             && self.attempts.is_idle(now)
             && self.rooms.is_idle(now)
@@ -214,11 +220,12 @@ pub(crate) struct Ledger {
     share_max: Holding,
     /// The memory for the logs of all rooms, and again for their resume buffers, in bytes.
     history_bytes: u64,
+    meter: TaskMeter,
 }
 
 impl Ledger {
     /// Creates an empty ledger. Without a disk, worlds are limited only by their memory.
-    pub(super) const fn new(limits: &Limits, has_disk: bool) -> Self {
+    pub(super) fn new(limits: &Limits, has_disk: bool) -> Self {
         let memory = limits.memory_bytes_max;
         let disk = if has_disk {
             limits.disk_bytes_max
@@ -242,6 +249,7 @@ impl Ledger {
                 ..Holding::NONE
             },
             history_bytes: memory / 8,
+            meter: TaskMeter::default(),
         }
     }
 
@@ -288,16 +296,16 @@ impl Ledger {
     pub(super) fn charge_input(&mut self, now: Micros, network: NetworkHash, work: usize) -> bool {
         self.open(now, Requester::site_of(network))
             .is_none_or(|account| {
-                account.work.overdraw(now, work);
                 account.work_charged += work as u64;
-                account.work.debt(now) < WORK_DEBT_MAX.into()
+                account.work.charge(now, work)
             })
     }
 
     /// Returns the time at which a network's debt is paid, or `None` if it has none.
     pub(crate) fn indebted_until(&self, now: Micros, network: NetworkHash) -> Option<Micros> {
-        let work = &self.find(Requester::site_of(network))?.work;
-        (!work.has(now, 0)).then(|| work.ready_at(0))
+        self.find(Requester::site_of(network))?
+            .work
+            .indebted_until(now)
     }
 
     /// Checks that a network's debt is small enough for a request to be accepted.
@@ -314,11 +322,20 @@ impl Ledger {
     /// before they cause a debt, which would delay the proposals of the same network.
     pub(crate) fn next_bulk_step(&self, now: Micros, network: NetworkHash) -> Micros {
         match self.find(Requester::site_of(network)) {
-            Some(Account { work, .. }) if work.percent(now) < 50 => {
-                work.ready_at(0).max(now + BULK_PAUSE)
-            }
+            Some(Account { work, .. }) if work.percent(now) < 50 => work
+                .indebted_until(now)
+                .unwrap_or(now)
+                .max(now + BULK_PAUSE),
             _ => now,
         }
+    }
+
+    /// Returns the earliest time for a network's next waiting proposal. A busy network gets one per
+    /// event, because the cost of a proposal is known only after its event.
+    pub(super) fn next_turn(&self, now: Micros, network: NetworkHash) -> Micros {
+        let account = self.find(Requester::site_of(network));
+        let is_busy = account.is_some_and(|account| account.work.percent(now) < BUSY_PERCENT);
+        now + Micros(is_busy.into())
     }
 
     /// Counts a report of a player. Returns `false` if the network has made too many.
@@ -379,11 +396,42 @@ impl Ledger {
             return Ok(());
         };
         let pace = &mut account.rooms.entry(now, room, || RoomQuotas::new(now)).pace;
-        if !account.work.has(now, 0) || !pace.take(now, cost) {
-            return Err(account.work.ready_at(0).max(pace.ready_at(cost)));
+        let paid_at = account.work.indebted_until(now);
+        if paid_at.is_some() || !pace.take(now, cost) {
+            return Err(paid_at.unwrap_or(now).max(pace.ready_at(cost)));
         }
         self.charge(now, network, price::proposal(cost));
         Ok(())
+    }
+}
+
+// Measured work.
+impl Ledger {
+    pub(crate) const fn observe_tasks(&mut self, observer: TaskObserver) {
+        self.meter.set_observer(observer);
+    }
+
+    /// Sets who pays for the visits of nodes and for the time from now on. Returns the previous
+    /// task, which the caller must restore.
+    pub(crate) fn switch_task(&mut self, now: Micros, next: Option<Task>) -> Option<Task> {
+        let (previous, work) = self.meter.switch(next);
+        // The prices of relaying include the visits of a datagram.
+        if let (Some(Task::Request(network)), 1..) = (previous, work) {
+            self.charge(now, network, work);
+        }
+        previous
+    }
+
+    /// Charges the time that the driver has measured.
+    pub(crate) fn charge_time(&mut self, now: Micros, task: Task, time: Micros) {
+        if let Some(account) = self.open(now, Requester::site_of(task.network())) {
+            account.work.charge_time(now, task, time);
+        }
+    }
+
+    pub(super) fn has_datagram_time(&self, now: Micros, network: NetworkHash) -> bool {
+        self.find(Requester::site_of(network))
+            .is_none_or(|account| account.work.has_datagram_time(now))
     }
 }
 

@@ -44,6 +44,11 @@ pub(crate) const fn scan(items: usize) -> usize {
     items / 10
 }
 
+/// The [visits](synced_world::visits) of nodes. One takes 10 ns in the cache, and 100 ns outside.
+pub(super) const fn visits(count: u64) -> usize {
+    (count / 16) as usize
+}
+
 /// Copying or decoding values.
 pub(crate) const fn copy(memory_bytes: u64) -> usize {
     (memory_bytes / 512) as usize

@@ -25,7 +25,7 @@ use crate::{
     config::JOIN_WAIT_MAX,
     gateway::ledger::price,
     room::{
-        context::{LeaderContext, append, append_record},
+        context::{LeaderContext, append, append_record, metered},
         io::network_of,
         log::receipts::EditReceipt,
         player_data::mirror,
@@ -404,7 +404,7 @@ impl LeaderState {
     ) -> Option<Waiter> {
         let may_wait = context.io.now < until;
         let (network, effort) = (payer_of(&request, context.world), context.latest().effort());
-        let attempted = match &mut request {
+        let attempted = metered(context, network, |context| match &mut request {
             Request::Proposal {
                 from,
                 player,
@@ -443,7 +443,7 @@ impl LeaderState {
                     .tick(context.log.latest_world(context.world), session_time);
                 self.append_for_rules(actions, context).map(drop)
             }
-        };
+        });
         let work = price::effort(effort, context.latest().effort());
         context
             .io
@@ -636,7 +636,8 @@ impl LeaderState {
 /// Returns the network that pays for each attempt at a request.
 fn payer_of(request: &Request, world: &World) -> NetworkHash {
     match request {
-        Request::Proposal { player, .. } => network_of(world, *player),
+        Request::Proposal { player, .. } | Request::Departure(player) => network_of(world, *player),
+        Request::Reaction(author, ..) => network_of(world, author.player),
         Request::Vote(request) => request.part.rights.network,
         _ => NetworkHash::UNKNOWN,
     }

@@ -9,7 +9,7 @@ use synced_protocol::{
     time::Micros,
     whereabouts::{Round, SceneKey, Whereabouts},
 };
-use synced_world::{Node, Player};
+use synced_world::{LevelFinder, Node, Player};
 
 use super::{host_role::HostRole, registry::PlayerRegistry};
 use crate::{
@@ -117,10 +117,11 @@ fn before_report(player: PlayerId, report: &Whereabouts, context: &mut LeaderCon
         .filter(|level| !open.contains(level) && !level.is_nested())
         .collect();
     if !left.is_empty() {
+        let mut levels = LevelFinder::default();
         // A game confirms the values of its own nodes before it releases them.
         let is_left = |node: &Node| {
             if node.is_body() {
-                left.contains(&world.level_of_body(node))
+                left.contains(&levels.of_body(world, node))
             } else {
                 node.owner() != player && left.contains(&node.round().level)
             }

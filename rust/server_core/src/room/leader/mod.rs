@@ -37,7 +37,7 @@ use self::{
     waiting::{Request, WaitList},
 };
 use super::{
-    context::{LeaderContext, append, commit_final_values},
+    context::{LeaderContext, append, commit_final_values, metered},
     io::{RoomIo, network_of},
     kicks,
     player_data::{mirror, refresh::MirrorRefresh, watchers::Watchers},
@@ -192,7 +192,8 @@ impl LeaderState {
         self.mirrors.run_timers(context);
         while let Some(player) = self.grace_timers.pop_due(context.io.now) {
             if self.registry.is_overdue(player, context.io.now) {
-                self.remove(player, context);
+                let network = network_of(context.world, player);
+                metered(context, network, |context| self.remove(player, context));
             }
         }
         self.review_host(context);
@@ -213,7 +214,28 @@ impl LeaderState {
         self.review_host(context);
     }
 
+    /// Decides on a request at the expense of its player, whichever server it comes from.
     fn decide(
+        &mut self,
+        from: ServerId,
+        request: LeaderRequest,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let network = match request {
+            LeaderRequest::Join { hosts: true, .. } => NetworkHash::UNKNOWN,
+            LeaderRequest::Join { network, .. } => network,
+            LeaderRequest::Propose(ForwardedProposal { player, .. })
+            | LeaderRequest::Leave { player, .. }
+            | LeaderRequest::Attached { player, .. }
+            | LeaderRequest::Detached { player, .. }
+            | LeaderRequest::Away { player, .. } => network_of(context.world, player),
+        };
+        metered(context, network, |context| {
+            self.carry_out(from, request, context)
+        });
+    }
+
+    fn carry_out(
         &mut self,
         from: ServerId,
         request: LeaderRequest,

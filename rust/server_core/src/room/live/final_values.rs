@@ -13,7 +13,7 @@ use synced_protocol::{
     value::BodyState,
     value::Value,
 };
-use synced_world::{Node, World};
+use synced_world::{LevelFinder, Node, World};
 
 use super::{positions::NodePositions, values::LiveValues};
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
@@ -43,7 +43,7 @@ pub(super) fn streamed_by(
 /// another player has its level open, because that player continues it from its stream.
 pub(super) fn owned_by(
     player: PlayerId,
-    is_wanted: impl Fn(&Node) -> bool,
+    mut is_wanted: impl FnMut(&Node) -> bool,
     world: &World,
     (values, positions): (&LiveValues, &NodePositions),
     last_entry_before: impl Fn(Micros) -> LogIndex,
@@ -56,12 +56,13 @@ pub(super) fn owned_by(
                     .is_none_or(|report| report.scene(level).is_some())
         })
     };
-    let ends = |node: &Node| {
+    let mut levels = LevelFinder::default();
+    let mut ends = |node: &Node| {
         if !node.is_body() {
             return world.is_sender(player, node);
         }
         [node.owner(), node.simulator().player].contains(&player)
-            && !has_others(world.level_of_body(node))
+            && !has_others(levels.of_body(world, node))
     };
     let nodes = world.nodes().filter(|node| is_wanted(node) && ends(node));
     let entries = nodes.flat_map(|node| {

@@ -602,7 +602,7 @@ impl LiveLane {
     pub(super) fn final_values(
         &self,
         player: PlayerId,
-        is_wanted: impl Fn(&Node) -> bool,
+        is_wanted: impl FnMut(&Node) -> bool,
         world: &World,
         last_entry_before: impl Fn(Micros) -> LogIndex,
     ) -> Vec<Vec<FinalValue>> {

@@ -10,8 +10,10 @@ use synced_world::World;
 
 use crate::{
     config::AUDIT_INTERVAL,
-    gateway::ledger::price,
-    room::{io::RoomIo, views::Views},
+    room::{
+        io::{RoomIo, for_client},
+        views::Views,
+    },
 };
 
 /// The number of nodes and players that one step may visit, and the pause that follows.
@@ -59,14 +61,11 @@ impl ViewAudits {
             if io.gateway.is_in_debt(io.now, id) {
                 continue;
             }
-            let before = work;
-            if let Some(frame) = views
-                .digest(id, world, &mut work)
+            if let Some(frame) = for_client(io, id, |_| views.digest(id, world, &mut work))
                 .and_then(|digest| digest_frame(digest, Occasion::Audit))
             {
                 io.gateway.send(id, frame);
             }
-            io.gateway.charge(io.now, id, price::scan(work - before));
         }
         // One view can exceed the limit many times over, which a longer pause pays for.
         self.step_at = io.now + Micros(PAUSE.0 * (work / WORK_MAX).max(1) as u64);

@@ -24,7 +24,7 @@ use crate::{
     config::{SNAPSHOT_PART_BYTES, SNAPSHOT_PART_INTERVAL},
     gateway::{backlog::Pending, ledger::price},
     room::{
-        io::RoomIo,
+        io::{RoomIo, for_client},
         live::{LiveLane, catch_up::LiveCatchUp},
         views::Views,
     },
@@ -193,16 +193,13 @@ impl JoinSnapshots {
         let view = if views.is_open() {
             world.clone()
         } else {
-            views.of(first).filter(world)
+            for_client(io, first, |_| views.of(first).filter(world))
         };
         for &connection in &receivers {
             io.gateway.begin_snapshot(connection, world);
         }
-        io.gateway.charge_all(
-            io.now,
-            &receivers,
-            price::scan(world.amount().nodes + view.amount().nodes),
-        );
+        io.gateway
+            .charge_all(io.now, &receivers, price::scan(2 * view.amount().nodes));
         let patched: Vec<_> = receivers
             .extract_if(.., |id| {
                 may_patch(*id, &view, occasion, io)

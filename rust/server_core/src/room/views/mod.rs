@@ -28,7 +28,10 @@ use self::{
     restricted::RestrictedNodes,
     selection::{Selection, private_receiver},
 };
-use super::{io::RoomIo, start::Start};
+use super::{
+    io::{RoomIo, for_client},
+    start::Start,
+};
 use crate::{
     gateway::{Gateway, ledger::price, outbound::budget::LiveClass},
     timers::earliest,
@@ -529,7 +532,7 @@ impl Views {
         {
             if work < SEARCH_WORK_MAX {
                 let (before, network) = (work, io.gateway.network(id));
-                self.update_range(id, world, io, &mut work)?;
+                for_client(io, id, |io| self.update_range(id, world, io, &mut work))?;
                 let ledger = io.gateway.ledger();
                 ledger.charge(io.now, network, price::scan(work - before));
                 if let Some(viewer) = self.viewers.get_mut(&id) {
