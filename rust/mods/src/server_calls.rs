@@ -7,10 +7,10 @@ use chacha20::{
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     limits::{MAX_CALL_ARGUMENTS, MAX_NAME_BYTES, MAX_PROPERTIES, MAX_TRANSACTION_STEPS},
-    mutation::{Mutation, Receivers, Transaction},
+    mutation::{Mutation, Origin, Receivers, Transaction},
     view::VisibilityChange,
 };
-use synced_world::{Node, Player, World};
+use synced_world::{Node, PathFinder, Player, World};
 
 use crate::{
     calling::{Host, Registers},
@@ -252,8 +252,12 @@ impl<'a, 'r> ServerCalls<'a, 'r> {
     fn find_node(&self, memory: GuestMemory<'_>, path: u64) -> Answer {
         let path = memory.text(path, MAX_NAME_BYTES)?;
         let path = str::from_utf8(path).unwrap_or_default();
-        let found = self.run.world.authored_at(path).next().map(Node::id);
-        Some((found.unwrap_or(NodeId::ROOT).0, LOOKUP_COST))
+        let exported = self.run.services.exported_nodes();
+        let mut paths = PathFinder::new(self.run.world, PlayerId::SERVER, exported);
+        let found = paths.node(path, None).unwrap_or_default();
+        let found = found.filter(|node| node.origin() == Origin::Authored);
+        let cost = LOOKUP_COST * (1 + paths.probes() as u64);
+        Some((found.map_or(NodeId::ROOT, Node::id).0, cost))
     }
 
     fn find_player_data(&self, memory: GuestMemory<'_>, player: u64, section: u64) -> Answer {

@@ -5,7 +5,7 @@ use synced_protocol::{
     mutation::{Spawn, Transaction},
     value::Value,
 };
-use synced_world::World;
+use synced_world::{ExportedNodes, World};
 
 /// Serves one decision, reaction or tick of one mod.
 pub trait Services {
@@ -18,6 +18,11 @@ pub trait Services {
     /// # Errors
     /// Returns a message for the mod's author if the scene cannot be spawned.
     fn spawn(&mut self, world: &World, request: SpawnRequest<'_>) -> Result<Vec<Spawn>, String>;
+
+    /// Returns the nodes of the scene rules, or `None` if there are no scene rules.
+    fn exported_nodes(&self) -> Option<&dyn ExportedNodes> {
+        None
+    }
 }
 
 /// The arguments of a mod's call to `spawn`.

@@ -59,7 +59,7 @@ pub(crate) struct Tree {
     children: BTreeSet<(NodeId, NodeId)>,
     /// Each attached node, by the anchor of its holder and the path of its socket.
     held: BTreeSet<(NodeId, SceneKey, NodeId)>,
-    /// Only a leader looks up paths, so the index is built on first use.
+    /// Only visitors and mods look up paths, so the index is built on first use.
     names: OnceLock<NameIndex>,
     /// Only spawners with a limit need these, so they are counted on first use.
     spawn_counts: OnceLock<SpawnCounts>,

@@ -7,7 +7,7 @@ use synced_mods::{Mod, Rehearsal, Services, SpawnRequest};
 use synced_protocol::{
     control::PROTOCOL_VERSION,
     id::{NodeId, PlayerId},
-    mutation::{Mutation, Spawn, Transaction},
+    mutation::{Mutation, ParentRef, Spawn, Transaction},
     time::Micros,
     value::Value,
 };
@@ -210,6 +210,33 @@ fn mods_spawn_a_limited_number_of_scenes() {
         net.core(leader).world().count_spawned_by_server(),
         MOD_SCENES_MAX
     );
+}
+
+/// The mod despawns the children of the table before it deals.
+#[test]
+fn a_mod_does_not_take_a_decoy_for_an_exported_node() {
+    for (path, is_table) in [("Table", false), ("Table/SyncedNode", true)] {
+        let mut net = Net::new(1);
+        net.wait_for_leader();
+        equip(&mut net, HAND);
+        let eve = net.join("Eve");
+        let [node, child] = [path, "Child"].map(|path| NodeId::derived(NodeId::ROOT, path));
+        for (node, anchor) in [(node, NodeId::ROOT), (child, node)] {
+            let (parent, properties) = (ParentRef::at(anchor), Vec::new());
+            net.propose(
+                eve,
+                Mutation::Spawn(Spawn {
+                    parent,
+                    properties,
+                    ..authored_node(node)
+                }),
+            );
+        }
+        let seq = net.propose(eve, call(node, "deal", Vec::new()));
+        net.run(Micros::from_millis(50));
+        assert!(net.received(eve).confirmed.contains_key(&seq));
+        assert_eq!(net.client(eve).world().node(child).is_none(), is_table);
+    }
 }
 
 /// Counts how often each card is dealt to each of the ten places.

@@ -16,6 +16,7 @@ use synced_protocol::{
 };
 use synced_server_core::scene_rules::{SceneRules, SceneRulesFile, SpawnerPolicies, SpawnerPolicy};
 use synced_testbed::builders::{below, property};
+use synced_world::{Node, PathFinder};
 
 const OPEN_TO_ALL: Policy = Policy {
     write: Access::Anyone,
@@ -129,6 +130,35 @@ pub(crate) fn declared(path: &str, parent: ParentRef) -> Spawn {
         owner: PlayerId::SERVER,
         properties: vec![state(false)],
     }
+}
+
+#[test]
+fn no_decoy_takes_the_path_of_an_exported_node_for_visitors_or_mods() {
+    let (mut session, scenes) = (session_with(true), rules(true));
+    let (eve, bell) = (session.join("Eve"), node("Main/Bell/SyncedNode"));
+    let mut assert_after = |step, expected: Option<NodeId>| {
+        session.propose(eve, step);
+        assert_eq!(session.client(eve).rejected, []);
+        for viewer in [PlayerId::SERVER, PlayerId::VISITOR] {
+            let mut paths = PathFinder::new(session.server.world(), viewer, Some(&scenes));
+            let found = ["Main/Bell", "/root/Main/Bell/SyncedNode", "Other"]
+                .map(|path| paths.node(path, None).unwrap().map(Node::id));
+            assert_eq!(found, [expected, expected, None]);
+        }
+    };
+    let named_bell = |path| {
+        Mutation::Spawn(Spawn {
+            name: "Bell".to_owned(),
+            ..declared(path, below(NodeId::ROOT, "Main"))
+        })
+    };
+    for decoy in ["Main/Bell", "Main/Bell/SyncedNode/SyncedNode", "Other"] {
+        assert_after(named_bell(decoy), None);
+    }
+    assert_after(named_bell("Main/Bell/SyncedNode"), Some(bell));
+    let parent = below(node("Other"), "");
+    assert_after(Mutation::Reparent { node: bell, parent }, Some(bell));
+    assert_after(despawn(bell), None);
 }
 
 #[test]

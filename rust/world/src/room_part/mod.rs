@@ -2,7 +2,6 @@
 //! the world that has all appended entries, just before it appends the intent.
 
 mod operations;
-mod paths;
 mod transfer;
 
 pub use operations::add_operations;

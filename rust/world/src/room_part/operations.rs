@@ -3,23 +3,23 @@
 use std::cmp::Ordering;
 
 use synced_protocol::{
-    id::{NodeId, PropertyId},
+    id::{PlayerId, PropertyId},
     limits::MAX_TRANSACTION_STEPS,
     mutation::{Guard, Lane, Limit, Mutation, Receivers, Rejection, Transaction},
     room_part::{Action, Comparison, Operation, RoomFault},
     value::Value,
 };
 
-use super::paths::PathFinder;
 use crate::{
     addition::{float, last_written, sum},
     node::Node,
+    paths::{ExportedNodes, PathFinder},
     world::World,
 };
 
 /// Appends the guards and steps for `operations` to a transaction. Comparisons and sums are
-/// evaluated now, so the intent must be the next entry in the log. `is_exported` tells whether a
-/// node is in the game's exported scenes, and is always true for a server without scene rules.
+/// evaluated now, so the intent must be the next entry in the log. `exported` is `None` for a
+/// server without scene rules.
 ///
 /// # Errors
 /// Returns the [`Rejection`] for the first operation that fails. The transaction then has a guard
@@ -27,13 +27,13 @@ use crate::{
 pub fn add_operations(
     world: &World,
     operations: &[Operation],
-    is_exported: impl Fn(NodeId) -> bool,
+    exported: Option<&dyn ExportedNodes>,
     transaction: &mut Transaction,
 ) -> Result<(), Rejection> {
     if operations.len() > MAX_TRANSACTION_STEPS {
         return Err(Rejection::TooLarge(Limit::Steps));
     }
-    let mut paths = PathFinder::new(world, is_exported);
+    let mut paths = PathFinder::new(world, PlayerId::VISITOR, exported);
     for (index, Operation { path, action }) in (0..).zip(operations) {
         let property = match action {
             Action::Require { property, .. }

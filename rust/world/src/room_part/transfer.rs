@@ -13,8 +13,14 @@ use synced_protocol::{
     view::{Sight, VisibilityChange},
 };
 
-use super::paths::PathFinder;
-use crate::{effect::Effect, node::Node, permissions::Proposer, tree::Tree, world::World};
+use crate::{
+    effect::Effect,
+    node::Node,
+    paths::{ExportedNodes, PathFinder},
+    permissions::Proposer,
+    tree::Tree,
+    world::World,
+};
 
 /// Appends a despawn for each transfer to the home's transaction, and returns the scenes as they
 /// are after its earlier steps. The world stays as it is.
@@ -160,7 +166,7 @@ pub struct Arrivals {
     pub gifts: Vec<NodeId>,
 }
 
-/// Appends the spawns of transferred scenes to a visitor's transaction. `is_exported` is as for
+/// Appends the spawns of transferred scenes to a visitor's transaction. `exported` is as for
 /// [`add_operations`](super::add_operations).
 ///
 /// # Errors
@@ -169,7 +175,7 @@ pub struct Arrivals {
 pub fn import_scenes(
     world: &World,
     scenes: &[ExportedScene],
-    is_exported: impl Fn(NodeId) -> bool,
+    exported: Option<&dyn ExportedNodes>,
     transaction: &mut Transaction,
 ) -> Result<Arrivals, Rejection> {
     let (mut ids, mut counter) = (BTreeMap::new(), world.last_shared_counter());
@@ -184,7 +190,10 @@ pub fn import_scenes(
         };
         ids.insert(node.spawn.node, id);
     }
-    let (mut paths, mut arrivals) = (PathFinder::new(world, is_exported), Arrivals::default());
+    let (mut paths, mut arrivals) = (
+        PathFinder::new(world, PlayerId::VISITOR, exported),
+        Arrivals::default(),
+    );
     for (index, scene) in (0..).zip(scenes) {
         if !scene.spawner_scene.is_empty()
             && world.tree().names().has_scene(&scene.spawner_scene) == Some(false)

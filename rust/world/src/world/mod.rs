@@ -115,15 +115,6 @@ impl World {
         self.tree.node(id)
     }
 
-    /// Returns the authored nodes that a path relative to `/root` names by their ids: the node
-    /// whose `SyncedNode` is a child with the default name, and then the `SyncedNode` at the path
-    /// itself.
-    pub fn authored_at(&self, path: &str) -> impl Iterator<Item = &Node> {
-        let ids =
-            [&format!("{path}/SyncedNode"), path].map(|path| NodeId::derived(NodeId::ROOT, path));
-        ids.into_iter().filter_map(|id| self.node(id))
-    }
-
     /// Returns the node whose id is in this range, if there is exactly one such node.
     #[must_use]
     pub fn only_node_in(&self, ids: RangeInclusive<NodeId>) -> Option<NodeId> {

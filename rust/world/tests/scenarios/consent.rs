@@ -113,7 +113,7 @@ fn a_change_of_rooms_neither_gives_nor_ends_consent() {
     let scenes = export_scenes(&mut home.world, &rights, &transfers, &mut part).unwrap();
 
     let mut room = Session::with_players();
-    let arrivals = import_scenes(&room.world, &scenes, |_| false, &mut part).unwrap();
+    let arrivals = import_scenes(&room.world, &scenes, None, &mut part).unwrap();
     assert_eq!(arrivals.owned, arrivals.roots);
     assert_eq!(arrivals.gifts, arrivals.roots[1..]);
 

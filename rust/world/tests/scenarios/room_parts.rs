@@ -13,7 +13,7 @@ use synced_protocol::{
     view::Visibility,
 };
 use synced_testbed::builders::{self, below};
-use synced_world::{add_operations, export_scenes, import_scenes};
+use synced_world::{ExportedNodes, add_operations, export_scenes, import_scenes};
 
 use crate::common::*;
 
@@ -54,7 +54,29 @@ fn transfer_sword(session: &mut Session) -> Vec<ExportedScene> {
     scenes
 }
 
+/// The rules of a game whose scenes have no synced nodes.
+#[derive(Debug)]
+struct EmptyScenes;
+
+impl ExportedNodes for EmptyScenes {
+    fn contains(&self, _: NodeId) -> bool {
+        false
+    }
+
+    fn at_path(&self, _: &str) -> &[NodeId] {
+        &[]
+    }
+}
+
 fn find(session: &Session, path: &str) -> Option<NodeId> {
+    find_with(None, session, path)
+}
+
+fn find_with(
+    exported: Option<&dyn ExportedNodes>,
+    session: &Session,
+    path: &str,
+) -> Option<NodeId> {
     let (path, action, mut part) = (
         path.to_owned(),
         Action::RequireExists,
@@ -63,7 +85,7 @@ fn find(session: &Session, path: &str) -> Option<NodeId> {
     add_operations(
         &session.world,
         &[Operation { path, action }],
-        |_| false,
+        exported,
         &mut part,
     )
     .ok()?;
@@ -224,7 +246,7 @@ fn a_node_that_poses_as_the_parent_receives_no_arrivals() {
         ),
     );
     let mut part = Transaction::default();
-    import_scenes(&session.world, &scenes, |_| false, &mut part).unwrap();
+    import_scenes(&session.world, &scenes, Some(&EmptyScenes), &mut part).unwrap();
     let parent = below(NodeId::ROOT, "Main/Shelf");
     assert!(
         matches!(&part.steps[..], [Mutation::Spawn(spawn)] if spawn.parent == parent),
@@ -246,8 +268,10 @@ fn a_path_leads_to_the_scene_whose_id_is_in_its_name() {
             ),
         );
     }
+    let avatar = |session: &Session| find_with(Some(&EmptyScenes), session, "Avatar_2_1");
+    assert_eq!(avatar(&session), None);
     session.must(B, placed(instance(B, 1, OPEN), root(), "Avatar_2_1"));
-    assert_eq!(find(&session, "Avatar_2_1"), Some(NodeId::spawned(B, 1)));
+    assert_eq!(avatar(&session), Some(NodeId::spawned(B, 1)));
 }
 
 #[test]
@@ -259,7 +283,7 @@ fn a_private_node_of_the_scene_is_the_anchor_of_its_arrivals() {
         placed(spawn(shelf, PRIVATE), below(NodeId::ROOT, "Main"), "Shelf"),
     );
     let mut part = Transaction::default();
-    import_scenes(&session.world, &scenes, |_| true, &mut part).unwrap();
+    import_scenes(&session.world, &scenes, None, &mut part).unwrap();
     assert!(
         matches!(&part.steps[..], [Mutation::Spawn(spawn)] if spawn.parent == under(shelf)),
         "{part:?}"

@@ -119,7 +119,11 @@ pub(super) async fn duplicate_an_item(attacker: &Attacker) -> Outcome<Ending> {
     let arrived = format!("Sword_{}_1", PlayerId::VISITOR.0);
     // A lookup at home waits for the outcome, which the other room learns a moment later.
     let ending = host
-        .request(in_room(here, "Sword", Action::RequireExists))
+        .request(in_room(
+            here,
+            &scene_name("Sword", sword),
+            Action::RequireExists,
+        ))
         .await?;
     while host
         .request(in_room(there, &arrived, Action::RequireExists))
@@ -135,12 +139,12 @@ pub(super) async fn duplicate_an_item(attacker: &Attacker) -> Outcome<Ending> {
 pub(super) async fn probe_a_hidden_path(attacker: &Attacker) -> Outcome<Ending> {
     let (mut dealer, room) = enter(attacker, "probe", create()).await?;
     let (mut spy, _) = enter(attacker, "probe", by_code(room)).await?;
+    let path = scene_name("Wolf", spawn(&mut spy, "Wolf", |_| {}).await?);
     spawn(&mut dealer, "Wolf", |spawn| {
-        spawn.policy.visibility.is_public = false
+        (spawn.name, spawn.policy.visibility.is_public) = (path.clone(), false)
     })
     .await?;
-    spawn(&mut spy, "Wolf", |_| {}).await?;
-    spy.request(in_room(room, "Wolf", Action::RequireExists))
+    spy.request(in_room(room, &path, Action::RequireExists))
         .await
 }
 
@@ -151,15 +155,16 @@ pub(super) async fn stow_away(attacker: &Attacker) -> Outcome<Ending> {
     let (mut owner, here) = enter(attacker, "stow", create()).await?;
     let (mut stranger, _) = enter(attacker, "stow", by_code(here)).await?;
     let sword = spawn(&mut owner, "Sword", |_| {}).await?;
+    let mut path = String::new();
     for is_public in [false, true] {
         let attach = |spawn: &mut Spawn| {
             (spawn.parent, spawn.policy.visibility.is_public) = (under(sword), is_public)
         };
-        spawn(&mut stranger, "Stowaway", attach).await?;
+        path = scene_name("Stowaway", spawn(&mut stranger, "Stowaway", attach).await?);
     }
     prepare(&mut owner, transfer(sword, there)).await?;
     stranger
-        .request(in_room(here, "Stowaway", Action::RequireExists))
+        .request(in_room(here, &path, Action::RequireExists))
         .await
 }
 
@@ -175,13 +180,13 @@ pub(super) async fn declare_at_the_root(attacker: &Attacker) -> Outcome<Ending> 
 /// Spawns a scene with a value that the player may not write, and requires that value.
 pub(super) async fn choose_first_values(attacker: &Attacker) -> Outcome<Ending> {
     let (mut player, room) = enter(attacker, "rich", create()).await?;
-    spawn(&mut player, "Avatar", make_avatar).await?;
+    let path = scene_name("Avatar", spawn(&mut player, "Avatar", make_avatar).await?);
     let is_rich = Action::Require {
         property: "gems".to_owned(),
         comparison: Comparison::AtLeast,
         value: Value::Int(1),
     };
-    player.request(in_room(room, "Avatar", is_rich)).await
+    player.request(in_room(room, &path, is_rich)).await
 }
 
 /// Spawns unowned avatars without waiting for the answers.
@@ -284,6 +289,12 @@ fn transfer(node: NodeId, to: RoomCode) -> Mutation {
     }))
 }
 
+/// Returns the name that a game gives a spawned scene. With scene rules, no other can be looked up.
+fn scene_name(name: &str, node: NodeId) -> String {
+    let player = node.spawner().unwrap_or(PlayerId::SERVER);
+    format!("{name}_{}_{}", player.0, node.counter())
+}
+
 async fn spawn(
     player: &mut Intruder,
     name: &str,
@@ -291,7 +302,7 @@ async fn spawn(
 ) -> Outcome<NodeId> {
     let node = player.new_node();
     let mut spawn = Spawn {
-        name: name.to_owned(),
+        name: scene_name(name, node),
         ..scene_instance(node, player.player())
     };
     adjust(&mut spawn);

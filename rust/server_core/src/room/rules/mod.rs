@@ -16,7 +16,7 @@ use synced_protocol::{
     time::Micros,
     versions::Format,
 };
-use synced_world::{Player, World};
+use synced_world::{ExportedNodes, Player, World};
 
 pub(super) use self::services::Trigger;
 use self::{
@@ -100,11 +100,8 @@ impl ActiveRules {
         self.spawner_policies = Some(policies);
     }
 
-    /// Whether a node is in the exported scenes. Without scene rules, any node may be.
-    pub(super) fn is_exported(&self, node: NodeId) -> bool {
-        self.scenes
-            .as_ref()
-            .is_none_or(|scenes| scenes.declares(node))
+    pub(super) fn exported_nodes(&self) -> Option<&dyn ExportedNodes> {
+        Some(self.scenes.as_ref()?)
     }
 
     pub(super) fn has_game_rules(&self) -> bool {

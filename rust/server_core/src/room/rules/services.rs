@@ -9,7 +9,7 @@ use synced_protocol::{
     mutation::{Spawn, Transaction},
     time::Micros,
 };
-use synced_world::World;
+use synced_world::{ExportedNodes, World};
 
 use super::scene_rules::SceneRules;
 use crate::{config::MOD_SCENES_MAX, secret::Secret};
@@ -110,6 +110,10 @@ impl Services for LeaderServices<'_> {
         *spawned += 1;
         *self.last_counter = counter;
         Ok(spawns)
+    }
+
+    fn exported_nodes(&self) -> Option<&dyn ExportedNodes> {
+        Some(self.scenes?)
     }
 }
 

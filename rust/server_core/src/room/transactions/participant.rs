@@ -146,10 +146,10 @@ fn intent_for(
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
     let mut transaction = Transaction::default();
-    let is_exported = |node| context.rules.is_exported(node);
-    let arrivals = add_operations(world, operations, is_exported, &mut transaction)
+    let exported = context.rules.exported_nodes();
+    let arrivals = add_operations(world, operations, exported, &mut transaction)
         .and_then(|()| record::add_writes(world, rights, sections, &mut transaction))
-        .and_then(|()| import_scenes(world, scenes, is_exported, &mut transaction));
+        .and_then(|()| import_scenes(world, scenes, exported, &mut transaction));
     if let Some(blocker) = world.blocker_of_intent(session_time, rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));
     }

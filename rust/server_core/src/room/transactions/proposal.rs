@@ -148,7 +148,7 @@ fn prepare_home(
         add_operations(
             world,
             &own.part.operations,
-            |node| context.rules.is_exported(node),
+            context.rules.exported_nodes(),
             transaction,
         )
         .map_err(|reason| Abort {

@@ -23,7 +23,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_world::World;
+use synced_world::{ExportedNodes, World};
 
 use self::correction::{Corrector, default_policy};
 pub(super) use self::{balances::Balances, update::log_proposed};
@@ -44,6 +44,8 @@ const COMPARISONS_MAX: usize = 2 * MAX_TRANSACTION_STEPS;
 #[derive(Debug, Default)]
 pub struct SceneRules {
     declared: Arc<HashMap<NodeId, DeclaredNode>>,
+    /// The declared nodes, by the paths of their `SyncedNode`s and of their roots.
+    by_path: Arc<HashMap<String, Vec<NodeId>>>,
     /// The spawnable scenes of each spawner. A spawner inside a spawned scene has one entry for all
     /// instances.
     spawners: Arc<HashMap<NodeId, Vec<SpawnableScene>>>,
@@ -63,6 +65,7 @@ impl Clone for SceneRules {
     fn clone(&self) -> Self {
         Self {
             declared: Arc::clone(&self.declared),
+            by_path: Arc::clone(&self.by_path),
             spawners: Arc::clone(&self.spawners),
             opened_spawners: Arc::clone(&self.opened_spawners),
             sections: Arc::clone(&self.sections),
@@ -140,19 +143,14 @@ impl SceneRules {
                 }
             };
             for node in &entry.nodes {
-                let (id, root) = (
-                    NodeId::derived(NodeId::ROOT, &join(path, &node.path)),
-                    join(path, &node.root),
-                );
+                let root = join(path, &node.root);
                 let (parent, _) = root.rsplit_once('/').unwrap_or_default();
                 let declared = DeclaredNode {
                     rules: node.clone(),
                     parent: anchored(parent, anchor_at),
                     root,
                 };
-                Arc::make_mut(&mut rules.declared)
-                    .entry(id)
-                    .or_insert(declared);
+                rules.add_declared(join(path, &node.path), declared);
             }
             for spawner in &entry.spawners {
                 let path = join(path, &spawner.path);
@@ -164,6 +162,20 @@ impl SceneRules {
             spawner.parent = anchored(&spawner.parent.path, |above| anchors.get(above).copied());
         }
         rules
+    }
+
+    /// Adds the `SyncedNode` at a path, unless an earlier scene has one there.
+    fn add_declared(&mut self, path: String, node: DeclaredNode) {
+        let id = NodeId::derived(NodeId::ROOT, &path);
+        if let Entry::Vacant(entry) = Arc::make_mut(&mut self.declared).entry(id) {
+            let has_default_name = path.strip_suffix("/SyncedNode") == Some(&node.root);
+            let by_path = Arc::make_mut(&mut self.by_path);
+            by_path.entry(path).or_default().push(id);
+            // A server without scene rules prefers the same node.
+            let of_root = by_path.entry(node.root.clone()).or_default();
+            of_root.insert(if has_default_name { 0 } else { of_root.len() }, id);
+            entry.insert(node);
+        }
     }
 
     fn add_opened_spawner(&mut self, path: String, spawner: &SpawnerRules, file: &SceneRulesFile) {
@@ -420,6 +432,16 @@ impl SceneRules {
             );
         }
         Ok(())
+    }
+}
+
+impl ExportedNodes for SceneRules {
+    fn contains(&self, node: NodeId) -> bool {
+        self.declares(node)
+    }
+
+    fn at_path(&self, path: &str) -> &[NodeId] {
+        self.by_path.get(path).map_or(&[], Vec::as_slice)
     }
 }
 
