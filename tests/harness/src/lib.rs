@@ -52,6 +52,7 @@ pub mod folder;
 pub mod game_session;
 pub mod godot;
 pub mod godot_log;
+pub mod golden;
 pub mod hands;
 pub mod jumps;
 pub mod lan;

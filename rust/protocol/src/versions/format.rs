@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Features;
+use super::{Features, IS_BASELINE};
 
 /// The features of each format, from [`Format::BASELINE`] on. A row is never changed or removed.
 const FORMATS: &[Features] = &[Features::NONE, Features::RELEASES];
@@ -16,10 +16,14 @@ const FORMATS: &[Features] = &[Features::NONE, Features::RELEASES];
 pub struct Format(u8);
 
 impl Format {
-    /// The first format that every later release reads and writes.
+    /// The first format that every later release reads and writes. `scripts/move-baseline` sets it.
     pub const BASELINE: Self = Self(8);
     /// The format of a new service, and of the files that a game writes.
-    pub const NEWEST: Self = Self(Self::BASELINE.0 + FORMATS.len() as u8 - 1);
+    pub const NEWEST: Self = if IS_BASELINE {
+        Self::BASELINE
+    } else {
+        Self(Self::BASELINE.0 + FORMATS.len() as u8 - 1)
+    };
 
     /// The byte that names the format in stored data.
     #[must_use]

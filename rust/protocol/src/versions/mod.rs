@@ -20,3 +20,7 @@ pub use self::{
     offer::{BASELINE_PROTOCOL, Dialect, Offer, PROTOCOL_VERSION},
     release::Release,
 };
+
+/// Whether this build stands in for the previous release. Until the first release, the baseline has
+/// no commit of its own, because one feature always follows it.
+const IS_BASELINE: bool = cfg!(feature = "baseline");

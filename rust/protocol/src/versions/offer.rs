@@ -1,11 +1,11 @@
 //! The negotiation of a connection's version and features.
 
-use super::Features;
+use super::{Features, IS_BASELINE};
 
-/// The first protocol version that negotiates.
+/// The oldest protocol version of any release. `scripts/move-baseline` sets it.
 pub const BASELINE_PROTOCOL: u16 = 22;
 /// The newest protocol version that this program speaks.
-pub const PROTOCOL_VERSION: u16 = 23;
+pub const PROTOCOL_VERSION: u16 = BASELINE_PROTOCOL + if IS_BASELINE { 0 } else { 1 };
 
 /// What one end of a connection speaks. Each end sends its own in the preface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,7 +38,11 @@ impl Offer {
     pub const OURS: Self = Self {
         newest: PROTOCOL_VERSION,
         oldest: BASELINE_PROTOCOL,
-        features: Features::ALL,
+        features: if IS_BASELINE {
+            Features::NONE
+        } else {
+            Features::ALL
+        },
     };
 
     /// Returns `None` if the two ends have no version in common. Both get the same result.

@@ -296,7 +296,7 @@ fn each_record_matches_golden_bytes() {
             hlc: HlcTimestamp(6),
             change: Change::BetweenRooms(Box::new(record)),
         };
-        assert_replica(&entry, &["08 06 08", &golden.concat()].concat());
+        assert_replica(&entry, &["06 08", &golden.concat()].concat());
     }
 }
 
@@ -354,7 +354,7 @@ fn each_stored_intent_matches_golden_bytes() {
     for (item, golden) in items {
         assert_replica(
             &ReplicaPart::Intents(vec![item]),
-            &["08 04 01", &golden.concat()].concat(),
+            &["04 01", &golden.concat()].concat(),
         );
     }
 }
@@ -407,6 +407,6 @@ fn each_message_between_rooms_matches_golden_bytes() {
             reply_to: ServerId(5),
             body,
         };
-        assert_replica(&message, &["08", ID, "04 05", golden].concat());
+        assert_replica(&message, &[ID, "04 05", golden].concat());
     }
 }

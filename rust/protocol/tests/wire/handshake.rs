@@ -18,7 +18,6 @@ use synced_protocol::{
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
 
-const PREFACE: &str = "53 59 4e 44  1600 1600 0000000000000000 # SYND, 22 to 22, features\n";
 const HELLO: &str = "
     00              # Hello
     03 637570       # game name
@@ -31,6 +30,12 @@ const HELLO: &str = "
     00              # device key: none
     fb 0103 00 00   # seen, observers, has world
 ";
+
+/// Puts `SYND`, the versions of the baseline and no features before a message.
+fn behind_preface(golden: &str) -> Vec<u8> {
+    let version = Offer::BASELINE.newest.to_le_bytes();
+    [&b"SYND"[..], &version, &version, &[0; 8], &hex(golden)].concat()
+}
 
 fn game(version: &str) -> Game {
     Game {
@@ -56,7 +61,7 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
 
 #[test]
 fn the_first_frame_is_a_preface_and_a_message() {
-    let frame = hex(&[PREFACE, HELLO].concat());
+    let frame = behind_preface(HELLO);
     assert_eq!(
         dump(
             &Negotiation::new(Offer::BASELINE)
@@ -192,7 +197,7 @@ fn a_cluster_status_matches_golden_bytes() {
 
 #[test]
 fn a_watch_may_be_the_first_message() {
-    let frame = hex(&[PREFACE, "04 00 # Watch: the default room"].concat());
+    let frame = behind_preface("04 00 # Watch: the default room");
     let watch = control::encode(&ClientMessage::Watch { room: None }).unwrap();
     let first = Negotiation::new(Offer::BASELINE)
         .with_preface(watch)

@@ -24,8 +24,13 @@ use synced_protocol::{
 
 use crate::golden::{dump, hex};
 
+/// Parses golden bytes, and puts the number of a format before them.
+fn in_format(format: Format, golden: &str) -> Vec<u8> {
+    [vec![format.number()], hex(golden)].concat()
+}
+
 pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
-    let golden = hex(golden);
+    let golden = in_format(Format::BASELINE, golden);
     let encoded = replica::encode(Format::BASELINE, message).unwrap();
     assert_eq!(dump(&encoded), dump(&golden), "{message:?}");
     assert_eq!(replica::decode::<M>(&golden).as_ref(), Ok(message));
@@ -53,7 +58,7 @@ fn a_log_entry_matches_golden_bytes() {
             player: PlayerId(7),
         },
     };
-    assert_replica(&entry, "08 06 02 07 # version, hlc, left: player");
+    assert_replica(&entry, "06 02 07 # hlc, left: player");
 }
 
 #[test]
@@ -63,7 +68,7 @@ fn each_agreement_message_matches_golden_bytes() {
         digest: 6,
         asks: true,
     };
-    assert_replica(&digest, "08 00 05 06 01");
+    assert_replica(&digest, "00 05 06 01");
     let key = SketchKey {
         seed: [7; 16],
         epsilon: Epsilon::DEFAULT,
@@ -112,7 +117,7 @@ fn each_agreement_message_matches_golden_bytes() {
     ] {
         assert_replica(
             &AgreementMessage::Exchange(9, step),
-            &format!("08 01 09 {golden}"),
+            &format!("01 09 {golden}"),
         );
     }
 }
@@ -133,7 +138,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::World(part),
-        "08  00  0c 03 00 00 00 01 05 00 00 00 00 01",
+        "00  0c 03 00 00 00 01 05 00 00 00 00 01",
     );
     let players = vec![PlayerRecord {
         player: PlayerId(1),
@@ -150,7 +155,7 @@ fn each_replica_part_matches_golden_bytes() {
     }];
     assert_replica(
         &ReplicaPart::PlayerRecords { players },
-        "08  01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
+        "01  01  01 4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  08
          01 41414141 41414141 41414141 41414141 04  03  fb2c01 02 05",
     );
     let end = ReplicaPart::End {
@@ -159,10 +164,10 @@ fn each_replica_part_matches_golden_bytes() {
         touched_until: Micros(6),
         digest: 0x0123_4567_89ab_cdef,
     };
-    assert_replica(&end, "08  02  09 06 fd efcdab8967452301");
+    assert_replica(&end, "02  09 06 fd efcdab8967452301");
     let creators = vec![(NodeId(5), NetworkHash(8))];
-    assert_replica(&ReplicaPart::Creators { creators }, "08  03  01  05 08");
-    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "08  05  01  05");
+    assert_replica(&ReplicaPart::Creators { creators }, "03  01  05 08");
+    assert_replica(&ReplicaPart::Uninvited(vec![NodeId(5)]), "05  01  05");
     let ban = RoomBan {
         target: ClientMarks {
             network: NetworkHash(8),
@@ -176,7 +181,7 @@ fn each_replica_part_matches_golden_bytes() {
     };
     assert_replica(
         &ReplicaPart::Bans(vec![ban]),
-        "08  06  01  00 00 08  01 02  09 00  07 00",
+        "06  01  00 00 08  01 02  09 00  07 00",
     );
 }
 
@@ -198,8 +203,7 @@ fn a_live_snapshot_matches_golden_bytes() {
     };
     assert_replica(
         &standby,
-        "08
-         01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
+        "01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes
          01  03  fb e803  02 abcd     # poses: node, sent at, a batch of two bytes
          09                           # required index",
     );
@@ -233,7 +237,7 @@ fn departures_and_mutes_match_golden_bytes() {
     let key = "00".repeat(16);
     assert_replica(
         &ReplicaPart::Moderation(records),
-        &format!("08  07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
+        &format!("07 03  00 07 02 676f 00 00 {key} 08 03 02 09  01 07 00 01 05  02 06"),
     );
 }
 
@@ -246,13 +250,14 @@ fn releases_match_golden_bytes() {
         digest: 6,
         release: Some(release),
     };
+    let next = Format::try_from(Format::BASELINE.number() + 1).unwrap();
     assert_eq!(
-        replica::encode(Format::try_from(9).unwrap(), &end).unwrap(),
-        hex("09 02 04 05 06  01 01 02 fb2c01")
+        replica::encode(next, &end).unwrap(),
+        in_format(next, "02 04 05 06  01 01 02 fb2c01")
     );
     assert_eq!(
         replica::encode(Format::BASELINE, &end).unwrap(),
-        hex("08 02 04 05 06")
+        in_format(Format::BASELINE, "02 04 05 06")
     );
     let message = synced_protocol::message::ClientMessage::Release(release);
     assert_eq!(

@@ -1,11 +1,8 @@
-//! Golden bytes never change, because installed games and stored data have them.
+//! Golden bytes change only with the baseline, because installed games and stored data have them.
 
 use std::{fs, path::Path};
 
 use synced_protocol::id::mix;
-
-/// The digest of all golden bytes in these tests.
-const RECORDED: u64 = 17_540_438_582_217_909_036;
 
 /// Returns the string literals in a test file that contain only golden bytes, with comments
 /// removed.
@@ -31,16 +28,19 @@ fn golden_bytes_are_only_added() {
         .unwrap()
         .map(|file| file.unwrap().path());
     let sources = files.map(|file| fs::read_to_string(file).unwrap());
-    let mut golden: Vec<_> = sources.flat_map(|source| golden_bytes(&source)).collect();
-    golden.sort_unstable();
-    let digest = golden
+    let mut strings: Vec<_> = sources.flat_map(|source| golden_bytes(&source)).collect();
+    strings.sort_unstable();
+    let digest = strings
         .concat()
         .bytes()
         .fold(0, |digest, byte| mix(digest ^ u64::from(byte)));
-    assert!(golden.len() > 100, "too few golden byte strings were found");
-    assert_eq!(
-        digest, RECORDED,
-        "the golden bytes have changed. Restore them, and add a feature as CONTRIBUTING.md \
-         describes. If tests were only added, update RECORDED"
+    assert!(
+        strings.len() > 100,
+        "too few golden byte strings were found"
+    );
+    let line = format!("{digest:016x}\n");
+    assert!(
+        line == include_str!("../../../../tests/golden/wire-digest.txt"),
+        "the golden bytes have changed: see CONTRIBUTING.md. Their digest is now:\n{line}"
     );
 }

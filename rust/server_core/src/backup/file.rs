@@ -100,7 +100,7 @@ impl ServiceBackup {
     }
 
     /// Returns the releases that have written the rooms' snapshots, in ascending order. A snapshot
-    /// in format 8 names none.
+    /// in the baseline's format names none.
     #[must_use]
     pub fn releases(&self) -> BTreeSet<Release> {
         let rooms = self
@@ -164,6 +164,7 @@ mod tests {
 
     #[test]
     fn every_truncation_and_every_changed_byte_is_refused() {
+        let format = Format::BASELINE.number();
         let backup = ServiceBackup {
             service: Service {
                 game: "A \"Bank\"".to_owned(),
@@ -174,7 +175,7 @@ mod tests {
             groups: vec![saved_group(
                 GroupId(2),
                 (Term(3), LogIndex(4)),
-                vec!["\x08a".into(), "\x08bc".into()],
+                vec![vec![format, 1].into(), vec![format, 2, 3].into()],
             )],
         };
         let file = backup.encode();

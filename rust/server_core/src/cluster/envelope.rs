@@ -140,7 +140,19 @@ mod tests {
         ] {
             let hlc = HlcTimestamp(0x0807_0605_0403_0201);
             let bytes = encode(&mut BytesMut::new(), kind, hlc, Format::BASELINE, b"word");
-            let head = [1, kind as u8, 1, 2, 3, 4, 5, 6, 7, 8, 8];
+            let head = [
+                1,
+                kind as u8,
+                1,
+                2,
+                3,
+                4,
+                5,
+                6,
+                7,
+                8,
+                Format::BASELINE.number(),
+            ];
             assert_eq!(bytes, [&head, b"word".as_slice()].concat());
             let body = Bytes::from_static(b"word");
             assert_eq!(
@@ -148,7 +160,7 @@ mod tests {
                 Ok(Envelope {
                     kind,
                     hlc,
-                    format: 8,
+                    format: Format::BASELINE.number(),
                     body
                 })
             );

@@ -250,7 +250,7 @@ fn every_entry_and_part_has_the_bytes_of_the_baseline() {
     });
     let lines: String = entries.chain(parts().map(line)).collect();
     assert!(
-        lines == include_str!("golden.txt"),
+        lines == include_str!("../../../../tests/golden/directory.txt"),
         "the bytes are now:\n{lines}"
     );
 }

@@ -14,7 +14,7 @@ use synced_harness::{
     Outcome,
     bot::Bot,
     cluster::CLUSTER_TIME_MAX,
-    folder,
+    folder, golden,
     process::Process,
     server::{self, SyncedServer},
 };
@@ -125,7 +125,7 @@ fn copy(from: &Path, to: &Path) {
 
 fn golden_copy(test: &str, format: u8) -> Outcome<PathBuf> {
     let folder = folder::fresh(&format!("golden-{test}-{format}"))?;
-    copy(&scene::golden(&format!("format-{format}")), &folder);
+    copy(&golden::path(&format!("format-{format}")), &folder);
     Ok(folder)
 }
 
@@ -170,16 +170,12 @@ fn the_newest_format_has_golden_files() -> Outcome {
     assert_eq!(served(&folder), (NEWEST, 2));
     server.stop()?;
 
-    let fresh = folder.join(&name);
-    copy(&folder.join("world"), &fresh.join("world"));
-    for file in ["service.backup", "room.synrec", "saved_world.json"] {
-        fs::copy(folder.join(file), fresh.join(file)).unwrap();
-    }
-    assert!(
-        scene::golden(&name).exists(),
-        "copy {} into tests/golden",
-        fresh.display()
-    );
+    golden::require(&name, |fresh| {
+        copy(&folder.join("world"), &fresh.join("world"));
+        for file in ["service.backup", "room.synrec", "saved_world.json"] {
+            fs::copy(folder.join(file), fresh.join(file)).unwrap();
+        }
+    });
     Ok(())
 }
 
@@ -231,7 +227,7 @@ fn the_backup_saved_world_and_recording_of_each_format_are_read() -> Outcome {
         run(&folder, "rooms create --persistent --code BBBBBB").unwrap();
         for other in formats() {
             fs::copy(
-                scene::golden(&format!("format-{other}/saved_world.json")),
+                golden::path(&format!("format-{other}/saved_world.json")),
                 folder.join("other.json"),
             )
             .unwrap();

@@ -1,8 +1,5 @@
 //! The play that the golden files and transcripts hold. It must not change, because they cannot.
 
-use std::path::PathBuf;
-
-use synced_harness::folder;
 use synced_protocol::{
     attachment::HolderKind,
     id::{NodeId, PlayerId, PropertyId},
@@ -16,10 +13,6 @@ pub(crate) const GAME: (&str, &str) = ("cups", "1");
 pub(crate) const COINS: PropertyId = PropertyId(0);
 const LABEL: PropertyId = PropertyId(1);
 pub(crate) const HEIGHT: PropertyId = PropertyId(2);
-
-pub(crate) fn golden(name: &str) -> PathBuf {
-    folder::repository().join("tests/golden").join(name)
-}
 
 /// Returns a player's hand, chest, gem and pebble.
 pub(crate) fn nodes(player: PlayerId) -> [NodeId; 4] {

@@ -12,7 +12,7 @@ use synced_client::{
     feed::TrackerFeed,
     voice::{Spoken, VoicePort, voice_channel},
 };
-use synced_harness::{bot::Bot, folder};
+use synced_harness::{bot::Bot, golden};
 use synced_protocol::{
     control::{self, FirstFrame, Negotiation},
     hexadecimal,
@@ -286,7 +286,7 @@ fn select(packets: &[Packet], player: usize, is_up: bool) -> Vec<Packet> {
 /// The answers of type `New` must decode with nothing but what that end has offered.
 fn replay<Old: control::Message, New: control::Message>(player: usize, is_up: bool) {
     for version in Offer::OURS.oldest..=PROTOCOL_VERSION {
-        let text = fs::read_to_string(scene::golden(&format!("protocol-{version}.txt"))).unwrap();
+        let text = fs::read_to_string(golden::path(&format!("protocol-{version}.txt"))).unwrap();
         let recorded = select(
             &text.lines().map(Packet::parse).collect::<Vec<_>>(),
             player,
@@ -332,15 +332,6 @@ fn a_current_game_follows_the_recorded_server_of_each_version() {
 #[test]
 fn the_current_version_has_a_transcript() {
     let name = format!("protocol-{PROTOCOL_VERSION}.txt");
-    let fresh = folder::fresh("golden-transcript").unwrap().join(&name);
-    fs::write(
-        &fresh,
-        play(&[]).iter().map(Packet::line).collect::<String>(),
-    )
-    .unwrap();
-    assert!(
-        scene::golden(&name).exists(),
-        "copy {} into tests/golden",
-        fresh.display()
-    );
+    let lines: String = play(&[]).iter().map(Packet::line).collect();
+    golden::require(&name, |fresh| fs::write(fresh, lines).unwrap());
 }
