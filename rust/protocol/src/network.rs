@@ -104,6 +104,18 @@ pub enum Resource {
     /// The disk space for all rooms.
     #[error("the server's disk is full: close rooms, or raise disk_mb_max on the server")]
     ServerDisk,
+    /// An address's share of the stored data of players.
+    #[error(
+        "the address from which this player first saved has used its share of the players' data: \
+         store less, or set rooms.expire_records_after or raise memory_mb_max on the server"
+    )]
+    AddressRecords,
+    /// The number of players of an address who save data for the first time.
+    #[error(
+        "too many new players of this address have saved data today: try again later, or raise \
+         rooms.new_records_per_day on the server"
+    )]
+    AddressNewRecords,
 }
 
 impl Resource {
@@ -116,6 +128,8 @@ impl Resource {
             Self::AddressDisk => "address_disk",
             Self::ServerMemory => "server_memory",
             Self::ServerDisk => "server_disk",
+            Self::AddressRecords => "address_records",
+            Self::AddressNewRecords => "address_new_records",
         }
     }
 }

@@ -13,7 +13,7 @@ use siphasher::sip::SipHasher13;
 
 use crate::{
     bounded,
-    id::{NodeId, PlayerId},
+    id::{NodeId, PlayerId, PropertyId},
     identity::PlayerIdentity,
     limits::{MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
     value::Value,
@@ -30,6 +30,11 @@ pub const DEFAULTS_PATH: &str = "@defaults";
 /// The path of a mirror's last property. It is null until the values are loaded, and then holds the
 /// [`SectionDigest`] with which they were loaded.
 pub const LOADED_PATH: &str = "@loaded";
+/// The property of a record that holds the dictionary of its values.
+pub const RECORD_DATA: PropertyId = PropertyId(0);
+/// The property of a record that holds a session time, in microseconds, after which its player has
+/// not played.
+pub const RECORD_USED_UNTIL: PropertyId = PropertyId(1);
 
 /// Whether a name has 1 to [`MAX_SECTION_NAME_BYTES`] lowercase letters, digits and underscores.
 /// Such a name is also a distinct file name on every platform.

@@ -64,6 +64,8 @@ pub const MESSAGE_BURST_TIME: Micros = Micros::from_millis(100);
 pub const MESSAGE_BURST_BYTES_MIN: usize = 8 * 1024;
 /// The number of rooms in which one network can use its whole quotas at the same time, per server.
 pub const NETWORK_BUSY_ROOMS_MAX: u32 = 4;
+/// The highest limit on new records that a token bucket can hold.
+pub const NEW_RECORDS_PER_DAY_MAX: u32 = 20_000;
 /// The work that one network may cause in all rooms of a server. A unit stands for about a
 /// microsecond of the server's thread. Requests wait while the network is in debt. The same limit
 /// applies to the measured time of its requests.
@@ -380,6 +382,11 @@ pub struct RoomsConfig {
     pub unload_after: Micros,
     /// How long a persistent room is kept without a visit. `None` keeps it until it is closed.
     pub expire_after: Option<Micros>,
+    /// How long a player's record is kept without that player. `None` keeps it until it is erased.
+    pub expire_records_after: Option<Micros>,
+    /// The number of records that the players of one address can create at once, and again per day.
+    /// It is at most [`NEW_RECORDS_PER_DAY_MAX`].
+    pub new_records_per_day: u32,
     /// How long a server may be down before other servers take its replicas.
     pub replace_after: Micros,
     /// The protocol for transactions between rooms. All servers must have the same.
@@ -407,6 +414,8 @@ impl RoomsConfig {
         close_after: Micros::from_secs(60),
         unload_after: Micros::from_secs(60),
         expire_after: None,
+        expire_records_after: None,
+        new_records_per_day: 200,
         replace_after: Micros::from_secs(30),
         commit_protocol: CommitProtocol::Parallel,
     };

@@ -14,9 +14,11 @@ use synced_protocol::{
         Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Reshape, Spawn,
         Transfer,
     },
+    player_data::RECORD_USED_UNTIL,
     short_text::Role,
     simulation::Simulator,
     sketch::{Item, Slot},
+    time::Micros,
     value::Value,
     view::{Audience, Location, Sight, Visibility},
     whereabouts::{Round, SceneKey},
@@ -502,6 +504,16 @@ impl Node {
     #[must_use]
     pub const fn creator(&self) -> NetworkHash {
         self.creator
+    }
+
+    /// For a [record](synced_protocol::player_data), the session time after which its player has
+    /// not played.
+    #[must_use]
+    pub fn used_until(&self) -> Option<Micros> {
+        match *self.property(RECORD_USED_UNTIL)?.value() {
+            Value::Int(time) => time.try_into().ok().map(Micros),
+            _ => None,
+        }
     }
 
     pub(crate) const fn set_creator(&mut self, creator: NetworkHash) {

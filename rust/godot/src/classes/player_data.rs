@@ -204,18 +204,18 @@ impl SyncedPlayerData {
                 write,
                 properties,
             },
-            _,
+            targets,
         ) = defined.ok()?;
-        let rules = |(path, value)| PropertyRules {
+        let rules = |((path, value), target): (_, PropertyTarget)| PropertyRules {
             path,
             lane: Lane::Confirmed,
             value: Some(value),
-            is_typed: false,
+            is_typed: target.is_typed(),
         };
         Some(SectionRules {
             name,
             write,
-            properties: properties.into_iter().map(rules).collect(),
+            properties: properties.into_iter().zip(targets).map(rules).collect(),
         })
     }
 

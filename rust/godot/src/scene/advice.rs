@@ -135,7 +135,13 @@ fn for_change(code: &str) -> Option<&'static str> {
         "same_room" => "Name each room once, and compare it with SyncedSession.get_room_code()",
         "not_despawnable" | "spawn_limit" | "rules_failed" | "locked" | "conflict" => "",
         "no_identity" | "cannot_spawn" | "not_loaded" | "unsupported_value" => "",
-        "address_work" | "address_memory" | "address_disk" | "server_memory" | "server_disk" => "",
+        "address_work"
+        | "address_memory"
+        | "address_disk"
+        | "address_records"
+        | "address_new_records"
+        | "server_memory"
+        | "server_disk" => "",
         "level_missing" | "level_broken" | "restart_refused" => "",
         _ => return None,
     })

@@ -53,6 +53,8 @@ fn each_rejection_reason_matches_golden_bytes() {
         (Rejection::Exhausted(Resource::AddressDisk), "13 02"),
         (Rejection::Exhausted(Resource::ServerMemory), "13 03"),
         (Rejection::Exhausted(Resource::ServerDisk), "13 04"),
+        (Rejection::Exhausted(Resource::AddressRecords), "13 05"),
+        (Rejection::Exhausted(Resource::AddressNewRecords), "13 06"),
         (Rejection::NotANumber(node), "14 fb fc00"),
         (Rejection::OutOfBounds(node), "15 fb fc00"),
         (Rejection::RoundEnded(node), "16 fb fc00"),
@@ -62,7 +64,7 @@ fn each_rejection_reason_matches_golden_bytes() {
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "13 05"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "13 07"].concat());
     assert_no_tag::<ServerMessage>(&[REJECTED, "19"].concat());
 }
 

@@ -89,6 +89,7 @@ fn status() -> RoomStatus {
         queues: 12,
         disk: 13,
         rooms: 14,
+        records: 39,
     };
     let saved = vec![(Some(Requester::Site(NetworkHash(15))), holding)];
     RoomStatus {
@@ -100,6 +101,7 @@ fn status() -> RoomStatus {
             sites: 19,
             saved,
             bytes: 20,
+            oldest_use: Some(Micros(40)),
         },
     }
 }

@@ -77,6 +77,8 @@ pub(crate) struct RoomUsage {
     pub(crate) saved: Vec<(Payer, Holding)>,
     /// The [size](listed_bytes) of a persistent room when it was last empty.
     pub(crate) bytes: u64,
+    /// In a data room, the earliest session time until which a record was used.
+    pub(crate) oldest_use: Option<Micros>,
 }
 
 /// Returns a world's size in bytes, rounded up so that most changes need no entry in the directory.
@@ -180,6 +182,12 @@ impl RoomRecord {
             && !self.holds_player_data()
             && self.status.players == 0
             && used_at.is_some_and(|at| now.since(at) >= lifetime)
+    }
+
+    /// If a data room has expired records, returns the session time before which they were used.
+    pub(crate) fn record_cutoff(&self, now: Micros, config: &RoomsConfig) -> Option<Micros> {
+        let cutoff = now.since(config.expire_records_after?);
+        (self.status.usage.oldest_use? < cutoff).then_some(cutoff)
     }
 
     pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {

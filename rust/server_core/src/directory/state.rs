@@ -554,6 +554,8 @@ impl DirectoryState {
         for room in self.rooms.values_mut().map(Arc::make_mut) {
             room.reserved = Default::default();
             room.visited_at = room.visited_at.map(|at| at.shifted(by_us));
+            let usage = &mut room.status.usage;
+            usage.oldest_use = usage.oldest_use.map(|at| at.shifted(by_us));
             // The later of the two dates decides when the room expires.
             room.created_at = room.created_at.map(|at| match room.visited_at {
                 Some(visited_at) if at <= visited_at => at,

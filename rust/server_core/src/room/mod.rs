@@ -159,6 +159,14 @@ impl Room {
             .is_some_and(|leader| leader.is_watched(now))
     }
 
+    /// On the leader of a data room, deletes some records that were last used before a session
+    /// time.
+    pub(crate) fn expire_records(&mut self, before: Micros, io: &mut RoomIo<'_>) {
+        if !self.is_restoring(io.now) {
+            self.as_leader(io, |leader, context| leader.expire_records(before, context));
+        }
+    }
+
     pub(crate) const fn has_failed(&self) -> bool {
         self.has_failed
     }
@@ -357,6 +365,9 @@ impl Room {
                 &mut self.publisher,
                 io,
             );
+            if io.holds_player_data() {
+                tally::count_undecided_records(&self.world, self.log.latest_world(&self.world), io);
+            }
         }
         self.handle_released(io);
         if listeners(io) != io.cluster.announced_players() {

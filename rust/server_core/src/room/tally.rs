@@ -1,12 +1,13 @@
 //! Counts what a room holds of the server's memory and disk, and reserves what a change will add.
 //!
-//! A node counts against the site that has spawned it. The room's creator pays for the rest.
+//! A node counts against the site that has spawned it. The room's creator pays for the rest. In
+//! a data room, the server pays for the space, and each site for its records.
 
 use std::cmp::Reverse;
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
-    intent::LocalPart,
+    intent::{Intent, LocalPart},
     memory::VALUE_BYTES,
     message::NetworkHash,
     mutation::{Mutation, Origin, Rejection, Transaction},
@@ -25,7 +26,7 @@ use crate::{
     config::TALLY_INTERVAL,
     gateway::{
         attempts::Requester,
-        ledger::{Holding, Payer},
+        ledger::{Holding, Payer, RecordGrowth},
     },
 };
 
@@ -35,6 +36,10 @@ const ID_BYTES: usize = 32;
 const RETAINED_STEP_BYTES: u64 = 4 << 20;
 /// The number of sites whose part of a saved room the directory lists.
 const SAVED_SITES_MAX: usize = 4;
+/// The same for a data room. A site that is not listed has at most a 17th of the room.
+const RECORD_SITES_MAX: usize = 16;
+/// The directory lists the records of a site in steps of this many bytes.
+const RECORD_STEP_BYTES: u64 = 256;
 
 /// Decides when a room is counted.
 #[derive(Debug, Default)]
@@ -72,6 +77,7 @@ impl Tally {
         let (now, room, creator) = (io.now, io.cluster.id(), io.creator());
         self.next_at = now + TALLY_INTERVAL;
         (self.log_index, self.retained_bytes) = (world.log_index(), world.effort().retained_bytes);
+        let holds_records = io.holds_player_data();
         let (ledger, has_players) = (io.gateway.ledger(), world.players().len() > 0);
         ledger.release(room);
         let mut rest = Holding {
@@ -79,8 +85,13 @@ impl Tally {
             ..holding(world.amount()).plus(Holding::ROOM)
         };
         for (site, amount) in world.amounts_by_site() {
-            ledger.hold(now, room, Requester::site_of(site), holding(amount));
-            rest = rest.minus(holding(amount));
+            let part = if holds_records {
+                records(amount)
+            } else {
+                holding(amount)
+            };
+            ledger.hold(now, room, Requester::site_of(site), part);
+            rest = rest.minus(part);
         }
         let departures = Holding::of_memory(world.moderation().memory_bytes());
         ledger.hold(now, room, creator, rest.plus(departures));
@@ -119,21 +130,27 @@ impl Tally {
 }
 
 /// Returns who holds how much of a world, for the time in which its room is not loaded. Sizes are
-/// rounded down, so that most changes need no entry in the directory.
-pub(crate) fn saved_holdings(world: &World, creator: Payer) -> Vec<(Payer, Holding)> {
+/// rounded, so that most changes need no entry in the directory.
+pub(crate) fn saved_holdings(world: &World, io: &RoomIo<'_>) -> Vec<(Payer, Holding)> {
+    let (part_of, sites_max): (fn(_) -> _, _) = if io.holds_player_data() {
+        (records, RECORD_SITES_MAX)
+    } else {
+        (holding, SAVED_SITES_MAX)
+    };
     let mut parts: Vec<_> = world
         .amounts_by_site()
-        .map(|(site, amount)| (Requester::site_of(site), holding(amount)))
+        .map(|(site, amount)| (Requester::site_of(site), part_of(amount)))
         .collect();
-    parts.sort_by_key(|(_, part)| Reverse(part.memory));
-    parts.truncate(SAVED_SITES_MAX);
+    parts.sort_by_key(|(_, part)| Reverse(part.memory + part.records));
+    parts.truncate(sites_max);
     let rest = parts
         .iter()
         .fold(holding(world.amount()), |rest, (_, part)| rest.minus(*part));
-    parts.push((creator, rest));
+    parts.push((io.creator(), rest));
     parts.retain_mut(|(_, part)| {
         part.memory -= part.memory % Holding::ROOM.memory;
         part.disk -= part.disk % Holding::ROOM.disk;
+        part.records = part.records.next_multiple_of(RECORD_STEP_BYTES);
         *part != Holding::NONE
     });
     parts
@@ -144,6 +161,69 @@ const fn holding(amount: Amount) -> Holding {
         disk: amount.bytes as u64,
         ..Holding::of_memory(amount.memory_bytes + amount.nodes * ID_BYTES)
     }
+}
+
+const fn records(amount: Amount) -> Holding {
+    Holding::of_records(holding(amount).memory)
+}
+
+/// Like [`reserve_part`], for the part of a data room. A record that does not grow needs nothing.
+pub(super) fn reserve_records(
+    LocalPart {
+        rights,
+        transaction,
+    }: &LocalPart,
+    context: &mut LeaderContext<'_, '_>,
+) -> Result<(), Rejection> {
+    let (world, io) = (context.log.latest_world(context.world), &mut *context.io);
+    let (room, new_per_day) = (io.cluster.id(), io.config.rooms.new_records_per_day);
+    for step in &transaction.steps {
+        let (creator, bytes) = record_growth(step, world);
+        if bytes > 0 {
+            let payer = Requester::site_of(creator.unwrap_or(rights.network));
+            let growth = RecordGrowth {
+                bytes: bytes as u64,
+                is_new: creator.is_none(),
+                is_by_rules: rights.acts_as_server,
+            };
+            io.gateway
+                .ledger()
+                .reserve_record(io.now, room, payer, growth, new_per_day)
+                .map_err(Rejection::Exhausted)?;
+        }
+    }
+    Ok(())
+}
+
+/// Adds to the count of a data room what its undecided writes have reserved. `latest` is the world
+/// with the uncommitted entries.
+pub(super) fn count_undecided_records(committed: &World, latest: &World, io: &mut RoomIo<'_>) {
+    let is_uncommitted = |intent: &&Intent| committed.intents().get(intent.id).is_none();
+    let appended = latest.intents().open().filter(is_uncommitted);
+    for Intent { part, .. } in committed.intents().open().chain(appended) {
+        for step in &part.transaction.steps {
+            let (creator, bytes) = record_growth(step, committed);
+            let payer = Requester::site_of(creator.unwrap_or(part.rights.network));
+            let more = Holding::of_records(bytes as u64);
+            io.gateway
+                .ledger()
+                .hold(io.now, io.cluster.id(), payer, more);
+        }
+    }
+}
+
+/// Like [`growth`], for a step of a data room, in which nothing has to stay hidden.
+fn record_growth(step: &Mutation, world: &World) -> (Option<NetworkHash>, usize) {
+    let Mutation::SetProperties { node, properties } = step else {
+        return growth(step, PlayerId::SERVER, world);
+    };
+    let record = world.node(*node);
+    let growths = properties.iter().filter_map(|(id, value)| {
+        value
+            .memory_bytes()
+            .checked_sub(record?.property(*id)?.value().memory_bytes())
+    });
+    (record.map(Node::creator), growths.sum())
 }
 
 /// Like [`reserve_growth`], for a room's part of a transaction between rooms.

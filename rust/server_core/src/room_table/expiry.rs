@@ -1,12 +1,12 @@
-//! The visits of rooms, and the expiry of persistent rooms that have had none for too long.
+//! The visits of rooms, and the expiry of persistent rooms and records that have had none.
 
 use synced_protocol::time::Micros;
-use synced_world::World;
+use synced_world::{Node, World};
 
 use super::io::ServerIo;
 use crate::{
     directory::{self, change::DirectoryChange, copies::Copies, record::RoomRecord},
-    room::io::RoomIo,
+    room::{Room, io::RoomIo},
 };
 
 /// How far the directory may lag behind the last visit, so that few transactions need an entry.
@@ -68,13 +68,30 @@ pub(super) fn is_expired(record: &RoomRecord, io: &RoomIo<'_>) -> bool {
             .is_some_and(|lifetime| record.is_expired(now, lifetime))
 }
 
-/// Whether a room must be loaded, so that its leader can decide whether it has expired. Rooms that
-/// cannot be closed now are left alone, or they would pile up in memory.
+/// Whether a room must be loaded, so that its leader can decide whether it or its records have
+/// expired. Rooms that cannot be changed now are left alone, or they would pile up in memory.
 pub(super) fn is_due(record: &RoomRecord, copies: &Copies, io: &ServerIo<'_>) -> bool {
     let now = io.cluster.session_time(io.now);
     let lifetime = io.config.rooms.expire_after;
-    lifetime.is_some_and(|lifetime| record.is_expired(now, lifetime))
+    let has_expired = lifetime.is_some_and(|lifetime| record.is_expired(now, lifetime));
+    (has_expired || record.record_cutoff(now, &io.config.rooms).is_some())
         && io.cluster.is_synced()
         && copies.has_majority()
         && io.cluster.directory().leader().is_some()
+}
+
+/// Returns the earliest session time until which a record was used, if this is a data room.
+pub(super) fn oldest_use(world: &World, io: &RoomIo<'_>) -> Option<Micros> {
+    if !io.holds_player_data() {
+        return None;
+    }
+    world.nodes().filter_map(Node::used_until).min()
+}
+
+/// Deletes expired records of a data room. The patrol repeats this while the directory lists any.
+pub(super) fn expire_records(room: &mut Room, record: &RoomRecord, io: &mut RoomIo<'_>) {
+    let now = io.cluster.session_time(io.now);
+    if let Some(cutoff) = record.record_cutoff(now, &io.config.rooms) {
+        room.expire_records(cutoff, io);
+    }
 }

@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::expiry::{Visits, is_expired};
+use super::expiry::{Visits, expire_records, is_expired, oldest_use};
 use crate::{
     cluster::config::PLAYERS_MORE_MAX,
     directory::{
@@ -176,6 +176,7 @@ impl Upkeep {
             self.gather_players(room, record, io);
             self.yield_leadership(io);
         }
+        expire_records(room, record, io);
         let is_settled = io.cluster.is_leader() && self.lead(room.world(), record, io);
         let is_visit_listed = self.visits.report(room.world(), record, io);
         if !is_visit_listed {
@@ -394,8 +395,9 @@ impl Upkeep {
         let usage = if players == 0 && io.info().is_some_and(|info| info.is_persistent) {
             RoomUsage {
                 sites,
-                saved: saved_holdings(world, io.creator()),
+                saved: saved_holdings(world, io),
                 bytes: listed_bytes(world),
+                oldest_use: oldest_use(world, io),
             }
         } else {
             RoomUsage {

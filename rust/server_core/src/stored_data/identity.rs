@@ -4,7 +4,7 @@ use synced_events::json;
 use synced_protocol::{
     id::PropertyId,
     mutation::{Mutation, Transaction},
-    player_data::record_id,
+    player_data::{RECORD_DATA, record_id},
     value::Value,
 };
 use synced_world::{Node, Property, World};
@@ -28,7 +28,7 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
     };
     for node in stored_nodes(world) {
         if is_record_of(identity, node) {
-            for property in node.properties() {
+            if let Some(property) = node.property(RECORD_DATA) {
                 let entry = search.describe(node, Some(property), property.value());
                 search.found.entries.extend(entry);
             }

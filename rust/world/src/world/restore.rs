@@ -8,8 +8,10 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     limits::MAX_FRAME_BYTES,
     message::NetworkHash,
+    player_data::{RECORD_USED_UNTIL, record_id},
     replica::PlayerRecord,
     time::Micros,
+    value::Value,
     whereabouts::Round,
 };
 
@@ -183,6 +185,30 @@ impl World {
         for ban in Arc::make_mut(&mut self.bans) {
             ban.until = ban.until.shifted(to.offset_from(from));
         }
+        self.shift_records(to.offset_from(from));
+    }
+
+    fn shift_records(&mut self, by_us: i64) {
+        let records = self
+            .nodes()
+            .filter(|node| node.id() == record_id(node.name()));
+        let times: Vec<_> = records
+            .filter_map(|record| Some((record.id(), record.used_until()?)))
+            .collect();
+        self.tree.set_waives_quotas(true);
+        for (id, time) in times {
+            let value = Value::Int(time.shifted(by_us).0.cast_signed());
+            let savepoint = self.tree.savepoint();
+            match self
+                .tree
+                .set_property(id, RECORD_USED_UNTIL, &value, self.log_index)
+            {
+                Ok(()) => self.tree.commit(),
+                // Only a full world lacks the space for a longer number.
+                Err(_) => self.tree.roll_back(savepoint),
+            }
+        }
+        self.tree.set_waives_quotas(false);
     }
 
     fn remove_players(&mut self) {

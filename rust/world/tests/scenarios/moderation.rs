@@ -8,10 +8,13 @@ use synced_protocol::{
         ClientMarks, DEPARTURE_TIME, MAX_ABSENT_MUTES, MAX_DEPARTURES, MAX_HOST_BAN_S,
         MODERATOR_ROLE,
     },
-    mutation::{Mutation, Rejection},
+    mutation::{Lane, Mutation, Rejection, Spawn},
+    player_data::record_id,
     short_text::{Reason, Role},
     time::Micros,
+    value::Value,
 };
+use synced_testbed::builders;
 use synced_world::ApplyOutcome::Applied;
 
 use crate::common::*;
@@ -152,4 +155,22 @@ fn a_mute_moves_along_when_the_time_is_set() {
     session.world.set_time(Micros::ZERO, session.now);
     let again = join(&mut session, 2, "guest");
     assert!(session.world.player(again).unwrap().is_muted());
+}
+
+#[test]
+fn a_record_keeps_its_age_when_the_time_is_set() {
+    let (mut session, node) = (Session::with_players(), record_id("ann"));
+    let properties = ["data", "used_until"]
+        .map(|path| builders::property(path, Lane::Confirmed, Value::Int(70)));
+    let record = Spawn {
+        name: "ann".to_owned(),
+        properties: properties.into(),
+        ..spawn(node, OPEN)
+    };
+    session.must(A, Mutation::Spawn(record));
+    session.world.set_time(Micros(100), Micros(1_000));
+    assert_eq!(
+        session.world.node(node).unwrap().used_until(),
+        Some(Micros(970))
+    );
 }

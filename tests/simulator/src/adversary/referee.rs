@@ -201,8 +201,9 @@ impl Referee {
             memory,
             queues,
             disk,
+            records,
         } = statement;
-        let is_within_shares = [work, relay, memory, queues, disk]
+        let is_within_shares = [work, relay, memory, queues, disk, records]
             .iter()
             .all(|share| share.charged <= share.allowed);
         let debt = self.debt(now, statement);

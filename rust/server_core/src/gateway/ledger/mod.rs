@@ -5,6 +5,7 @@
 //! through rooms, each of which replaces its entries from time to time.
 
 pub(crate) mod price;
+mod records;
 mod relay;
 mod work;
 
@@ -20,8 +21,8 @@ use synced_protocol::{
     time::Micros,
 };
 
-pub(crate) use self::relay::Relay;
 use self::work::{TaskMeter, WorkBudget};
+pub(crate) use self::{records::RecordGrowth, relay::Relay};
 use super::attempts::{Attempt, Requester, Requesters};
 use crate::config::{
     Limits, NETWORK_BUSY_ROOMS_MAX, NETWORK_CHANGES, NETWORK_MESSAGES, NETWORK_PACE,
@@ -66,6 +67,8 @@ pub(crate) struct Holding {
     pub(crate) disk: u64,
     /// The number of rooms with players.
     pub(crate) rooms: u64,
+    /// The memory that players' records take whenever they are loaded, in bytes.
+    pub(crate) records: u64,
 }
 
 impl Holding {
@@ -74,6 +77,7 @@ impl Holding {
         queues: 0,
         disk: 0,
         rooms: 0,
+        records: 0,
     };
     /// A room without nodes.
     pub(crate) const ROOM: Self = Self {
@@ -96,6 +100,13 @@ impl Holding {
         }
     }
 
+    pub(crate) const fn of_records(bytes: u64) -> Self {
+        Self {
+            records: bytes,
+            ..Self::NONE
+        }
+    }
+
     pub(crate) fn plus(self, other: Self) -> Self {
         self.combine(other, u64::saturating_add)
     }
@@ -110,6 +121,7 @@ impl Holding {
             queues: with(self.queues, other.queues),
             disk: with(self.disk, other.disk),
             rooms: with(self.rooms, other.rooms),
+            records: with(self.records, other.records),
         }
     }
 }
@@ -139,6 +151,8 @@ pub struct Statement {
     pub queues: Usage,
     /// The disk space of nodes and rooms, in bytes.
     pub disk: Usage,
+    /// The memory of its players' records, loaded or not, in bytes.
+    pub records: Usage,
 }
 
 #[derive(Debug)]
@@ -154,6 +168,8 @@ struct Account {
     /// By [`Attempt`].
     attempts: [TokenBucket; 4],
     reports: TokenBucket,
+    /// `None` until the address creates a record.
+    new_records: Option<TokenBucket>,
     held: Holding,
 }
 
@@ -171,6 +187,7 @@ impl Account {
             rooms: Buckets::new(),
             attempts: Attempt::LIMITS.map(|limit| TokenBucket::new(limit, now)),
             reports: TokenBucket::new(REPORTS, now),
+            new_records: None,
             held: Holding::NONE,
         }
     }
@@ -181,6 +198,7 @@ impl Idle for Account {
         self.held == Holding::NONE
             && self.work.is_idle(now)
             && self.reports.is_idle(now)
+            && self.new_records.is_none_or(|bucket| bucket.is_idle(now))
             && self.traffic.is_idle(now)
             && self.attempts.is_idle(now)
             && self.rooms.is_idle(now)
@@ -246,6 +264,7 @@ impl Ledger {
                 memory: memory / 32,
                 queues: memory / 64,
                 disk: disk / 32,
+                records: memory / 32,
                 ..Holding::NONE
             },
             history_bytes: memory / 8,
@@ -273,6 +292,7 @@ impl Ledger {
             memory: usage(account.held.memory, self.share_max.memory),
             queues: usage(account.held.queues, self.share_max.queues),
             disk: usage(account.held.disk, self.share_max.disk),
+            records: usage(account.held.records, self.share_max.records),
         }
     }
 

@@ -13,7 +13,7 @@ use super::LeaderState;
 use crate::room::{
     context::{LeaderContext, append},
     io::network_of,
-    player_data::{mirror, writes},
+    player_data::{expiry, mirror, writes},
     tally::reserve_growth,
     transactions::Obstacle,
 };
@@ -22,6 +22,15 @@ impl LeaderState {
     /// Whether this is a data room that another room watches.
     pub(in crate::room) fn is_watched(&self, now: Micros) -> bool {
         self.watchers.is_watched(now)
+    }
+
+    pub(in crate::room) fn expire_records(
+        &self,
+        before: Micros,
+        context: &mut LeaderContext<'_, '_>,
+    ) {
+        let now = context.io.now;
+        expiry::delete_unused(before, |record| self.watchers.watches(now, record), context);
     }
 
     /// Handles a mirror or a record that a committed entry has written or unlocked.

@@ -6,6 +6,7 @@
 
 mod data_room;
 mod digest;
+pub(super) mod expiry;
 pub(super) mod mirror;
 pub(super) mod record;
 pub(super) mod refresh;

@@ -1,12 +1,12 @@
 //! Reads and writes the records in a data room.
 //!
-//! A record is a node that is named after an identity. Its only property is a dictionary. A write
+//! A record is a node that is named after an identity. Its values are in one dictionary. A write
 //! keeps the keys that it does not name, so no version of a game drops the data of another.
 
 use std::collections::BTreeMap;
 
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId},
+    id::{NodeId, PlayerId},
     identity::PlayerIdentity,
     intent::Rights,
     limits::{MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES},
@@ -14,15 +14,14 @@ use synced_protocol::{
         Guard, Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn,
         Transaction,
     },
-    player_data::{SectionRef, SectionWrite, is_within_limits, record_id},
+    player_data::{RECORD_DATA, SectionRef, SectionWrite, is_within_limits, record_id},
     room_part::RoomFault,
+    time::Micros,
     value::Value,
 };
 use synced_world::World;
 
 use super::{digest::digest_of, mirror::TOO_LARGE};
-
-const DATA: PropertyId = PropertyId(0);
 
 pub(super) fn id_of(identity: PlayerIdentity) -> NodeId {
     record_id(&identity.to_string())
@@ -34,7 +33,7 @@ fn entries(world: &World, identity: PlayerIdentity) -> &[(Value, Value)] {
         .node(id_of(identity))
         .filter(|node| node.name() == identity.to_string());
     match record
-        .and_then(|node| node.property(DATA))
+        .and_then(|node| node.property(RECORD_DATA))
         .map(|property| property.value())
     {
         Some(Value::Dictionary(entries)) => entries,
@@ -58,7 +57,8 @@ pub(super) fn read<'a>(world: &'a World, section: &SectionRef) -> Vec<Option<&'a
         .collect()
 }
 
-/// Appends the steps for `writes` to a transaction, whose intent must be the next entry.
+/// Appends the steps for `writes` to a transaction, whose intent must be the next entry. A new
+/// record counts as used until the session time `used_until`.
 ///
 /// # Errors
 /// Returns the [`Rejection`] if a record has changed or would be too large. The transaction then
@@ -67,6 +67,7 @@ pub(in crate::room) fn add_writes(
     world: &World,
     rights: &Rights,
     writes: &[SectionWrite],
+    used_until: Micros,
     transaction: &mut Transaction,
 ) -> Result<(), Rejection> {
     let mut refuse = |identity, reason| {
@@ -98,7 +99,9 @@ pub(in crate::room) fn add_writes(
         {
             return refuse(identity, TOO_LARGE);
         }
-        transaction.steps.push(store(world, identity, value));
+        transaction
+            .steps
+            .push(store(world, identity, value, used_until));
     }
     Ok(())
 }
@@ -108,20 +111,25 @@ pub(in crate::room) fn add_writes(
 fn takes_reserve(world: &World, identity: PlayerIdentity, record: &Value) -> bool {
     let before = world
         .node(id_of(identity))
-        .and_then(|node| node.property(DATA))
+        .and_then(|node| node.property(RECORD_DATA))
         .map_or(&Value::Nil, |property| property.value());
     record.encoded_len() > before.encoded_len().max(MAX_VALUE_BYTES / 4 * 3)
         || record.memory_bytes() > before.memory_bytes().max(MAX_VALUE_MEMORY_BYTES / 4 * 3)
 }
 
-fn store(world: &World, identity: PlayerIdentity, value: Value) -> Mutation {
+fn store(world: &World, identity: PlayerIdentity, value: Value, used_until: Micros) -> Mutation {
     let (node, name) = (id_of(identity), identity.to_string());
     if world.node(node).is_some_and(|record| record.name() == name) {
         return Mutation::SetProperties {
             node,
-            properties: vec![(DATA, value)],
+            properties: vec![(RECORD_DATA, value)],
         };
     }
+    let property = |path: &str, value| PropertySpec {
+        path: path.to_owned(),
+        lane: Lane::Confirmed,
+        value,
+    };
     Mutation::Spawn(Spawn {
         node,
         origin: Origin::Authored,
@@ -129,10 +137,9 @@ fn store(world: &World, identity: PlayerIdentity, value: Value) -> Mutation {
         name,
         policy: Policy::PRIVATE,
         owner: PlayerId::SERVER,
-        properties: vec![PropertySpec {
-            path: "data".to_owned(),
-            lane: Lane::Confirmed,
-            value,
-        }],
+        properties: vec![
+            property("data", value),
+            property("used_until", Value::Int(used_until.0.cast_signed())),
+        ],
     })
 }

@@ -9,7 +9,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{WATCH_INTERVAL, data_room, digest::digest_of, record};
+use super::{WATCH_INTERVAL, data_room, digest::digest_of, expiry, record};
 use crate::{cluster::outbox::Route, room::context::LeaderContext};
 
 /// A watch outlasts two lost repetitions.
@@ -38,6 +38,12 @@ impl Watchers {
         now < self.until
     }
 
+    /// Whether the player of a record is probably playing.
+    pub(in crate::room) fn watches(&self, now: Micros, record: NodeId) -> bool {
+        let watches = self.watches.get(&record);
+        watches.is_some_and(|watches| watches.values().any(|watch| now < watch.until))
+    }
+
     pub(in crate::room) fn add(
         &mut self,
         (room, server): (GroupId, ServerId),
@@ -46,6 +52,7 @@ impl Watchers {
     ) {
         let (now, record) = (context.io.now, record::id_of(section.identity));
         self.until = now + WATCH_TIME;
+        expiry::renew(record, context);
         if self.sweep_at <= now {
             self.sweep_at = self.until;
             self.watches.retain(|_, watches| {

@@ -24,8 +24,8 @@ use crate::{
     room::{
         context::{LeaderContext, append_record},
         log::AppendError,
-        player_data::record,
-        tally::reserve_part,
+        player_data::{expiry, record},
+        tally::{reserve_part, reserve_records},
     },
 };
 
@@ -77,8 +77,8 @@ pub(in crate::room) fn prepare(
         price::room_part(paths.chain(parents)),
     );
     let intent = intent_for(request, contested, context)?;
-    reserve_part(&intent.part, context)?;
     if context.io.holds_player_data() {
+        reserve_records(&intent.part, context)?;
         // A write of a few bytes copies the whole record.
         let work = price::proposal(intent.part.transaction.memory_bytes() / 8);
         context
@@ -86,6 +86,8 @@ pub(in crate::room) fn prepare(
             .gateway
             .ledger()
             .charge(context.io.now, network, work);
+    } else {
+        reserve_part(&intent.part, context)?;
     }
     let index = context
         .log
@@ -145,10 +147,10 @@ fn intent_for(
         .log
         .speculative_world()
         .ok_or(Obstacle::Wait(None))?;
-    let mut transaction = Transaction::default();
+    let (mut transaction, used_until) = (Transaction::default(), expiry::used_until(context.io));
     let exported = context.rules.exported_nodes();
     let arrivals = add_operations(world, operations, exported, &mut transaction)
-        .and_then(|()| record::add_writes(world, rights, sections, &mut transaction))
+        .and_then(|()| record::add_writes(world, rights, sections, used_until, &mut transaction))
         .and_then(|()| import_scenes(world, scenes, exported, &mut transaction));
     if let Some(blocker) = world.blocker_of_intent(session_time, rights, &transaction, contested) {
         return Err(Obstacle::Wait(Some(blocker)));

@@ -9,6 +9,7 @@ use synced_protocol::{
     intent::Outcome,
     message::{DeviceKey, Refusal},
     mutation::{Access, Addition, Limit, Mutation, ParentRef, Rejection, Spawn, Transaction},
+    network::Resource,
     player_data::{MAX_SECTIONS, mirror_id},
     room::{RoomCode, RoomOptions, RoomRefusal, RoomRequest},
     room_part::{RoomFault, RoomPart},
@@ -27,10 +28,11 @@ use super::{SECOND, by_code, cluster, create, game_servers, in_room};
 use crate::{
     game,
     messages::{instance, set},
-    net::{DELAY, Net},
+    net::{DELAY, Net, server},
 };
 
 const COINS: PropertyId = PropertyId(0);
+const ROUTER: [u8; 4] = [203, 0, 113, 9];
 const TOO_LARGE: Rejection = Rejection::TooLarge(Limit::PlayerData);
 
 fn add(node: NodeId, coins: i64) -> Mutation {
@@ -109,6 +111,40 @@ impl Net {
 
     fn wallet(&self, (player, node): (usize, NodeId)) -> &Value {
         self.client(player).world().node(node).unwrap().properties()[0].value()
+    }
+
+    fn declare_wallet(&mut self, write: &str, properties: &Json) {
+        let section = json!({"name": "wallet", "write": write, "properties": properties});
+        let scene = json!({"nodes": [], "spawners": [], "player_data": [section]});
+        let file = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {"a": scene}});
+        let scenes = SceneRules::new(SceneRulesFile::parse(&file.to_string()).unwrap());
+        for id in self.alive() {
+            self.act(id, |server, _| {
+                server.core.follow_scenes(&game(), scenes.clone())
+            });
+        }
+    }
+
+    /// Joins with a device, saves a value, and leaves.
+    fn save_once(&mut self, device: u8, value: Value) -> Result<(), Rejection> {
+        let (player, node) = self.with_wallet(device, RoomRequest::Default);
+        let saved = self.decide(player, set(node, COINS, value));
+        self.leave(player);
+        self.run(Micros::from_millis(200));
+        saved
+    }
+
+    /// The bytes of records that the first server counts against [`ROUTER`].
+    fn router_records(&self) -> u64 {
+        self.core(server(1))
+            .statement(self.now(), ROUTER.into())
+            .records
+            .charged
+    }
+
+    fn unload_data_rooms(&mut self) {
+        self.run(Micros::from_secs(12));
+        assert_eq!(self.core(server(1)).stats().rooms.loaded, 0);
     }
 
     fn data_room(&mut self) -> RoomCode {
@@ -253,15 +289,7 @@ fn all_sections_share_one_size_limit() {
 fn scene_rules_reserve_a_section_for_the_game_server() {
     let mut net = game_servers::cluster_with(GameServerMode::Supervised);
     let coins = json!([{"path": "coins", "lane": "Confirmed", "value": null}]);
-    let section = json!({"name": "wallet", "write": "Server", "properties": coins});
-    let scene = json!({"nodes": [], "spawners": [], "player_data": [section]});
-    let file = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {"a": scene}});
-    let scenes = SceneRules::new(SceneRulesFile::parse(&file.to_string()).unwrap());
-    for id in net.alive() {
-        net.act(id, |server, _| {
-            server.core.follow_scenes(&game(), scenes.clone())
-        });
-    }
+    net.declare_wallet("Server", &coins);
     let (first, game_server, _) = game_servers::open(&mut net, RoomOptions::default());
     let (ann, node) = net.with_wallet(1, by_code(net.code(first)));
     assert_eq!(net.wallet((ann, node)), &Value::Nil);
@@ -310,6 +338,108 @@ fn an_operators_edit_and_deletion_reach_a_player_who_is_online() {
             .to_string()
             .contains("--force")
     );
+}
+
+#[test]
+fn records_count_against_their_address_while_unloaded_and_after_a_restart() {
+    const FULL: Result<(), Rejection> = Err(Rejection::Exhausted(Resource::AddressRecords));
+    let heavy = |count| Value::Array(vec![Value::Dictionary(Vec::new()); count]);
+    let mut net = cluster(1, |net| net.config.limits.memory_bytes_max = 32 << 20);
+    net.player_address = Some(ROUTER);
+    assert_eq!(
+        [1, 2, 3, 4].map(|device| net.save_once(device, heavy(580))),
+        [Ok(()), Ok(()), Ok(()), FULL]
+    );
+    net.unload_data_rooms();
+    assert_eq!(net.save_once(5, heavy(580)), FULL);
+    net.unload_data_rooms();
+
+    // With less memory, the address is above its share.
+    net.kill(server(1));
+    net.config.limits.memory_bytes_max = 24 << 20;
+    net.start_all();
+    net.wait_for_leader();
+    assert_eq!(net.save_once(6, Int(1)), FULL);
+    assert_eq!(
+        [581, 580, 579].map(|count| net.save_once(1, heavy(count))),
+        [FULL, Ok(()), Ok(())]
+    );
+    net.player_address = Some([203, 0, 113, 10]);
+    assert_eq!(net.save_once(2, heavy(581)), FULL, "the creator pays");
+    assert_eq!(net.save_once(6, heavy(580)), Ok(()));
+}
+
+#[test]
+fn thirty_new_players_of_one_address_save_at_once_and_the_daily_limit_stops_only_new_ones() {
+    let mut net = cluster(1, |net| net.config.rooms.new_records_per_day = 30);
+    net.player_address = Some(ROUTER);
+    let class: Vec<_> = (1..=30)
+        .map(|device| net.with_wallet(device, RoomRequest::Default))
+        .collect();
+    for &(player, node) in &class {
+        net.propose(player, add(node, 1));
+    }
+    net.run(SECOND);
+    assert!(class.iter().all(|pupil| net.wallet(*pupil) == &Int(11)));
+    let stored = net.router_records();
+    assert_eq!(
+        net.save_once(31, Int(1)),
+        Err(Rejection::Exhausted(Resource::AddressNewRecords))
+    );
+    assert_eq!(net.router_records(), stored);
+    assert_eq!(net.decide(class[0].0, add(class[0].1, 1)), Ok(()));
+}
+
+#[test]
+fn a_record_with_ten_numbers_counts_as_less_than_6000_bytes() {
+    let mut net = cluster(1, |_| ());
+    net.player_address = Some(ROUTER);
+    let ann = net.enter_on(1, RoomRequest::Default);
+    let numbers = (0..10).map(|number| (format!("score_{number}"), Int(0)));
+    let mirror = Spawn::mirror(net.client(ann).id(), "progress", Access::Owner, numbers);
+    let node = mirror.node;
+    net.decide(ann, Mutation::Spawn(mirror)).unwrap();
+    net.run(SECOND);
+    net.decide(ann, add(node, 1)).unwrap();
+    net.run(SECOND);
+    let bytes = net.router_records();
+    assert!((1..6_000).contains(&bytes), "{bytes}");
+}
+
+#[test]
+fn scene_rules_refuse_player_data_of_another_type() {
+    let mut net = cluster(1, |_| ());
+    let flag = json!([{"path": "coins", "lane": "Confirmed", "value": "0101", "is_typed": true}]);
+    net.declare_wallet("Owner", &flag);
+    let refused = net.save_once(1, Value::Array(Vec::new())).unwrap_err();
+    assert!(refused.to_string().contains("another type"), "{refused}");
+    assert_eq!(net.save_once(1, Value::Bool(false)), Ok(()));
+}
+
+#[test]
+fn an_unused_record_expires_in_an_unloaded_room_and_one_that_is_only_read_stays() {
+    for servers in [1, 3] {
+        let lifetime = Some(Micros::from_secs(15));
+        let mut net = cluster(servers, |net| {
+            net.config.rooms.expire_records_after = lifetime
+        });
+        net.player_address = Some(ROUTER);
+        for device in [1, 2] {
+            net.save_once(device, Int(77)).unwrap();
+        }
+        net.unload_data_rooms();
+        let both = net.router_records();
+        for _ in 0..3 {
+            let reader = net.with_wallet(1, RoomRequest::Default);
+            assert_eq!(net.wallet(reader), &Int(77));
+            net.leave(reader.0);
+            net.run(Micros::from_secs(13));
+        }
+        assert_eq!(net.router_records(), both / 2);
+        let returning = net.with_wallet(2, RoomRequest::Default);
+        assert_eq!(net.wallet(returning), &Int(10));
+        assert_eq!(net.decide(returning.0, add(returning.1, 1)), Ok(()));
+    }
 }
 
 /// Answers each change with a new scene for its player, which costs four coins.

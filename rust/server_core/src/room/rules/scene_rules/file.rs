@@ -9,6 +9,7 @@ use synced_protocol::{
     value::Value,
     versions::BASELINE_PROTOCOL,
 };
+use synced_world::SceneProperty;
 
 use super::spawners::SpawnerPolicy;
 
@@ -94,6 +95,17 @@ pub struct PropertyRules {
     /// Whether the property accepts only values of that value's type.
     #[serde(default)]
     pub is_typed: bool,
+}
+
+impl PropertyRules {
+    pub(super) fn in_scene(&self) -> SceneProperty<'_> {
+        SceneProperty {
+            path: &self.path,
+            lane: self.lane,
+            default: self.value.as_ref().unwrap_or(&Value::Nil),
+            is_typed: self.is_typed && self.value.is_some(),
+        }
+    }
 }
 
 /// A `SyncedSpawner`.

@@ -16,7 +16,7 @@ use std::{
 
 use synced_mods::SpawnRequest;
 use synced_protocol::{
-    id::{NodeId, PlayerId, SpawnerId},
+    id::{NodeId, PlayerId, PropertyId, SpawnerId},
     limits::MAX_TRANSACTION_STEPS,
     log_throttle::LogThrottle,
     mutation::{Limit, Mutation, Origin, ParentRef, Rejection, Spawn, Transaction},
@@ -252,6 +252,9 @@ impl SceneRules {
             match step {
                 // The scene rules determine the shape of a node, even against the host.
                 Mutation::Reshape(reshape) => return Err(Rejection::ServerOnly(reshape.node)),
+                Mutation::SetProperties { node, properties } if node.is_mirror() => {
+                    self.check_mirror_types(world, *node, properties)?
+                }
                 // Allow only one declaration per transaction. Corrections add values, so many
                 // declarations could make a small transaction large.
                 Mutation::Spawn(spawn) if spawn.origin == Origin::Authored => {
@@ -324,6 +327,33 @@ impl SceneRules {
             }
         }
         Ok(())
+    }
+
+    /// Checks that the values for a player's data have the types that its script declares.
+    fn check_mirror_types(
+        &self,
+        world: &World,
+        mirror: NodeId,
+        values: &[(PropertyId, Value)],
+    ) -> Result<(), Rejection> {
+        let mirror = world.node(mirror).ok_or(Rejection::NodeMissing(mirror))?;
+        let section = self
+            .sections
+            .iter()
+            .find(|rules| rules.name == mirror.name());
+        let mistyped = values.iter().find_map(|(id, value)| {
+            let path = mirror.property(*id)?.path();
+            let rules = section?
+                .properties
+                .iter()
+                .find(|rules| rules.path == path)?;
+            (!rules.in_scene().accepts(value)).then_some(path)
+        });
+        mistyped.map_or(Ok(()), |path| {
+            Err(Rejection::against_rules(&format!(
+                "the scene rules declare another type for the player data \"{path}\""
+            )))
+        })
     }
 
     /// Returns the spawns with which the server instantiates a scene as `id`.

@@ -9,12 +9,11 @@ use synced_protocol::{
     message::{Change, LogEntry},
     mutation::{Limit, Mutation, Origin, Rejection, Reshape, Transaction},
     replica,
-    value::Value,
     versions::Format,
 };
-use synced_world::{Node, SceneProperty, ShapeChange, World, plan_reshape};
+use synced_world::{Node, ShapeChange, World, plan_reshape};
 
-use super::{NodeRules, SceneRules};
+use super::{NodeRules, PropertyRules, SceneRules};
 
 /// What it takes to give the nodes of a world the settings and properties of their scenes.
 #[derive(Debug, Default)]
@@ -149,12 +148,7 @@ fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
         .properties()
         .iter()
         .map(|property| (property.path(), property.lane(), property.value()));
-    let scene = rules.properties.iter().map(|property| SceneProperty {
-        path: &property.path,
-        lane: property.lane,
-        default: property.value.as_ref().unwrap_or(&Value::Nil),
-        is_typed: property.is_typed && property.value.is_some(),
-    });
+    let scene = rules.properties.iter().map(PropertyRules::in_scene);
     plan_reshape(node.id(), node.policy(), stored, rules.policy, scene)
 }
 
