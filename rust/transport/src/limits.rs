@@ -18,13 +18,27 @@ pub const CONNECTIONS_MAX: usize = 1024;
 /// The number of connections that every network may use. Beyond this, a network must leave at least
 /// as many slots free as it uses.
 pub const NETWORK_CONNECTIONS_MIN: usize = 64;
-/// The rate limit for new player connections from one IPv4 address or IPv6 /48. A handshake and a
+/// The rate limit for new connections from one IPv4 address or IPv6 /48. A handshake and a
 /// join cost the server far more than they cost the client.
 pub const SITE_HANDSHAKES: RateLimit = RateLimit::new(10, 128);
-/// The maximum number of sites that the handshake rate limit tracks before it requires address
-/// validation.
-pub const SITES_UNVALIDATED_MAX: usize = 4_096;
-/// The maximum number of concurrent handshakes per server. Further connections are refused.
+/// The budget of handshakes of each port. Once a sixteenth of its burst is used, clients must pass
+/// address validation.
+pub const PORT_HANDSHAKES: RateLimit = RateLimit::new(100, 1_024);
+/// While a port's budget is used up, a handshake or migration counts this many times against its
+/// site. A site's burst then still suffices for thirty players.
+pub const BUSY_PORT_FACTOR: usize = 4;
+/// The rate of handshake packets that a port reads from anyone. Beyond it, the next two limits
+/// apply.
+pub const PORT_HANDSHAKE_PACKETS: RateLimit = RateLimit::new(500, 256);
+/// The rate limit for further handshake packets from one address and port.
+pub const SENDER_HANDSHAKE_PACKETS: RateLimit = RateLimit::new(2, 16);
+/// The rate limit for further handshake packets from one site. It is high, because forged packets
+/// can use it up.
+pub const SITE_HANDSHAKE_PACKETS: RateLimit = RateLimit::new(2_000, 256);
+/// The maximum number of senders, and of sites, whose handshake packets a port counts.
+pub const HANDSHAKE_SENDERS_MAX: usize = 4_096;
+/// The maximum number of concurrent handshakes per port. A further one displaces the oldest of the
+/// site that has the most.
 pub const HANDSHAKES_MAX: usize = 256;
 /// The number of concurrent handshakes at which new clients must pass address validation.
 pub const HANDSHAKES_UNVALIDATED_MAX: usize = 64;
@@ -190,7 +204,7 @@ pub const PEER_CONNECTIONS_MAX: usize = 160;
 /// The number of concurrent handshakes at which new peers and operators must pass address
 /// validation.
 pub const PEER_HANDSHAKES_UNVALIDATED_MAX: usize = 16;
-/// The maximum number of unfinished handshakes from loopback addresses at the peer port. A new
+/// The maximum number of unfinished handshakes from localhost at the peer port. A new
 /// handshake aborts the oldest, so that another local user cannot lock the operator out.
 pub const PEER_LOOPBACK_HANDSHAKES_MAX: usize = 32;
 /// The maximum number of concurrent streams of a peer.

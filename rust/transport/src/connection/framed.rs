@@ -123,6 +123,10 @@ impl<I: Copy> FramedConnection<I> {
         self.slot.as_ref().map(ConnectionSlot::client)
     }
 
+    pub(super) const fn is_open(&self) -> bool {
+        matches!(self.phase, Phase::Open)
+    }
+
     pub(super) const fn is_handshaking(&self) -> bool {
         matches!(
             self.phase,

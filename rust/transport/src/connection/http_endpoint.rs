@@ -7,6 +7,7 @@
 use std::{
     fmt,
     io::{self, IoSliceMut},
+    iter,
     net::{IpAddr, SocketAddr},
     pin::Pin,
     sync::Arc,
@@ -186,8 +187,9 @@ async fn accept(
         while handshakes.try_join_next().is_some() {}
         acceptor.retain(|task| !task.is_finished());
         let remote = incoming.remote_address();
-        match acceptor.admit(remote, incoming.remote_address_validated()) {
-            Admission::Accept(slot) => {
+        match acceptor.admit(remote, incoming.remote_address_validated(), iter::empty()) {
+            Admission::Accept(slot, displaced) => {
+                displaced.inspect(AbortHandle::abort);
                 let (client, handler, timeout) =
                     (slot.client(), handler.clone(), acceptor.handshake_timeout());
                 let task = handshakes.spawn(async move {

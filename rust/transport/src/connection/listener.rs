@@ -5,9 +5,10 @@ use std::{fmt::Display, io, net::SocketAddr, sync::Arc};
 use quinn::{EndpointConfig, Side};
 
 use super::{
-    accept::Acceptor,
+    accept::{Acceptor, Senders},
     http_endpoint::{HttpEndpoint, HttpHandler},
     manager::ConnectionManager,
+    members::MemberAddresses,
     policy::ConnectionPolicy,
     quic_config::{PortConfig, carrier_transport, endpoint_config},
 };
@@ -31,6 +32,7 @@ pub(crate) struct Listener {
     endpoint: EndpointConfig,
     http_endpoint: (EndpointConfig, u64),
     config: PortConfig,
+    members: Arc<MemberAddresses>,
 }
 
 impl Listener {
@@ -51,11 +53,17 @@ impl Listener {
             endpoint: endpoint_config(identity, purpose).0,
             http_endpoint: endpoint_config(identity, &format!("{purpose} http")),
             config,
+            members: Arc::default(),
         })
     }
 
     pub(crate) fn local_addr(&self) -> SocketAddr {
         self.local_addr
+    }
+
+    /// The addresses that this port exempts from its limits on handshakes.
+    pub(crate) fn members(&self) -> Arc<MemberAddresses> {
+        self.members.clone()
     }
 
     /// Starts to accept connections, also through tunnels to `tcp` and over `carrier`. Must be
@@ -74,7 +82,10 @@ impl Listener {
             .socket
             .register(Side::Server, &mut self.endpoint)
             .map_err(failed)?;
-        let tunnels = tcp.as_ref().map(|(_, tunnels)| tunnels.clone());
+        let senders = Senders {
+            tunnels: tcp.as_ref().map(|(_, tunnels)| tunnels.clone()),
+            members: self.members,
+        };
         if let Some((port, tunnels)) = tcp {
             socket = DualSocket::new(socket, port, tunnels, stats.clone()).map_err(failed)?;
         }
@@ -82,7 +93,7 @@ impl Listener {
             socket = HostSocket::new(socket, carrier.clone());
         }
         let http = self.config.http.map(|config| {
-            let acceptor = Acceptor::new(policy, connections_max, tunnels.clone(), stats.clone());
+            let acceptor = Acceptor::new(policy, connections_max, senders.clone(), stats.clone());
             HttpEndpoint::start(
                 socket.clone(),
                 self.http_endpoint,
@@ -91,7 +102,7 @@ impl Listener {
                 handler,
             )
         });
-        let acceptor = Acceptor::new(policy, connections_max, tunnels, stats.clone());
+        let acceptor = Acceptor::new(policy, connections_max, senders, stats.clone());
         let mut manager = ConnectionManager::new(policy, socket, self.endpoint, stats);
         if carrier.is_some() {
             let mut config = self.config.own.clone();

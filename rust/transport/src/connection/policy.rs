@@ -35,8 +35,6 @@ pub(crate) struct ConnectionPolicy {
     pub(crate) handshake_timeout: Duration,
     pub(crate) handshakes_unvalidated_max: usize,
     pub(crate) loopback_handshakes_max: Option<usize>,
-    /// Whether [`limits::SITE_HANDSHAKES`] applies. Peers reconnect every few milliseconds.
-    pub(crate) limits_handshake_rate: bool,
     pub(crate) streams_max: u32,
     /// The number of unidirectional streams that the remote side may open.
     pub(crate) uni_streams_max: u32,
@@ -71,7 +69,6 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     handshake_timeout: limits::HANDSHAKE_TIMEOUT,
     handshakes_unvalidated_max: limits::HANDSHAKES_UNVALIDATED_MAX,
     loopback_handshakes_max: None,
-    limits_handshake_rate: true,
     streams_max: 1,
     uni_streams_max: 0,
     stream_window_bytes: limits::STREAM_WINDOW_BYTES,
@@ -110,7 +107,6 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     handshake_timeout: limits::PEER_HANDSHAKE_TIMEOUT,
     handshakes_unvalidated_max: limits::PEER_HANDSHAKES_UNVALIDATED_MAX,
     loopback_handshakes_max: Some(limits::PEER_LOOPBACK_HANDSHAKES_MAX),
-    limits_handshake_rate: false,
     streams_max: limits::PEER_STREAMS_MAX,
     uni_streams_max: 0,
     stream_window_bytes: limits::PEER_STREAM_WINDOW_BYTES,

@@ -1,6 +1,7 @@
 //! Limits a server's concurrent connections, and shares them fairly between client networks.
 
 use std::{
+    cmp::Reverse,
     collections::HashMap,
     net::IpAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -8,6 +9,7 @@ use std::{
 
 use synced_protocol::network::{Network, is_fair_share, is_fair_site_share};
 
+use super::port_rate::site_of;
 use crate::limits::NETWORK_CONNECTIONS_MIN;
 
 /// The connection slots of an endpoint.
@@ -40,14 +42,23 @@ impl ConnectionSlots {
     /// Returns a slot for a client, or `None` if all slots are taken or the client's network or
     /// site would exceed its share.
     pub(crate) fn take(self: &Arc<Self>, client: IpAddr) -> Option<ConnectionSlot> {
-        let network = Network::of(client);
-        let mut taken = self.taken();
-        if taken.count >= self.max {
+        if self.is_full() {
             return None;
         }
+        self.take_displacing(client)
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.taken().count >= self.max
+    }
+
+    /// Like [`take`](Self::take), for a caller that ends another connection if all slots are taken.
+    pub(crate) fn take_displacing(self: &Arc<Self>, client: IpAddr) -> Option<ConnectionSlot> {
+        let network = Network::of(client);
+        let mut taken = self.taken();
         if let Some(network) = network {
             let own = taken.by_network.get(&network).map_or(1, |own| own + 1);
-            let left = self.max - taken.count - 1;
+            let left = self.max.saturating_sub(taken.count + 1);
             let of_site = taken.by_site.get(&network.site()).map_or(1, |own| own + 1);
             if !is_fair_share(own, left, NETWORK_CONNECTIONS_MIN)
                 || !is_fair_site_share(of_site, left, NETWORK_CONNECTIONS_MIN)
@@ -84,6 +95,32 @@ impl Drop for ConnectionSlot {
         decrement(&mut taken.by_network, network);
         decrement(&mut taken.by_site, network.site());
     }
+}
+
+/// Returns the first connection of the site that has the most, if that is more than `kept`, and
+/// more than the `newcomer` would then have. Sites with equal shares would displace each other
+/// without end. Localhost is never displaced, and a newcomer of `None` has no share to compare.
+pub(crate) fn first_of_largest_holder<C>(
+    connections: impl Iterator<Item = (C, IpAddr)>,
+    newcomer: Option<Network>,
+    kept: usize,
+) -> Option<C> {
+    let mut sites = HashMap::new();
+    for (index, (connection, client)) in connections.enumerate() {
+        if let Some(site) = site_of(client) {
+            sites
+                .entry(site)
+                .or_insert((0, Reverse(index), connection))
+                .0 += 1;
+        }
+    }
+    let own = newcomer.map_or(0, |site| {
+        sites.get(&site).map_or(1, |(count, ..)| count + 1)
+    });
+    let (count, _, first) = sites
+        .into_values()
+        .max_by_key(|(count, order, _)| (*count, *order))?;
+    (count > own.max(kept)).then_some(first)
 }
 
 fn decrement(counts: &mut HashMap<Network, usize>, network: Network) {

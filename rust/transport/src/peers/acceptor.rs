@@ -18,6 +18,7 @@ use crate::{
     connection::{
         event::{ConnectionEnd, Failure},
         http_endpoint::HttpHandler,
+        members::MemberAddresses,
         quic,
     },
     http::handover::{self, HttpSender},
@@ -32,7 +33,7 @@ pub(super) struct PeerAcceptor {
     cluster: ClusterId,
     /// The servers in the logic's peer list.
     known: watch::Receiver<BTreeSet<ServerId>>,
-
+    members: Arc<MemberAddresses>,
     http: Option<HttpSender>,
     refusal_log: RefusalLog,
 }
@@ -42,7 +43,7 @@ impl PeerAcceptor {
         me: ServerId,
         cluster: ClusterId,
         known: watch::Receiver<BTreeSet<ServerId>>,
-
+        members: Arc<MemberAddresses>,
         http: Option<HttpSender>,
         stats: Arc<TransportStats>,
     ) -> Arc<Self> {
@@ -51,6 +52,7 @@ impl PeerAcceptor {
             me,
             cluster,
             known,
+            members,
             http,
             refusal_log,
         })
@@ -63,10 +65,12 @@ impl PeerAcceptor {
         chain: &[CertificateDer<'static>],
         is_http: bool,
     ) -> Result<Subject, String> {
-        self.authorize(chain, is_http).map_err(|refusal| {
+        let subject = self.authorize(chain, is_http).map_err(|refusal| {
             self.refusal_log.record(remote, &refusal);
             format!("refused: {}: {}", refusal.reason, refusal.detail)
-        })
+        })?;
+        self.members.set_proven(subject, remote.ip());
+        Ok(subject)
     }
 
     fn authorize(

@@ -57,8 +57,15 @@ impl<D: Disk> PeerConnections<D> {
         disk: D,
     ) -> Result<Self, TransportError> {
         let (cluster, http) = (config.credentials.cluster().clone(), config.http.clone());
-        let peers = PeerSet::new(me, Arc::new(config));
-        let acceptor = PeerAcceptor::new(me, cluster, peers.known(), http, stats.clone());
+        let peers = PeerSet::new(me, Arc::new(config), listener.members());
+        let acceptor = PeerAcceptor::new(
+            me,
+            cluster,
+            peers.known(),
+            listener.members(),
+            http,
+            stats.clone(),
+        );
         Ok(Self {
             manager: listener.start(
                 &PEER_POLICY,

@@ -2,16 +2,18 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::SocketAddr,
     sync::Arc,
 };
 
 use synced_protocol::{id::ServerId, limits::MAX_SERVERS, link::CloseCode, peer::PeerAddress};
-use tokio::sync::watch;
+use tokio::{sync::watch, task::JoinSet};
 
 use super::{
     config::PeerEndpointConfig,
     reconnect::{PeerManager, Reconnector},
 };
+use crate::{address::host_port::HostPort, connection::members::MemberAddresses};
 
 /// The logic's peer list, and the attempts to connect to these peers.
 #[derive(Debug)]
@@ -21,6 +23,7 @@ pub(super) struct PeerSet {
     wanted: BTreeMap<ServerId, WantedPeer>,
     /// Publishes the peers' ids to the acceptor.
     known: watch::Sender<BTreeSet<ServerId>>,
+    members: Arc<MemberAddresses>,
 }
 
 #[derive(Debug)]
@@ -28,15 +31,21 @@ struct WantedPeer {
     address: String,
     /// `None` if the peer opens the connection.
     reconnector: Option<Reconnector>,
+    _lookup: JoinSet<()>,
 }
 
 impl PeerSet {
-    pub(super) fn new(me: ServerId, config: Arc<PeerEndpointConfig>) -> Self {
+    pub(super) fn new(
+        me: ServerId,
+        config: Arc<PeerEndpointConfig>,
+        members: Arc<MemberAddresses>,
+    ) -> Self {
         Self {
             me,
             config,
             wanted: BTreeMap::new(),
             known: watch::Sender::new(BTreeSet::new()),
+            members,
         }
     }
 
@@ -69,6 +78,7 @@ impl PeerSet {
             let address = peers.get(server).map(|peer| &peer.address);
             if address.is_none() {
                 manager.close(*server, CloseCode::Done);
+                self.members.remove(*server);
             }
             let is_kept = address == Some(&wanted.address);
             if !is_kept && let Some(reconnector) = &mut wanted.reconnector {
@@ -79,6 +89,7 @@ impl PeerSet {
         for (server, peer) in peers {
             self.wanted.entry(server).or_insert_with(|| WantedPeer {
                 address: peer.address.clone(),
+                _lookup: list_addresses(peer.clone(), self.members.clone()),
                 reconnector: (self.me < server)
                     .then(|| Reconnector::new(self.config.clone(), peer)),
             });
@@ -86,4 +97,17 @@ impl PeerSet {
         self.known
             .send_replace(self.wanted.keys().copied().collect());
     }
+}
+
+/// A peer whose name does not resolve becomes exempt once it has presented its certificate.
+fn list_addresses(peer: PeerAddress, members: Arc<MemberAddresses>) -> JoinSet<()> {
+    let mut lookup = JoinSet::new();
+    lookup.spawn(async move {
+        if let Ok(host) = peer.address.parse::<HostPort>()
+            && let Ok(addresses) = host.resolve().await
+        {
+            members.set_listed(peer.server, addresses.iter().map(SocketAddr::ip).collect());
+        }
+    });
+    lookup
 }

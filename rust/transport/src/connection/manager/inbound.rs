@@ -10,7 +10,7 @@ use std::{
 };
 
 use quinn::udp::{BATCH_SIZE, RecvMeta};
-use quinn_proto::{DatagramEvent, EcnCodepoint, Incoming, Transmit};
+use quinn_proto::{ConnectionHandle, DatagramEvent, EcnCodepoint, Incoming, Transmit};
 use synced_protocol::{limits::MAX_UDP_PAYLOAD_BYTES, link::CloseCode, time::Micros};
 
 use super::ConnectionManager;
@@ -23,6 +23,7 @@ use crate::{
         framed::FramedConnection,
         http_endpoint::{Hello, is_for_http},
         policy::CARRIER_POLICY,
+        slots::ConnectionSlot,
         stream::Stream,
     },
     limits,
@@ -148,6 +149,12 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     }
 
     fn on_packet(&mut self, now: Instant, meta: &RecvMeta, packet: &[u8]) {
+        // Only the packets of a handshake have a long header (RFC 8999 section 5).
+        if let ([0x80..=0xff, ..], Some(acceptor)) = (packet, &mut self.acceptor)
+            && !acceptor.admits_packet(meta.addr)
+        {
+            return;
+        }
         if self
             .http
             .as_ref()
@@ -204,16 +211,45 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
                 connection.is_handshaking() && connection.client().is_some()
             })
         });
-        let slot = match acceptor.admit(remote, incoming.remote_address_validated()) {
-            Admission::Accept(slot) => slot,
+        let open = self.served.values().rev().filter_map(|handle| {
+            let connection = self
+                .table
+                .get(*handle)
+                .filter(|connection| connection.is_open())?;
+            Some((*handle, connection.client()?))
+        });
+        match acceptor.admit(remote, incoming.remote_address_validated(), open) {
+            Admission::Accept(slot, displaced) => {
+                if let Some(handle) = displaced {
+                    self.displace(now, handle);
+                }
+                self.accept(now, incoming, slot, meta, packet)
+            }
             Admission::Retry => {
                 let retry = endpoint.retry(incoming, buffer);
-                return Some(
-                    retry.unwrap_or_else(|error| endpoint.refuse(error.into_incoming(), buffer)),
-                );
+                Some(retry.unwrap_or_else(|error| endpoint.refuse(error.into_incoming(), buffer)))
             }
-            Admission::Refuse => return Some(endpoint.refuse(incoming, buffer)),
-        };
+            Admission::Refuse => Some(endpoint.refuse(incoming, buffer)),
+        }
+    }
+
+    fn displace(&mut self, now: Instant, handle: ConnectionHandle) {
+        match self.table.activate(handle) {
+            Some(served) if served.id().is_some() => served.close_now(now, CloseCode::Flooding),
+            _ => self.abort_handshake(handle, CloseCode::Done, ""),
+        }
+    }
+
+    /// Returns the response if the handshake fails at once.
+    fn accept(
+        &mut self,
+        now: Instant,
+        incoming: Incoming,
+        slot: ConnectionSlot,
+        meta: &RecvMeta,
+        packet: &[u8],
+    ) -> Option<Transmit> {
+        let (endpoint, buffer, remote) = (&mut self.endpoint, self.batch.buffer(), meta.addr);
         let hello = self.http.is_some().then(|| Hello::new(meta, packet));
         let (policy, config) = match &self.carrier_config {
             Some(config) if is_alias(remote) => (&CARRIER_POLICY, Some(config.clone())),
@@ -221,16 +257,15 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
         };
         match endpoint.accept(incoming, now, buffer, config) {
             Ok((handle, quic)) => {
-                let (displaced, until) = (
-                    acceptor.begin(handle, slot.client()),
-                    now + self.policy.handshake_timeout,
-                );
+                let acceptor = self.acceptor.as_mut();
+                let displaced = acceptor.and_then(|acceptor| acceptor.begin(handle, slot.client()));
+                let until = now + self.policy.handshake_timeout;
                 self.table.insert(
                     handle,
                     FramedConnection::new(now, (handle, quic), policy, until, Some(slot), hello),
                 );
                 if let Some(oldest) = displaced {
-                    self.abort_handshake(oldest, CloseCode::Done, "");
+                    self.displace(now, oldest);
                 }
                 None
             }

@@ -19,6 +19,7 @@ use super::*;
 use crate::{
     ServerIdentity,
     connection::{
+        accept::Senders,
         event::HandshakeEvent,
         policy::{PEER_POLICY, PLAYER_POLICY},
     },
@@ -30,6 +31,7 @@ use crate::{
 };
 
 const SERVER: usize = 0;
+const SLOTS: usize = 160;
 
 /// A packet between two hosts, which are named by their index.
 #[derive(Debug, Clone)]
@@ -92,6 +94,8 @@ impl Socket for TestSocket {
 
 /// Serves each connection under the index of its remote host.
 struct Host {
+    /// The source address of its packets.
+    ip: IpAddr,
     manager: ConnectionManager<usize>,
     socket: Arc<TestSocket>,
     inbox: mpsc::Sender<(RecvMeta, Bytes)>,
@@ -126,7 +130,7 @@ impl Network {
                 let config = quic_config::server_config(certificate, true, false).unwrap();
                 manager.listen(
                     config.own,
-                    Acceptor::new(policy, 64, None, Arc::default()),
+                    Acceptor::new(policy, SLOTS, Senders::default(), Arc::default()),
                     None,
                 );
             } else {
@@ -142,6 +146,7 @@ impl Network {
                     .unwrap();
             }
             Host {
+                ip: address(host).ip(),
                 manager,
                 socket,
                 inbox,
@@ -174,7 +179,7 @@ impl Network {
 
     fn deliver(&self, Packet { from, to, bytes }: Packet) {
         let meta = RecvMeta {
-            addr: address(from),
+            addr: (self.hosts[from].ip, address(from).port()).into(),
             len: bytes.len(),
             stride: bytes.len(),
             ecn: None,
@@ -316,6 +321,52 @@ fn a_new_loopback_handshake_aborts_the_oldest_unfinished_handshake() {
                 .copied()
                 .eq(newest)
         );
+    });
+}
+
+#[test]
+fn a_first_packet_replayed_from_forged_addresses_begins_few_handshakes() {
+    for policy in [&PLAYER_POLICY, &PEER_POLICY] {
+        simulate(async {
+            let mut network = Network::new(policy, 2);
+            network.turn(1);
+            // A handshake that fails at once is never in progress.
+            let mut doomed = network.in_flight.remove(0);
+            doomed.bytes[100] ^= 1;
+            let mut begun = 0;
+            for forged in 1..=1_000_u32 {
+                network.hosts[1].ip = forged.to_be_bytes().into();
+                network.deliver(doomed.clone());
+                let server = &mut network.hosts[SERVER].manager;
+                server.receive(&Context::from_waker(Waker::noop()), clock::now());
+                begun += u32::from(server.next_event().is_some());
+            }
+            assert_eq!(begun, limits::PORT_HANDSHAKES.burst / 16);
+            network.hosts[2].ip = [192, 0, 2, 2].into();
+            network.run(10, 1).await;
+            assert!(network.hosts[SERVER].manager.contains(2));
+        });
+    }
+}
+
+#[test]
+fn a_newcomer_at_a_full_port_displaces_a_connection_of_the_largest_holder() {
+    simulate(async {
+        let mut network = Network::new(&PLAYER_POLICY, SLOTS + 1);
+        for (host, index) in network.hosts[1..].iter_mut().zip(0_u8..) {
+            host.ip = [192, 0, 2, (index / 40).max(1)].into();
+        }
+        let newcomer = network.hosts.pop().unwrap();
+        let others = network.hosts.split_off(1 + SLOTS / 2);
+        for joining in [others, vec![newcomer], Vec::new()] {
+            network.run(10, 1).await;
+            network.hosts.extend(joining);
+        }
+        let server = &network.hosts[SERVER].manager;
+        let missing: Vec<_> = (1..=SLOTS + 1)
+            .filter(|host| !server.contains(*host))
+            .collect();
+        assert_eq!(missing, [SLOTS / 2]);
     });
 }
 

@@ -26,7 +26,7 @@ use super::{
 use crate::{
     clock,
     connection::{
-        handshake_rate::{Address, HandshakeRate},
+        port_rate::{Address, PortRate},
         quic_config::tls_error,
         slots::{ConnectionSlot, ConnectionSlots},
     },
@@ -59,7 +59,7 @@ struct Admission {
     http: Option<HttpSender>,
     proxies: TrustedProxies,
     slots: Arc<ConnectionSlots>,
-    rate: Mutex<HandshakeRate>,
+    rate: Mutex<PortRate>,
 }
 
 impl TcpPort {
@@ -94,7 +94,7 @@ impl TcpPort {
             http,
             proxies: TrustedProxies(config.trusted_proxies),
             slots: ConnectionSlots::new(config.connections_max),
-            rate: Mutex::default(),
+            rate: Mutex::new(PortRate::of_handshakes()),
         };
         Ok(Some(Self {
             listener,

@@ -63,6 +63,9 @@ impl Tunnels {
 
     /// Returns the client behind an address that quinn reports.
     pub(crate) fn client(&self, remote: SocketAddr) -> IpAddr {
+        if !is_alias(remote) {
+            return remote.ip();
+        }
         let open = self.open();
         open.get(&remote.ip())
             .map_or(remote.ip(), |tunnel| tunnel.client)
