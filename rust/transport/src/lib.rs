@@ -141,6 +141,7 @@ mod timer;
 mod tls;
 mod tunnel;
 mod wake_flag;
+pub mod work;
 
 pub use address::{
     error::{AddressError, DEFAULT_PORT},

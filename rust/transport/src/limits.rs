@@ -49,6 +49,14 @@ pub const INCOMING_BUFFER_BYTES: u64 = 16 * 1024;
 /// How many bytes a server buffers for all incoming connections before they are accepted.
 pub const INCOMING_BUFFERS_BYTES: u64 = 1024 * 1024;
 
+/// The most CPU time that one uninterrupted step is charged. The pause of a virtual machine can
+/// count as CPU time.
+pub const CHARGED_CPU_TIME_MAX: Duration = Duration::from_millis(10);
+/// The same on systems without a thread's CPU time, where every stall counts.
+pub const CHARGED_CLOCK_TIME_MAX: Duration = Duration::from_millis(1);
+/// One site's share of the thread for TCP, and of that for public HTTP/3, in microseconds.
+pub const SITE_PORT_WORK: RateLimit = RateLimit::new(500_000, 15_000);
+
 /// The flow control window of a player's stream, in bytes.
 pub const STREAM_WINDOW_BYTES: u32 = 256 * 1024;
 /// The maximum number of unacknowledged stream bytes that QUIC buffers.
@@ -147,6 +155,15 @@ pub const TUNNEL_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The default maximum number of TCP connections per server. Each needs a file descriptor, of which
 /// a process often has only 1024, or 256 on macOS.
 pub const TUNNELS_MAX: usize = 128;
+/// A full TCP port displaces tunnels that are in use only from a site that has more than this many.
+pub const SITE_TUNNELS_KEPT: usize = 32;
+/// The most bytes that a TCP connection may bring beyond those of complete messages, counted below
+/// TLS. This covers the handshake, the HTTP request and a whole TLS record.
+pub const TUNNEL_OVERHEAD_BYTES_MAX: usize = 48 * 1024;
+/// The number of received bytes after which a TCP connection lets the others run.
+pub const TCP_BYTES_PER_TURN: usize = 4 * 1024;
+/// What a tunnel's message adds to [`SITE_PORT_WORK`], for its time on the server's thread.
+pub const TUNNEL_MESSAGE_WORK: Duration = Duration::from_micros(10);
 /// How long a server waits after it has failed to accept a TCP connection.
 pub const TCP_ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The maximum size of the HTTP request or response that opens a tunnel, in bytes.

@@ -15,11 +15,13 @@ use tokio::{
     net::TcpStream,
 };
 
+use super::server::raw::RawMeter;
+
 /// The ALPN protocol of a tunnel's TLS connection.
 pub(super) const ALPN: &[u8] = b"http/1.1";
 
 /// The bytes that a message may take besides its payload. A proxy may split it into a few frames.
-const FRAMING_BYTES_MAX: usize = 32;
+pub(super) const FRAMING_BYTES_MAX: usize = 32;
 /// The most bytes that may arrive beyond those of complete messages.
 const UNACCOUNTED_BYTES_MAX: usize = 4 * 1024;
 
@@ -37,15 +39,22 @@ pub(super) struct MeteredStream {
 
 /// The bytes that a [`MeteredStream`] has read beyond those of complete messages.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Meter(Arc<AtomicUsize>);
+pub(super) struct Meter {
+    unaccounted: Arc<AtomicUsize>,
+    /// A server also counts the bytes below TLS.
+    raw: Option<Arc<RawMeter>>,
+}
 
 impl Meter {
     pub(super) fn on_message(&self, payload_bytes: usize) {
         let left = self
-            .0
+            .unaccounted
             .load(Relaxed)
             .saturating_sub(payload_bytes + FRAMING_BYTES_MAX);
-        self.0.store(left, Relaxed);
+        self.unaccounted.store(left, Relaxed);
+        if let Some(raw) = &self.raw {
+            raw.on_message(payload_bytes);
+        }
     }
 }
 
@@ -55,6 +64,11 @@ impl MeteredStream {
             inner,
             meter: Meter::default(),
         }
+    }
+
+    pub(super) fn above(mut self, raw: Arc<RawMeter>) -> Self {
+        self.meter.raw = Some(raw);
+        self
     }
 
     pub(super) fn meter(&self) -> Meter {
@@ -69,13 +83,13 @@ impl AsyncRead for MeteredStream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         // The library reads only after it has returned all complete messages.
-        if self.meter.0.load(Relaxed) > UNACCOUNTED_BYTES_MAX {
+        if self.meter.unaccounted.load(Relaxed) > UNACCOUNTED_BYTES_MAX {
             return Poll::Ready(Err(io::Error::other("too many fragments")));
         }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
         self.meter
-            .0
+            .unaccounted
             .fetch_add(buffer.filled().len() - before, Relaxed);
         Poll::Ready(Ok(()))
     }

@@ -3,21 +3,25 @@
 use std::{
     io::{Read, Write},
     net::{SocketAddr, TcpListener, TcpStream, UdpSocket},
+    sync::mpsc,
     thread,
     time::{Duration, Instant},
 };
 
 use synced_harness::relay::Relay;
 use synced_protocol::{
-    link::{CloseReason, Event},
+    link::{CloseReason, Event, Logic, Output},
     time::Micros,
 };
 use synced_transport::{
     ClientEndpointConfig, Fingerprint, NetworkConditioner, NetworkConditions, ServerEndpoint,
-    ServerEndpointConfig, TcpConfig, TransportError, limits::TUNNEL_UNUSED_TIMEOUT,
+    ServerEndpointConfig, ServerIdentity, TcpConfig, TransportError, Waker,
+    limits::TUNNEL_UNUSED_TIMEOUT,
 };
 
-use crate::support::{ScriptedEndpoint, TEST_TIMEOUT, loopback, numbered, relay_to, server_config};
+use crate::support::{
+    ScriptedEndpoint, TEST_TIMEOUT, loopback, numbered, raw, relay_to, server_config,
+};
 
 /// An echo server whose UDP port is behind a relay, and whose TCP port has the relay's number.
 struct Firewalled {
@@ -145,7 +149,10 @@ fn the_pinned_certificate_is_checked_inside_a_tunnel() {
 
 /// Asks for a tunnel as a proxy does, and returns the status of the answer.
 fn request(server: SocketAddr, headers: &str) -> (String, TcpStream) {
-    let mut stream = TcpStream::connect(server).unwrap();
+    request_on(TcpStream::connect(server).unwrap(), server, headers)
+}
+
+fn request_on<S: Read + Write>(mut stream: S, server: SocketAddr, headers: &str) -> (String, S) {
     let head = format!(
         "GET /synced/{} HTTP/1.1\r\nHost: {server}\r\nUpgrade: websocket\r\n{headers}\
          Connection: Upgrade\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\
@@ -188,4 +195,53 @@ fn only_a_configured_tcp_port_must_be_free() {
     });
     let refused = ServerEndpoint::bind(config);
     assert!(matches!(refused, Err(TransportError::BindTcp { .. })));
+}
+
+/// Blocks the server's thread until the sender is dropped.
+struct BlockedLogic(mpsc::Receiver<()>);
+
+impl Logic for BlockedLogic {
+    fn handle(&mut self, _: Micros, _: Event) {}
+
+    fn poll_output(&mut self) -> Option<Output> {
+        let _ = self.0.recv();
+        None
+    }
+
+    fn poll_deadline(&self) -> Option<Micros> {
+        None
+    }
+
+    fn is_finished(&self) -> bool {
+        false
+    }
+}
+
+#[test]
+fn a_flood_of_key_updates_ends_its_tunnel_without_the_thread_of_the_rooms() {
+    let dir = tempfile::TempDir::new().unwrap();
+    let identity = ServerIdentity::load_or_create(dir.path()).unwrap();
+    let mut config = ServerEndpointConfig::new(loopback(), identity);
+    config.tcp = Some(TcpConfig {
+        listen: Some(loopback()),
+        ..TcpConfig::default()
+    });
+    let server = ServerEndpoint::bind(config).unwrap();
+    let (address, (_blocking, blocked)) = (server.tcp_addr().unwrap(), mpsc::channel());
+    let _server = server.spawn(BlockedLogic(blocked), Waker::new()).unwrap();
+
+    let answers_ping = |updates_per_byte| {
+        let (status, mut stream) = request_on(raw::dial_tcp(dir.path(), address), address, "");
+        assert_eq!(status, "101");
+        for byte in [&[0x89, 0x80 | 125, 0, 0, 0, 0][..], &[0xff; 125]].concat() {
+            for _ in 0..updates_per_byte {
+                let _ = stream.conn.refresh_traffic_keys();
+            }
+            let _ = stream.write_all(&[byte]);
+        }
+        let answer = std::io::BufReader::new(stream).bytes();
+        answer.map_while(Result::ok).any(|byte| byte == 0xff)
+    };
+    assert!(answers_ping(1));
+    assert!(!answers_ping(30));
 }

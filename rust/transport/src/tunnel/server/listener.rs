@@ -11,7 +11,6 @@ use socket2::{Domain, Socket, Type};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
-    task::JoinSet,
     time,
 };
 use tokio_rustls::TlsAcceptor;
@@ -19,28 +18,25 @@ use tokio_websockets::ServerBuilder;
 
 use super::{
     config::TcpConfig,
+    occupants::{Occupant, Occupants},
     proxies::TrustedProxies,
+    raw::RawMeter,
     registry::Tunnels,
     upgrade::{self, Refusal},
 };
 use crate::{
-    clock,
-    connection::{
-        port_rate::{Address, PortRate},
-        quic_config::tls_error,
-        slots::{ConnectionSlot, ConnectionSlots},
-    },
+    connection::quic_config::tls_error,
     error::TransportError,
     http::handover::{HttpConnection, HttpSender},
-    limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, TCP_ACCEPT_RETRY_INTERVAL},
+    limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, SITE_PORT_WORK, TCP_ACCEPT_RETRY_INTERVAL},
     socket::bound::bind_or_ipv4,
     stats::TransportStats,
     tls::{crypto::crypto_provider, served_certificate::ServedCertificate},
     tunnel::{
         http,
-        pump::WebSocket,
         stream::{self, ALPN, ByteStream, MeteredStream},
     },
+    work::{PortThread, WorkMeter},
 };
 
 /// A TCP port that is bound but does not accept connections yet.
@@ -58,8 +54,8 @@ struct Admission {
     udp_port: u16,
     http: Option<HttpSender>,
     proxies: TrustedProxies,
-    slots: Arc<ConnectionSlots>,
-    rate: Mutex<PortRate>,
+    occupants: Mutex<Occupants>,
+    work: Arc<WorkMeter>,
 }
 
 impl TcpPort {
@@ -93,8 +89,8 @@ impl TcpPort {
             udp_port: udp.port(),
             http,
             proxies: TrustedProxies(config.trusted_proxies),
-            slots: ConnectionSlots::new(config.connections_max),
-            rate: Mutex::new(PortRate::of_handshakes()),
+            occupants: Mutex::new(Occupants::new(config.connections_max)),
+            work: WorkMeter::new(SITE_PORT_WORK),
         };
         Ok(Some(Self {
             listener,
@@ -107,16 +103,19 @@ impl TcpPort {
         self.local_addr
     }
 
-    /// Adds connections to `tunnels` until the returned task is dropped.
+    /// Adds connections to `tunnels` until the returned thread is dropped.
     pub(super) fn listen(
         self,
         tunnels: Arc<Tunnels>,
         stats: Arc<TransportStats>,
-    ) -> io::Result<JoinSet<()>> {
-        let listener = TcpListener::from_std(self.listener)?;
-        let mut task = JoinSet::new();
-        task.spawn(accept(listener, Arc::new(self.admission), tunnels, stats));
-        Ok(task)
+    ) -> io::Result<PortThread> {
+        let thread = PortThread::start("synced-tcp")?;
+        {
+            let _within = thread.enter();
+            let listener = TcpListener::from_std(self.listener)?;
+            tokio::spawn(accept(listener, Arc::new(self.admission), tunnels, stats));
+        }
+        Ok(thread)
     }
 }
 
@@ -126,41 +125,21 @@ async fn accept(
     tunnels: Arc<Tunnels>,
     stats: Arc<TransportStats>,
 ) {
-    let mut connections = JoinSet::new();
     loop {
-        let accepted = tokio::select! {
-            biased;
-            Some(_) = connections.join_next() => continue,
-            accepted = listener.accept() => accepted,
-        };
-        let Ok((tcp, peer)) = accepted else {
+        let Ok((tcp, peer)) = listener.accept().await else {
             // The process has probably run out of file descriptors.
             time::sleep(TCP_ACCEPT_RETRY_INTERVAL).await;
             continue;
         };
-        let Some(slot) = admission.admit_peer(peer.ip()) else {
+        let Some(occupant) = admission.admit_peer(peer.ip()) else {
             stats.count_refused();
             continue;
         };
         let (admission, tunnels, stats) = (admission.clone(), tunnels.clone(), stats.clone());
-        connections.spawn(async move {
-            // A proxy may connect to another address than its clients do.
-            let local = tcp.local_addr().ok().map(|local| local.ip().to_canonical());
-            let local =
-                local.filter(|ip| !ip.is_loopback() && !admission.proxies.contains(peer.ip()));
-            let handshake = admission.handshake(tcp, peer.ip(), slot);
-            let opened = time::timeout(HANDSHAKE_TIMEOUT, handshake).await;
-            match opened.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-                Ok(None) => {}
-                Ok(Some((socket, slot))) => {
-                    let client = SocketAddr::new(slot.client(), peer.port());
-                    let end = tunnels.serve(socket, client, local).await;
-                    tracing::debug!(%client, "the tunnel ended: {end}");
-                }
-                Err(error) => {
-                    stats.count_refused();
-                    tracing::debug!(%peer, "refused a tunnel: {error}");
-                }
+        tokio::spawn(async move {
+            if let Err(error) = admission.serve(tcp, peer, occupant, &tunnels).await {
+                stats.count_refused();
+                tracing::debug!(%peer, "refused a tunnel: {error}");
             }
         });
     }
@@ -169,28 +148,64 @@ async fn accept(
 impl Admission {
     /// Applies the limits before any cryptography is done. A trusted proxy has no quota, because
     /// each of its clients has one.
-    fn admit_peer(&self, peer: IpAddr) -> Option<ConnectionSlot> {
+    fn admit_peer(&self, peer: IpAddr) -> Option<Arc<Occupant>> {
         if self.proxies.contains(peer) {
-            return self.slots.take(Ipv4Addr::LOCALHOST.into());
+            return self.admit(Ipv4Addr::LOCALHOST.into());
         }
         self.admit(self.proxies.client(peer, ""))
     }
 
-    fn admit(&self, client: IpAddr) -> Option<ConnectionSlot> {
-        let mut rate = self.rate.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_admitted = rate.admits(clock::now(), client, Address::Validated);
-        is_admitted.then(|| self.slots.take(client))?
+    fn admit(&self, client: IpAddr) -> Option<Arc<Occupant>> {
+        let occupants = self.occupants.lock();
+        occupants
+            .unwrap_or_else(PoisonError::into_inner)
+            .admit(client)
     }
 
-    /// Returns the tunnel, and a slot in the name of its client, or `None` if the connection was
+    /// Runs a connection at its client's cost, until it ends or is handed over for HTTP.
+    async fn serve(
+        &self,
+        tcp: TcpStream,
+        peer: SocketAddr,
+        occupant: Arc<Occupant>,
+        tunnels: &Tunnels,
+    ) -> io::Result<()> {
+        // A proxy may connect to another address than its clients do.
+        let local = tcp.local_addr().ok().map(|local| local.ip().to_canonical());
+        let local = local.filter(|ip| !ip.is_loopback() && !self.proxies.contains(peer.ip()));
+        let (account, meter) = (
+            self.work.account(occupant.client()),
+            Arc::<RawMeter>::default(),
+        );
+        let deadline = time::Instant::now() + HANDSHAKE_TIMEOUT;
+        let request = Box::pin(self.read_request(tcp, peer.ip(), &meter));
+        let request = occupant.unless_displaced(account.run(request));
+        let Some((mut stream, head)) = time::timeout_at(deadline, request).await??? else {
+            return Ok(());
+        };
+        let answer = account.run(self.answer(&mut stream, &head, peer.ip(), occupant));
+        let occupant = time::timeout_at(deadline, answer).await??;
+
+        let client = SocketAddr::new(occupant.client(), peer.port());
+        let account = self.work.account(client.ip());
+        meter.charge_to(account.clone());
+        let socket = ServerBuilder::new().serve(MeteredStream::new(stream).above(meter));
+        let tunnel = Box::pin(tunnels.serve(socket, client, local, || occupant.mark_used()));
+        let end = occupant.unless_displaced(account.run(tunnel)).await?;
+        tracing::debug!(%client, "the tunnel ended: {end}");
+        Ok(())
+    }
+
+    /// Returns the decrypted stream and the head of its request, or `None` if the connection was
     /// handed over for HTTP.
-    async fn handshake(
+    async fn read_request(
         &self,
         tcp: TcpStream,
         peer: IpAddr,
-        slot: ConnectionSlot,
-    ) -> io::Result<Option<(WebSocket, ConnectionSlot)>> {
+        meter: &Arc<RawMeter>,
+    ) -> io::Result<Option<(Box<dyn ByteStream>, Vec<u8>)>> {
         stream::minimize_delay(&tcp);
+        let tcp = meter.wrap(tcp);
         let mut stream: Box<dyn ByteStream> = match &self.tls {
             Some(tls) => Box::new(TlsAcceptor::from(tls.clone()).accept(tcp).await?),
             None => Box::new(tcp),
@@ -213,23 +228,31 @@ impl Admission {
             });
             return Ok(None);
         }
+        Ok(Some((stream, head.to_vec())))
+    }
+
+    /// Answers the request for a tunnel, and returns a place in the name of its client.
+    async fn answer(
+        &self,
+        stream: &mut Box<dyn ByteStream>,
+        head: &[u8],
+        peer: IpAddr,
+        occupant: Arc<Occupant>,
+    ) -> io::Result<Arc<Occupant>> {
         let answer = upgrade::check(head, self.udp_port).await;
         let answer = answer.and_then(|upgrade| {
             if !self.proxies.contains(peer) {
-                return Ok((upgrade.response, slot));
+                return Ok((upgrade.response, occupant));
             }
-            drop(slot);
-            let slot = self.admit(self.proxies.client(peer, &upgrade.forwarded_for));
-            Ok((upgrade.response, slot.ok_or(Refusal::Full)?))
+            drop(occupant);
+            let occupant = self.admit(self.proxies.client(peer, &upgrade.forwarded_for));
+            Ok((upgrade.response, occupant.ok_or(Refusal::Full)?))
         });
         match answer {
-            Ok((response, slot)) => {
+            Ok((response, occupant)) => {
                 stream.write_all(&response).await?;
                 stream.flush().await?;
-                Ok(Some((
-                    ServerBuilder::new().serve(MeteredStream::new(stream)),
-                    slot,
-                )))
+                Ok(occupant)
             }
             Err(refusal) => {
                 stream.write_all(refusal.response().as_bytes()).await?;

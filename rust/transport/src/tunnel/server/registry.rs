@@ -51,6 +51,17 @@ struct Tunnel {
     used: Notify,
 }
 
+/// Removes an alias, also if its tunnel is displaced.
+struct Registration<'a>(&'a Tunnels, IpAddr);
+
+impl Drop for Registration<'_> {
+    fn drop(&mut self) {
+        let Self(tunnels, alias) = self;
+        tunnels.open().remove(alias);
+        tunnels.stats.set_tunnels(tunnels.open().len());
+    }
+}
+
 impl Tunnels {
     pub(crate) fn new(stats: Arc<TransportStats>) -> Arc<Self> {
         Arc::new(Self {
@@ -80,12 +91,13 @@ impl Tunnels {
     }
 
     /// Carries the packets of `client` until the tunnel ends. If the connection moves to UDP, quinn
-    /// sends from `local`.
+    /// sends from `local`. `on_used` follows each [`keep_open`](Self::keep_open).
     pub(super) async fn serve(
         &self,
         socket: WebSocket,
         client: SocketAddr,
         local: Option<IpAddr>,
+        on_used: impl Fn(),
     ) -> TunnelEnd {
         let number = self.next_alias.fetch_add(1, Relaxed);
         let alias = Ipv6Addr::from_bits(ALIAS_PREFIX | u128::from(number)).into();
@@ -96,21 +108,21 @@ impl Tunnels {
         });
         self.open().insert(alias, tunnel.clone());
         self.stats.set_tunnels(self.open().len());
+        let _registration = Registration(self, alias);
         let inbox = self.inbox.sender((alias, client.port()).into(), local);
         let unused = async {
             while time::timeout(TUNNEL_UNUSED_TIMEOUT, tunnel.used.notified())
                 .await
                 .is_ok()
-            {}
+            {
+                on_used();
+            }
         };
-        let end = tokio::select! {
+        tokio::select! {
             biased;
             () = unused => TunnelEnd::Unused,
             end = pump::run(socket, &tunnel.outbox, inbox) => end,
-        };
-        self.open().remove(&alias);
-        self.stats.set_tunnels(self.open().len());
-        end
+        }
     }
 
     /// Sends to an alias. Packets for a closed tunnel are lost.
@@ -160,7 +172,7 @@ mod tests {
         };
         let end = tokio::select! {
             biased;
-            end = tunnels.serve(near, ([192, 0, 2, 1], 1).into(), None) => end,
+            end = tunnels.serve(near, ([192, 0, 2, 1], 1).into(), None, || ()) => end,
             () = traffic => panic!("the tunnel is still open"),
         };
         assert!(matches!(end, TunnelEnd::Unused), "{end}");

@@ -8,13 +8,12 @@ use std::{
 };
 
 use quinn::udp::{RecvMeta, Transmit};
-use tokio::task::JoinSet;
 
 use super::{
     listener::TcpPort,
     registry::{Tunnels, is_alias},
 };
-use crate::{socket::udp::Socket, stats::TransportStats};
+use crate::{socket::udp::Socket, stats::TransportStats, work::PortThread};
 
 /// With one endpoint for both transports, all players share the same limits, and a connection can
 /// move between UDP and a tunnel.
@@ -23,11 +22,11 @@ pub(crate) struct DualSocket {
     udp: Arc<dyn Socket>,
     tunnels: Arc<Tunnels>,
     /// Closes the TCP port and all tunnels when it is dropped.
-    _listener: JoinSet<()>,
+    _listener: PortThread,
 }
 
 impl DualSocket {
-    /// Starts to accept tunnels. Must be called within a runtime.
+    /// Starts to accept tunnels.
     pub(crate) fn new(
         udp: Arc<dyn Socket>,
         port: TcpPort,

@@ -1,6 +1,11 @@
 //! A raw QUIC client that does not implement the application protocol.
 
-use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{
+    net::{SocketAddr, TcpStream},
+    path::Path,
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::Bytes;
 use quinn::{
@@ -8,7 +13,7 @@ use quinn::{
     crypto::rustls::QuicClientConfig,
 };
 use rustls::{
-    RootCertStore,
+    ClientConnection, RootCertStore, StreamOwned,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
 };
 use synced_protocol::link::CloseCode;
@@ -18,7 +23,7 @@ use synced_transport::{
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
-use super::{ScriptedEndpoint, loopback};
+use super::{ScriptedEndpoint, TEST_TIMEOUT, loopback};
 
 /// A server, and a raw client that is connected to it.
 pub(crate) struct RawClient {
@@ -130,6 +135,27 @@ pub(super) fn tls(
     certificate: Option<(&Path, CertificateFiles)>,
     protocol: &str,
 ) -> QuicClientConfig {
+    QuicClientConfig::try_from(tls_config(root, certificate, protocol)).unwrap()
+}
+
+/// Connects to the TCP port of the server whose identity is in `identity_dir`.
+pub(crate) fn dial_tcp(
+    identity_dir: &Path,
+    address: SocketAddr,
+) -> StreamOwned<ClientConnection, TcpStream> {
+    let root = certificates(&identity_dir.join(CERTIFICATE_FILE)).remove(0);
+    let config = Arc::new(tls_config(root, None, "http/1.1"));
+    let tls = ClientConnection::new(config, "localhost".try_into().unwrap()).unwrap();
+    let tcp = TcpStream::connect(address).unwrap();
+    tcp.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
+    StreamOwned::new(tls, tcp)
+}
+
+fn tls_config(
+    root: CertificateDer<'static>,
+    certificate: Option<(&Path, CertificateFiles)>,
+    protocol: &str,
+) -> rustls::ClientConfig {
     let mut roots = RootCertStore::empty();
     roots.add(root).unwrap();
     let builder = rustls::ClientConfig::builder_with_provider(crypto_provider())
@@ -145,7 +171,7 @@ pub(super) fn tls(
         }
     };
     tls.alpn_protocols = vec![protocol.into()];
-    QuicClientConfig::try_from(tls).unwrap()
+    tls
 }
 
 pub(super) fn certificates(path: &Path) -> Vec<CertificateDer<'static>> {
