@@ -49,6 +49,15 @@ pub const INCOMING_BUFFER_BYTES: u64 = 16 * 1024;
 /// How many bytes a server buffers for all incoming connections before they are accepted.
 pub const INCOMING_BUFFERS_BYTES: u64 = 1024 * 1024;
 
+/// The rate limit for the migrations and path probes of one connection. Each makes the server send
+/// a full packet to an address that may be forged.
+pub const CONNECTION_MIGRATIONS: RateLimit = RateLimit::new(2, 8);
+/// The same for all connections that one site has opened.
+pub const SITE_MIGRATIONS: RateLimit = RateLimit::new(10, 128);
+/// The budget of migrations of each port.
+pub const PORT_MIGRATIONS: RateLimit = RateLimit::new(100, 1_024);
+/// The time that QUIC may spend on the packets of one site's players, in microseconds.
+pub const SITE_PACKET_WORK: RateLimit = RateLimit::new(200_000, 100_000);
 /// The most CPU time that one uninterrupted step is charged. The pause of a virtual machine can
 /// count as CPU time.
 pub const CHARGED_CPU_TIME_MAX: Duration = Duration::from_millis(10);

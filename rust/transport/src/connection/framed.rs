@@ -18,6 +18,7 @@ use synced_protocol::{
 use super::{
     event::{ConnectionEnd, ConnectionEvent, Failure, HandshakeEvent, ServedEvent},
     http_endpoint::{Hello, is_for_http},
+    packet_limits::{PacketAllowance, PacketLimits},
     policy::ConnectionPolicy,
     slots::ConnectionSlot,
     stream::{FrameStream, Stream},
@@ -71,6 +72,7 @@ pub(super) struct FramedConnection<I> {
     sampler: StatsSampler,
     /// Counts an incoming connection against the server's limit.
     slot: Option<ConnectionSlot>,
+    allowance: PacketAllowance,
 }
 
 // State.
@@ -103,6 +105,7 @@ impl<I: Copy> FramedConnection<I> {
             reported_unsent: 0,
             sampler: StatsSampler::new(now),
             slot,
+            allowance: PacketAllowance::new(),
         }
     }
 
@@ -309,6 +312,30 @@ impl<I: Copy> FramedConnection<I> {
 
 // Progress.
 impl<I: Copy> FramedConnection<I> {
+    /// Only a completed handshake proves the address that `limits` charges.
+    pub(super) fn on_packet(
+        &mut self,
+        now: Instant,
+        (sender, packet): (SocketAddr, quinn_proto::ConnectionEvent),
+        limits: &mut PacketLimits,
+    ) {
+        match self.client() {
+            Some(client)
+                if self.policy.is_public
+                    && !self.quic.is_handshaking()
+                    && !self.quic.is_closed() =>
+            {
+                limits.deliver(
+                    now,
+                    (sender, packet),
+                    (&mut self.quic, &mut self.allowance),
+                    client,
+                )
+            }
+            _ => self.quic.handle_event(packet),
+        }
+    }
+
     pub(super) fn on_timeout(&mut self, now: Instant) {
         self.quic.handle_timeout(now);
         let is_due = |at: Option<Instant>| at.is_some_and(|at| at <= now);

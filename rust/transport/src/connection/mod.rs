@@ -14,6 +14,7 @@ pub(crate) mod http_endpoint;
 pub(crate) mod listener;
 pub(crate) mod manager;
 pub(crate) mod members;
+mod packet_limits;
 pub(crate) mod policy;
 pub(crate) mod port_rate;
 pub(crate) mod quic;

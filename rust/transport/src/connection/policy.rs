@@ -32,6 +32,8 @@ pub(crate) struct ConnectionPolicy {
     pub(crate) server_keeps_alive: bool,
     /// Whether the connecting side may change its address.
     pub(crate) allows_migration: bool,
+    /// Whether strangers can complete a handshake, so that their connections must be metered.
+    pub(crate) is_public: bool,
     pub(crate) handshake_timeout: Duration,
     pub(crate) handshakes_unvalidated_max: usize,
     pub(crate) loopback_handshakes_max: Option<usize>,
@@ -66,6 +68,7 @@ pub(crate) const PLAYER_POLICY: ConnectionPolicy = ConnectionPolicy {
     keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
     server_keeps_alive: false,
     allows_migration: true,
+    is_public: true,
     handshake_timeout: limits::HANDSHAKE_TIMEOUT,
     handshakes_unvalidated_max: limits::HANDSHAKES_UNVALIDATED_MAX,
     loopback_handshakes_max: None,
@@ -104,6 +107,7 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
     keep_alive_interval: limits::PEER_KEEP_ALIVE_INTERVAL,
     server_keeps_alive: true,
     allows_migration: false,
+    is_public: false,
     handshake_timeout: limits::PEER_HANDSHAKE_TIMEOUT,
     handshakes_unvalidated_max: limits::PEER_HANDSHAKES_UNVALIDATED_MAX,
     loopback_handshakes_max: Some(limits::PEER_LOOPBACK_HANDSHAKES_MAX),
@@ -121,6 +125,8 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
 /// The policy for HTTP/3 on the port for players.
 pub(crate) const PUBLIC_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
     idle_timeout: limits::HTTP_IDLE_TIMEOUT,
+    // quinn's async layer offers no way to limit migrations.
+    allows_migration: false,
     uni_streams_max: limits::HTTP_CONTROL_STREAMS,
     ..PLAYER_POLICY
 };

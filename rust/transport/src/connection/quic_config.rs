@@ -103,6 +103,7 @@ pub(crate) fn port_config(
     // A clone accepts the tokens with which the other endpoint has validated an address.
     let mut http = own.clone();
     (http.crypto, http.transport) = (for_http.crypto, for_http.transport);
+    http.migration(http_policy.allows_migration);
     Ok(PortConfig {
         own,
         http: Some(http),

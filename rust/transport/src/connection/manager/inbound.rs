@@ -179,7 +179,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
                     if let Some(hello) = connection.hello() {
                         hello.push(meta, packet);
                     }
-                    connection.quic_mut().handle_event(event);
+                    connection.on_packet(now, (meta.addr, event), &mut self.packet_limits);
                 }
                 None
             }

@@ -31,6 +31,7 @@ use super::{
     framed::{Events, FramedConnection},
     group::Activity,
     http_endpoint::HttpEndpoint,
+    packet_limits::PacketLimits,
     policy::ConnectionPolicy,
     quic,
     stream::Stream,
@@ -60,6 +61,7 @@ pub(crate) struct ConnectionManager<I: Copy + Ord + Display> {
     sample_at: Micros,
     /// `None` unless the socket accepts connections.
     acceptor: Option<Acceptor<ConnectionHandle>>,
+    packet_limits: PacketLimits,
     http: Option<HttpEndpoint>,
     /// The configuration for connections that arrive over a carrier, if there is one.
     carrier_config: Option<Arc<ServerConfig>>,
@@ -87,6 +89,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             timeout_at: clock::NEVER,
             sample_at: Micros::ZERO,
             acceptor: None,
+            packet_limits: PacketLimits::new(),
             http: None,
             carrier_config: None,
             stats,

@@ -12,6 +12,7 @@ use std::{
 
 use proptest::{collection::vec, prelude::*};
 use quinn::udp::{RecvMeta, Transmit};
+use quinn_proto::RandomConnectionIdGenerator;
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 use tokio::{runtime::Builder, sync::mpsc, task, time};
 
@@ -118,12 +119,11 @@ impl Network {
                 sent: Mutex::default(),
                 capacity: usize::MAX.into(),
             });
-            let mut manager = ConnectionManager::new(
-                policy,
-                socket.clone(),
-                EndpointConfig::default(),
-                Arc::default(),
-            );
+            // The default has 24 random bits, so the ID of a Retry would now and then be in use.
+            let mut config = EndpointConfig::default();
+            config.cid_generator(|| Box::new(RandomConnectionIdGenerator::new(8)));
+            let mut manager =
+                ConnectionManager::new(policy, socket.clone(), config, Arc::default());
             if host == SERVER {
                 let certificate =
                     ServedCertificate::new(ServerIdentity::self_signed().unwrap(), None);
@@ -162,6 +162,9 @@ impl Network {
     /// Returns a network whose clients have opened their streams.
     async fn connected(clients: usize) -> Self {
         let mut network = Self::new(&PLAYER_POLICY, clients);
+        for host in &mut network.hosts[1..] {
+            host.ip = [192, 0, 2, 1].into();
+        }
         network.run(10, 1).await;
         (1..=clients).for_each(|client| network.send(client, SERVER, 1, 1));
         network.run(30, 1).await;
@@ -368,6 +371,69 @@ fn a_newcomer_at_a_full_port_displaces_a_connection_of_the_largest_holder() {
             .collect();
         assert_eq!(missing, [SLOTS / 2]);
     });
+}
+
+#[test]
+fn forged_migrations_reflect_few_packets_and_a_real_one_still_succeeds() {
+    for (clients, limit) in [
+        (1, limits::CONNECTION_MIGRATIONS),
+        (30, limits::SITE_MIGRATIONS),
+    ] {
+        simulate(async {
+            let mut network = Network::connected(clients).await;
+            let mut migrations = 0;
+            for (forged, client) in
+                (0..20).flat_map(|forged| (1..=clients).map(move |client| (forged, client)))
+            {
+                network.hosts[client].ip = [198, 51, 100, forged].into();
+                network.send(client, SERVER, 1, 1);
+                network.turn(client);
+                for packet in mem::take(&mut network.in_flight) {
+                    network.deliver(packet);
+                }
+                network.turn(SERVER);
+                let is_padded = |packet: Packet| packet.bytes.len() == MAX_UDP_PAYLOAD_BYTES;
+                migrations += u32::from(network.in_flight.drain(..).any(is_padded));
+            }
+            assert_eq!(migrations, limit.burst);
+
+            for host in &mut network.hosts[2..] {
+                host.socket.capacity.store(0, Relaxed);
+            }
+            network.run(40, 50).await;
+            let frames = &network.hosts[SERVER].frames;
+            assert_eq!(frames.iter().filter(|(from, _)| *from == 1).count(), 20);
+        });
+    }
+}
+
+/// The clock stands still, but is not that of a simulation, so work is measured and never repaid.
+#[tokio::test(start_paused = true)]
+async fn packets_without_data_use_up_only_the_time_of_their_own_site() {
+    task::unconstrained(async {
+        let mut network = Network::new(&PLAYER_POLICY, 2);
+        network.hosts[1].ip = [192, 0, 2, 1].into();
+        network.hosts[2].ip = [192, 0, 2, 2].into();
+        network.run(30, 1).await;
+        network.send(1, SERVER, 1, 1_000);
+        network.turn(1);
+        let repeated = network.in_flight.pop().unwrap();
+        let read = |network: &Network| {
+            let quic = network.hosts[SERVER].manager.quic(1).unwrap();
+            quic.stats().udp_rx.datagrams
+        };
+        let is_dropped = (0..10_000).any(|_| {
+            let before = read(&network);
+            (0..100).for_each(|_| network.deliver(repeated.clone()));
+            network.turn(SERVER);
+            read(&network) == before
+        });
+        assert!(is_dropped);
+        network.send(2, SERVER, 1, 1);
+        network.run(2, 0).await;
+        assert_eq!(network.hosts[SERVER].frames.last().unwrap().0, 2);
+    })
+    .await;
 }
 
 #[derive(Debug, Clone)]
