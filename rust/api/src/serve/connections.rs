@@ -4,8 +4,9 @@
 //! a token. A new connection is never refused, because it may be the operator's: the site with the
 //! most connections loses its oldest instead.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
+use synced_transport::work::WorkMeter;
 use tokio::{task::AbortHandle, time};
 
 use crate::{
@@ -20,32 +21,45 @@ const LIMITS: [(Access, usize); 4] = [
     (Access::Certificate, limits::CERTIFICATE_CONNECTIONS_MAX),
 ];
 
-/// The tasks of the open connections, oldest first.
-#[derive(Debug, Default)]
-pub(super) struct Connections(Vec<(Caller, AbortHandle)>);
+/// The connections of one thread.
+#[derive(Debug)]
+pub(super) struct Connections {
+    /// Oldest first.
+    tasks: Vec<(Caller, AbortHandle)>,
+    work: Arc<WorkMeter>,
+}
 
 impl Connections {
+    pub(super) fn new() -> Self {
+        Self {
+            tasks: Vec::new(),
+            work: WorkMeter::new(limits::ANONYMOUS_WORK),
+        }
+    }
+
     /// Runs `served`, which closes its connection when it is dropped.
     pub(super) fn spawn(
         &mut self,
         caller: Caller,
         served: impl Future<Output = ()> + Send + 'static,
     ) {
-        let watched = caller.clone();
+        let (watched, account) = (caller.clone(), self.work.account(caller.address()));
         let task = tokio::spawn(async move {
             tokio::pin!(served);
-            let is_open = time::timeout(limits::ANONYMOUS_TIME_MAX, &mut served)
+            let is_anonymous = || watched.proven() == Access::Anonymous;
+            let metered = account.run_while(is_anonymous, &mut served);
+            let is_open = time::timeout(limits::ANONYMOUS_TIME_MAX, metered)
                 .await
                 .is_err();
-            if is_open && watched.proven() > Access::Anonymous {
+            if is_open && !is_anonymous() {
                 served.await;
             }
         });
-        self.0.retain(|(_, task)| !task.is_finished());
-        self.0.push((caller, task.abort_handle()));
+        self.tasks.retain(|(_, task)| !task.is_finished());
+        self.tasks.push((caller, task.abort_handle()));
         for (access, max) in LIMITS {
             while let Some(index) = self.surplus(access, max) {
-                self.0.remove(index).1.abort();
+                self.tasks.remove(index).1.abort();
             }
         }
     }
@@ -53,7 +67,7 @@ impl Connections {
     /// Returns the index of the connection to close, if more than `max` have this access.
     fn surplus(&self, access: Access, max: usize) -> Option<usize> {
         let callers = || {
-            let all = self.0.iter().map(|(caller, _)| caller).enumerate();
+            let all = self.tasks.iter().map(|(caller, _)| caller).enumerate();
             all.filter(|(_, caller)| caller.proven() == access)
         };
         callers().nth(max)?;
@@ -71,7 +85,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_flood_displaces_neither_a_token_nor_another_site() {
-        let mut connections = Connections::default();
+        let mut connections = Connections::new();
         let caller = |host: u8| Caller::new([192, 0, 2, host].into(), None);
         let operator = caller(1);
         operator.prove(Access::Operator);
@@ -79,8 +93,11 @@ mod tests {
         for caller in [operator, caller(2)].into_iter().chain(flood) {
             connections.spawn(caller, std::future::pending());
         }
-        assert_eq!(connections.0.len(), 1 + limits::ANONYMOUS_CONNECTIONS_MAX);
-        assert_eq!(connections.0[0].0.proven(), Access::Operator);
-        assert_eq!(connections.0[1].0.site(), caller(2).site());
+        assert_eq!(
+            connections.tasks.len(),
+            1 + limits::ANONYMOUS_CONNECTIONS_MAX
+        );
+        assert_eq!(connections.tasks[0].0.proven(), Access::Operator);
+        assert_eq!(connections.tasks[1].0.site(), caller(2).site());
     }
 }

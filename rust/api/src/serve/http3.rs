@@ -17,6 +17,7 @@ use synced_transport::limits::STREAM_WINDOW_BYTES;
 use tokio::time;
 use tower::ServiceExt as _;
 
+use super::limited_streams::{Limited, close_for_load};
 use crate::{
     caller::{Access, Caller},
     limits,
@@ -25,8 +26,8 @@ use crate::{
 /// Serves a connection until it ends.
 pub(super) async fn serve(quic: quinn::Connection, router: Router, caller: Caller) {
     let mut served = pin!(serve_requests(quic.clone(), &router, &caller));
-    // h3 buffers a whole frame before it checks its size, and one poll reads for as long as the
-    // network's thread delivers. A stranger therefore gets no credit beyond the initial window.
+    // One poll reads for as long as the network's thread delivers, so a stranger gets no credit
+    // beyond the initial window.
     let mut is_anonymous = caller.proven() == Access::Anonymous;
     if is_anonymous {
         quic.set_receive_window(VarInt::from_u32(0));
@@ -38,8 +39,7 @@ pub(super) async fn serve(quic: quinn::Connection, router: Router, caller: Calle
             quic.set_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES));
         }
         if is_anonymous && quic.stats().udp_rx.bytes > limits::ANONYMOUS_BYTES_MAX {
-            let code = VarInt::from_u64(Code::H3_EXCESSIVE_LOAD.value());
-            quic.close(code.unwrap_or_default(), b"too much data without a token");
+            close_for_load(&quic);
             return Poll::Ready(Ok(()));
         }
         poll
@@ -61,7 +61,12 @@ async fn serve_requests(
     builder
         .max_field_section_size(limits::HEAD_BYTES_MAX as u64)
         .send_grease(false);
-    let mut connection = builder.build(h3_quinn::Connection::new(quic)).await?;
+    let streams = Limited::new(
+        h3_quinn::Connection::new(quic.clone()),
+        quic,
+        caller.clone(),
+    );
+    let mut connection = builder.build(streams).await?;
     loop {
         tokio::select! {
             Some(result) = requests.next() => if let Err(error) = result {
@@ -76,7 +81,7 @@ async fn serve_requests(
 }
 
 async fn respond(
-    request: RequestResolver<h3_quinn::Connection, Bytes>,
+    request: RequestResolver<Limited<h3_quinn::Connection>, Bytes>,
     router: Router,
     caller: Caller,
 ) -> Result<(), StreamError> {

@@ -1,10 +1,11 @@
-//! The API's thread, which serves the connections of all listeners.
+//! The API's threads: one for the operator's listeners, and one for the ports for players.
 
 mod connections;
 mod http1;
 mod http3;
+mod limited_streams;
 
-use std::{io, net, thread};
+use std::{io, net};
 
 use axum::Router;
 use synced_transport::{
@@ -12,11 +13,11 @@ use synced_transport::{
     cluster::Credentials,
     http::{HttpConnection, HttpSender},
     limits::TCP_ACCEPT_RETRY_INTERVAL,
+    work::PortThread,
 };
 use tokio::{
     net::{TcpListener, TcpStream},
-    runtime,
-    sync::{mpsc, oneshot},
+    sync::mpsc,
     task, time,
 };
 
@@ -43,10 +44,10 @@ pub struct ApiConfig {
     pub listener: Option<net::TcpListener>,
 }
 
-/// The running API. Dropping it stops its thread.
+/// The running API. Dropping it stops its threads.
 #[derive(Debug)]
 pub struct ApiServer {
-    _stop: oneshot::Sender<()>,
+    _thread: PortThread,
 }
 
 impl ApiServer {
@@ -56,19 +57,18 @@ impl ApiServer {
         mpsc::channel(limits::CONNECTIONS_QUEUED_MAX)
     }
 
-    /// Starts the thread.
+    /// Starts the threads.
     ///
     /// # Errors
-    /// Fails if the thread or its runtime cannot be created.
+    /// Fails if a thread or its runtime cannot be created.
     pub fn start(
         config: ApiConfig,
         handed_over: mpsc::Receiver<HttpConnection>,
     ) -> io::Result<Self> {
-        let runtime = runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()?;
-        let (listener, router) = {
-            let _within = runtime.enter();
+        let thread = PortThread::start("synced-api")?;
+        let public_thread = PortThread::start("synced-public")?;
+        {
+            let _within = thread.enter();
             let register = |listener: net::TcpListener| {
                 listener.set_nonblocking(true)?;
                 TcpListener::from_std(listener)
@@ -80,18 +80,10 @@ impl ApiServer {
                 config.monitor,
                 config.feed,
             );
-            (config.listener.map(register).transpose()?, router(state))
-        };
-        let (stop, stopped) = oneshot::channel();
-        let run = move || {
-            runtime.spawn(accept(router, listener, handed_over));
-            let _ = runtime.block_on(stopped);
-            runtime.shutdown_background();
-        };
-        thread::Builder::new()
-            .name("synced-api".to_owned())
-            .spawn(run)?;
-        Ok(Self { _stop: stop })
+            let listener = config.listener.map(register).transpose()?;
+            tokio::spawn(accept(router(state), listener, handed_over, public_thread));
+        }
+        Ok(Self { _thread: thread })
     }
 }
 
@@ -99,8 +91,9 @@ async fn accept(
     router: Router,
     listener: Option<TcpListener>,
     mut handed_over: mpsc::Receiver<HttpConnection>,
+    public_thread: PortThread,
 ) {
-    let mut connections = Connections::default();
+    let (mut connections, mut public) = (Connections::new(), Connections::new());
     loop {
         tokio::select! {
             (stream, client) = accept_plain(listener.as_ref()) => {
@@ -108,11 +101,14 @@ async fn accept(
                 let served = http1::serve(Box::new(stream), router.clone(), caller.clone(), None);
                 connections.spawn(caller, served);
             }
-            Some(connection) = handed_over.recv() => serve(
-                connection,
-                router.clone(),
-                &mut connections,
-            ),
+            Some(connection) = handed_over.recv() => {
+                if let HttpConnection::Quic { certificate: Some(_), .. } = connection {
+                    serve(connection, router.clone(), &mut connections);
+                } else {
+                    let _within = public_thread.enter();
+                    serve(connection, router.clone(), &mut public);
+                }
+            }
         }
         // Lets a new connection show its token before a flood of others can displace it.
         task::yield_now().await;

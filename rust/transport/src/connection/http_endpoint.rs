@@ -17,7 +17,7 @@ use std::{
 use bytes::Bytes;
 use quinn::{
     AsyncUdpSocket, Connection, ConnectionError, ConnectionId, ConnectionIdGenerator, Endpoint,
-    EndpointConfig, ServerConfig, TokioRuntime, UdpPoller, VarInt,
+    EndpointConfig, Runtime, ServerConfig, TokioRuntime, UdpPoller, VarInt,
     udp::{RecvMeta, Transmit},
 };
 use quinn_proto::HashedConnectionIdGenerator;
@@ -35,10 +35,12 @@ use tokio::{
 use super::{
     accept::{Acceptor, Admission},
     event::{ConnectionEnd, Failure},
+    http_meter::{CLIENT, HttpMeter},
 };
 use crate::{
     limits,
     socket::{queue::PacketQueue, udp::Socket},
+    work::PortThread,
 };
 
 /// The ALPN protocol of HTTP/3.
@@ -100,35 +102,45 @@ pub(super) struct HttpEndpoint {
     id_key: u64,
     packets: mpsc::Sender<(RecvMeta, Bytes)>,
     _accepting: JoinSet<()>,
+    _thread: Option<PortThread>,
 }
 
 impl HttpEndpoint {
-    /// `id_key` is the key of the connection IDs in `config`. Must be called within a runtime.
+    /// `id_key` is the key of the connection IDs in `config`. An endpoint with a `meter` serves
+    /// strangers, and gets its own thread. Must be called within a runtime.
     pub(super) fn start(
         socket: Arc<dyn Socket>,
         (config, id_key): (EndpointConfig, u64),
         server: ServerConfig,
         acceptor: Acceptor<AbortHandle>,
         handler: Arc<dyn HttpHandler>,
+        meter: Option<Arc<HttpMeter>>,
     ) -> io::Result<Self> {
+        let thread = meter
+            .is_some()
+            .then(|| PortThread::start("synced-http3"))
+            .transpose()?;
+        let within = thread.as_ref().map(PortThread::enter);
+        let runtime: Arc<dyn Runtime> = match &meter {
+            Some(meter) => meter.clone(),
+            None => Arc::new(TokioRuntime),
+        };
         let (packets, queue) = PacketQueue::new(limits::HTTP_PACKETS_MAX);
         let socket = Arc::new(QuinnSocket {
             socket,
             queue: Some(queue),
+            meter,
         });
-        let endpoint = Endpoint::new_with_abstract_socket(
-            config,
-            Some(server),
-            socket,
-            Arc::new(TokioRuntime),
-        )?;
+        let endpoint = Endpoint::new_with_abstract_socket(config, Some(server), socket, runtime)?;
         let mut accepting = JoinSet::new();
         accepting.spawn(accept(endpoint.clone(), acceptor, handler));
+        drop(within);
         Ok(Self {
             endpoint,
             id_key,
             packets,
             _accepting: accepting,
+            _thread: thread,
         })
     }
 
@@ -192,7 +204,7 @@ async fn accept(
                 displaced.inspect(AbortHandle::abort);
                 let (client, handler, timeout) =
                     (slot.client(), handler.clone(), acceptor.handshake_timeout());
-                let task = handshakes.spawn(async move {
+                let task = handshakes.spawn(CLIENT.scope(client, async move {
                     match time::timeout(timeout, incoming)
                         .await
                         .unwrap_or(Err(ConnectionError::TimedOut))
@@ -203,7 +215,7 @@ async fn accept(
                             end: ConnectionEnd::Lost(error),
                         }),
                     }
-                });
+                }));
                 acceptor.begin(task, client).inspect(AbortHandle::abort);
             }
             // Dropping the error refuses the connection.
@@ -221,6 +233,7 @@ pub(crate) fn client_endpoint(
     let socket = Arc::new(QuinnSocket {
         socket,
         queue: None,
+        meter: None,
     });
     Endpoint::new_with_abstract_socket(config, None, socket, Arc::new(TokioRuntime))
 }
@@ -230,6 +243,7 @@ pub(crate) fn client_endpoint(
 struct QuinnSocket {
     socket: Arc<dyn Socket>,
     queue: Option<PacketQueue>,
+    meter: Option<Arc<HttpMeter>>,
 }
 
 /// A full send buffer loses packets, which QUIC sends again.
@@ -261,10 +275,20 @@ impl AsyncUdpSocket for QuinnSocket {
         let Some(queue) = &self.queue else {
             return self.socket.poll_recv(cx, buffers, metas);
         };
-        match queue.take(cx, buffers, metas) {
-            0 => Poll::Pending,
-            count => Poll::Ready(Ok(count)),
+        let count = queue.take(cx, buffers, metas);
+        if count == 0 {
+            return Poll::Pending;
         }
+        for meta in &mut metas[..count] {
+            if self
+                .meter
+                .as_ref()
+                .is_some_and(|meter| meter.is_in_debt(meta.addr))
+            {
+                meta.len = 0;
+            }
+        }
+        Poll::Ready(Ok(count))
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {

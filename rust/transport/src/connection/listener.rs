@@ -7,6 +7,7 @@ use quinn::{EndpointConfig, Side};
 use super::{
     accept::{Acceptor, Senders},
     http_endpoint::{HttpEndpoint, HttpHandler},
+    http_meter::HttpMeter,
     manager::ConnectionManager,
     members::MemberAddresses,
     policy::ConnectionPolicy,
@@ -92,7 +93,7 @@ impl Listener {
         if let Some(carrier) = &carrier {
             socket = HostSocket::new(socket, carrier.clone());
         }
-        let http = self.config.http.map(|config| {
+        let http = self.config.http.map(|(config, policy)| {
             let acceptor = Acceptor::new(policy, connections_max, senders.clone(), stats.clone());
             HttpEndpoint::start(
                 socket.clone(),
@@ -100,6 +101,7 @@ impl Listener {
                 config,
                 acceptor,
                 handler,
+                policy.is_public.then(|| HttpMeter::new(senders.clone())),
             )
         });
         let acceptor = Acceptor::new(policy, connections_max, senders, stats.clone());

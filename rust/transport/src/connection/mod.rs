@@ -11,6 +11,7 @@ mod framing;
 pub(crate) mod group;
 mod handshake_packets;
 pub(crate) mod http_endpoint;
+mod http_meter;
 pub(crate) mod listener;
 pub(crate) mod manager;
 pub(crate) mod members;

@@ -125,6 +125,8 @@ pub(crate) const PEER_POLICY: ConnectionPolicy = ConnectionPolicy {
 /// The policy for HTTP/3 on the port for players.
 pub(crate) const PUBLIC_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
     idle_timeout: limits::HTTP_IDLE_TIMEOUT,
+    // Its work is charged from the first packet on, so the address must not be forged.
+    handshakes_unvalidated_max: 0,
     // quinn's async layer offers no way to limit migrations.
     allows_migration: false,
     uni_streams_max: limits::HTTP_CONTROL_STREAMS,

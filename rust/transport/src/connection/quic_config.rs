@@ -71,13 +71,13 @@ fn with_payload_limit(mut config: EndpointConfig) -> EndpointConfig {
 #[derive(Debug)]
 pub(crate) struct PortConfig {
     pub(crate) own: quinn::ServerConfig,
-    pub(crate) http: Option<quinn::ServerConfig>,
+    pub(crate) http: Option<(quinn::ServerConfig, &'static ConnectionPolicy)>,
 }
 
 /// Returns the configurations for `protocols`, and for HTTP/3 if it has a policy.
 pub(crate) fn port_config(
     policy: &ConnectionPolicy,
-    http_policy: Option<&ConnectionPolicy>,
+    http_policy: Option<&'static ConnectionPolicy>,
     verifier: Arc<dyn ClientCertVerifier>,
     certificate: Arc<dyn ResolvesServerCert>,
     protocols: Vec<Vec<u8>>,
@@ -106,7 +106,7 @@ pub(crate) fn port_config(
     http.migration(http_policy.allows_migration);
     Ok(PortConfig {
         own,
-        http: Some(http),
+        http: Some((http, http_policy)),
     })
 }
 

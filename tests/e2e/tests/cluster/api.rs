@@ -1,9 +1,15 @@
 //! The HTTP API of a cluster, over HTTP/3 on the port for players.
 
-use std::{thread, time::Instant};
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
 
 use serde_json::{Value, json};
-use synced_api::{Client, ClientError, limits::BODY_BYTES_MAX};
+use synced_api::{
+    Client, ClientError,
+    limits::{ANONYMOUS_STREAM_BYTES_MAX, ANONYMOUS_STREAM_PIECES_MAX, BODY_BYTES_MAX},
+};
 use synced_harness::{Outcome, bot::Bot, cluster::SyncedCluster, folder};
 use synced_protocol::room::{Password, RoomRequest};
 use synced_transport::{
@@ -143,6 +149,34 @@ fn any_server_answers_for_the_whole_cluster() -> Outcome {
     });
     api.until(2, &format!("DELETE {room}"), &none, any);
     assert_eq!(api.call(2, &format!("GET {room}"), &none).0, 404);
+    cluster.end()
+}
+
+#[test]
+fn a_strangers_frame_is_limited_in_size_and_in_pieces() -> Outcome {
+    let (cluster, api) = Api::start("cluster-api-pieces", 1)?;
+    let attack = async |pieces, bytes| {
+        let connection = connect(&api.addresses[0], &api.credentials, CLUSTER_COMMAND_TIME);
+        let connection = connection.await.unwrap();
+        let mut control = connection.open_uni().await.unwrap();
+        // The control stream, and a SETTINGS frame of 64 KiB.
+        control.write_all(&[0, 0x04, 0x80, 1, 0, 0]).await.unwrap();
+        for _ in 0..pieces {
+            if control.write_all(&vec![0x21; bytes]).await.is_ok() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        }
+        connection.closed().await;
+        describe_close(&connection).unwrap()
+    };
+    for (pieces, bytes) in [
+        (8 * ANONYMOUS_STREAM_PIECES_MAX, 1),
+        (1, ANONYMOUS_STREAM_BYTES_MAX),
+    ] {
+        let reason = api.runtime.block_on(attack(pieces, bytes));
+        assert_eq!(reason, "too much data without a token");
+    }
+    assert_eq!(api.call(1, "GET /v1/server", &json!({})).0, 200);
     cluster.end()
 }
 
