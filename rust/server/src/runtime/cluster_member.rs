@@ -7,6 +7,7 @@ use synced_server_core::{ClusterConfig as CoreClusterConfig, Server, ServerConfi
 use synced_transport::{
     PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
     cluster::{Credentials, SERVER_FILES, Subject},
+    listens_publicly,
 };
 
 use super::{
@@ -111,6 +112,12 @@ impl Deployment for ClusterMember {
     fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure> {
         let (server, id) = (self.cluster.me.peer.server, &self.cluster.id);
         tracing::info!("{server} of cluster {id} listens for peers at {peer_addr}");
+        if listens_publicly(peer_addr.ip()) {
+            tracing::warn!(
+                "the peer port {peer_addr} has a public address: set cluster.peer_listen to a \
+                 private one, or let a firewall admit only the cluster's servers and operators"
+            );
+        }
         resolve_peer_names(&self.cluster)
     }
 }

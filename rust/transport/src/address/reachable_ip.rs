@@ -2,6 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
+use super::scope::Scope;
+
 /// An address that RFC 5737 reserves for documentation.
 const UNROUTABLE: (Ipv4Addr, u16) = (Ipv4Addr::new(192, 0, 2, 1), 9);
 
@@ -24,9 +26,25 @@ pub fn reachable_ip(listening: IpAddr) -> IpAddr {
     })
 }
 
+/// Whether a server that listens on `listening` seems to have an address on the internet. Firewalls
+/// and forwarded ports are not detected.
+#[must_use]
+pub fn listens_publicly(listening: IpAddr) -> bool {
+    Scope::of_ip(reachable_ip(listening)) == Scope::Internet
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_address_on_the_internet_is_public() {
+        let ips = [[127, 0, 0, 1], [10, 0, 0, 7], [203, 0, 113, 7]];
+        assert_eq!(
+            ips.map(|ip| listens_publicly(ip.into())),
+            [false, false, true]
+        );
+    }
 
     #[test]
     fn a_specific_address_is_kept_and_the_unspecified_address_is_replaced() {
