@@ -21,7 +21,7 @@ use super::server::raw::RawMeter;
 pub(super) const ALPN: &[u8] = b"http/1.1";
 
 /// The bytes that a message may take besides its payload. A proxy may split it into a few frames.
-pub(super) const FRAMING_BYTES_MAX: usize = 32;
+const FRAMING_BYTES_MAX: usize = 32;
 /// The most bytes that may arrive beyond those of complete messages.
 const UNACCOUNTED_BYTES_MAX: usize = 4 * 1024;
 
@@ -53,7 +53,7 @@ impl Meter {
             .saturating_sub(payload_bytes + FRAMING_BYTES_MAX);
         self.unaccounted.store(left, Relaxed);
         if let Some(raw) = &self.raw {
-            raw.on_message(payload_bytes);
+            raw.on_message(payload_bytes + FRAMING_BYTES_MAX);
         }
     }
 }

@@ -11,13 +11,12 @@ use std::{
 };
 
 use tokio::{
-    io::{AsyncRead, ReadBuf},
+    io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpStream, tcp::OwnedReadHalf},
 };
 
 use crate::{
     limits::{TCP_BYTES_PER_TURN, TUNNEL_MESSAGE_WORK, TUNNEL_OVERHEAD_BYTES_MAX},
-    tunnel::stream::{ByteStream, FRAMING_BYTES_MAX},
     work::WorkAccount,
 };
 
@@ -34,7 +33,7 @@ pub(in crate::tunnel) struct RawMeter {
 impl RawMeter {
     /// Returns a stream that takes turns with others, and is limited for as long as the meter
     /// exists.
-    pub(super) fn wrap(self: &Arc<Self>, tcp: TcpStream) -> impl ByteStream + use<> {
+    pub(super) fn wrap(self: &Arc<Self>, tcp: TcpStream) -> impl AsyncRead + AsyncWrite + use<> {
         let (inner, writer) = tcp.into_split();
         let reader = RawReader {
             inner,
@@ -49,8 +48,8 @@ impl RawMeter {
         self.account.get_or_init(|| account);
     }
 
-    pub(in crate::tunnel) fn on_message(&self, payload_bytes: usize) {
-        let allowed = payload_bytes + FRAMING_BYTES_MAX + RECORD_BYTES_MAX;
+    pub(in crate::tunnel) fn on_message(&self, framed_bytes: usize) {
+        let allowed = framed_bytes + RECORD_BYTES_MAX;
         let left = self.overhead.load(Relaxed).saturating_sub(allowed);
         self.overhead.store(left, Relaxed);
         if let Some(account) = self.account.get() {
