@@ -31,9 +31,9 @@ pub const ANONYMOUS_TIME_MAX: Duration = Duration::from_secs(30);
 /// It is below the initial receive window, so that the client can reach it.
 pub const ANONYMOUS_BYTES_MAX: u64 = STREAM_WINDOW_BYTES as u64 / 2;
 /// The same for the bytes of one of its streams, which leave room for the largest headers.
-pub const ANONYMOUS_STREAM_BYTES_MAX: usize = HEAD_BYTES_MAX + 1024;
-/// The same for the number of pieces in which one of its streams arrives.
-pub const ANONYMOUS_STREAM_PIECES_MAX: usize = 256;
+pub const ANONYMOUS_STREAM_BYTES_MAX: usize = HEAD_BYTES_MAX + 2 * 1024;
+/// The bytes that each piece of such a stream counts in addition to its own.
+pub const ANONYMOUS_PIECE_BYTES: usize = 64;
 /// The CPU time for the connections without a token of one IPv4 address or IPv6 /48, in
 /// microseconds.
 pub const ANONYMOUS_WORK: RateLimit = RateLimit::new(100_000, 20_000);

@@ -58,10 +58,12 @@ pub const SITE_MIGRATIONS: RateLimit = RateLimit::new(10, 128);
 pub const PORT_MIGRATIONS: RateLimit = RateLimit::new(100, 1_024);
 /// The time that QUIC may spend on the packets of one site's players, in microseconds.
 pub const SITE_PACKET_WORK: RateLimit = RateLimit::new(200_000, 100_000);
-/// The most CPU time that one uninterrupted step is charged. The pause of a virtual machine can
-/// count as CPU time.
-pub const CHARGED_CPU_TIME_MAX: Duration = Duration::from_millis(10);
-/// The same on systems without a thread's CPU time, where every stall counts.
+/// A step with more CPU time than this may include a pause of a virtual machine.
+pub const LONG_STEP: Duration = Duration::from_millis(10);
+/// One such step per interval costs its site only [`LONG_STEP`].
+pub const LONG_STEP_INTERVAL: Micros = Micros::from_secs(10);
+/// The most that one step is charged on systems without a thread's CPU time, where every stall
+/// counts.
 pub const CHARGED_CLOCK_TIME_MAX: Duration = Duration::from_millis(1);
 /// One site's share of the thread for TCP, and of that for public HTTP/3, in microseconds.
 pub const SITE_PORT_WORK: RateLimit = RateLimit::new(500_000, 15_000);

@@ -17,7 +17,7 @@ use quinn::VarInt;
 
 use crate::{
     caller::{Access, Caller},
-    limits::{ANONYMOUS_STREAM_BYTES_MAX, ANONYMOUS_STREAM_PIECES_MAX},
+    limits::{ANONYMOUS_PIECE_BYTES, ANONYMOUS_STREAM_BYTES_MAX},
 };
 
 type Polled<T> = Poll<Result<T, StreamErrorIncoming>>;
@@ -33,7 +33,6 @@ struct Reader {
     quic: quinn::Connection,
     caller: Caller,
     bytes_left: usize,
-    pieces_left: usize,
     /// The part of a piece beyond the limit, which may be the body of a request with a token.
     held: Bytes,
 }
@@ -50,7 +49,6 @@ impl<T> Limited<T> {
             quic,
             caller,
             bytes_left: ANONYMOUS_STREAM_BYTES_MAX,
-            pieces_left: ANONYMOUS_STREAM_PIECES_MAX,
             held: Bytes::new(),
         };
         Self { inner, reader }
@@ -74,7 +72,7 @@ impl<T: RecvStream<Buf = Bytes>> RecvStream for Limited<T> {
         }
         let mut length = reader.held.len();
         if reader.caller.proven() == Access::Anonymous {
-            if reader.bytes_left == 0 || reader.pieces_left == 0 {
+            if reader.bytes_left == 0 {
                 close_for_load(&reader.quic);
                 let error_code = Code::H3_EXCESSIVE_LOAD.value();
                 return Poll::Ready(Err(StreamErrorIncoming::ConnectionErrorIncoming {
@@ -82,8 +80,9 @@ impl<T: RecvStream<Buf = Bytes>> RecvStream for Limited<T> {
                 }));
             }
             length = length.min(reader.bytes_left);
-            reader.bytes_left -= length;
-            reader.pieces_left -= 1;
+            reader.bytes_left = reader
+                .bytes_left
+                .saturating_sub(length + ANONYMOUS_PIECE_BYTES);
         }
         Poll::Ready(Ok(Some(reader.held.split_to(length))))
     }

@@ -19,9 +19,12 @@ use tokio::time;
 use crate::{
     clock,
     connection::port_rate::site_of,
-    limits::{CHARGED_CLOCK_TIME_MAX, CHARGED_CPU_TIME_MAX},
+    limits::{CHARGED_CLOCK_TIME_MAX, LONG_STEP, LONG_STEP_INTERVAL},
     process_usage::thread_cpu_time,
 };
+
+/// Each site has a bucket for its time, and one for its long steps.
+type Sites = Buckets<Network, [TokenBucket; 2]>;
 
 /// Runs `work`, and also returns the time to charge for it.
 pub(crate) fn measure<T>(work: impl FnOnce() -> T) -> (T, Duration) {
@@ -31,14 +34,14 @@ pub(crate) fn measure<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     };
     let result = work();
     let spent = thread_cpu_time().unwrap_or(before).saturating_sub(before);
-    (result, spent.min(CHARGED_CPU_TIME_MAX))
+    (result, spent)
 }
 
 /// The recent work of one thread for each IPv4 address or IPv6 /48. Localhost has no limit.
 #[derive(Debug)]
 pub struct WorkMeter {
     limit: RateLimit,
-    sites: Mutex<Buckets<Network>>,
+    sites: Mutex<Sites>,
 }
 
 /// One site's part of a [`WorkMeter`].
@@ -65,7 +68,7 @@ impl WorkMeter {
         }
     }
 
-    fn sites(&self) -> MutexGuard<'_, Buckets<Network>> {
+    fn sites(&self) -> MutexGuard<'_, Sites> {
         self.sites.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -99,12 +102,19 @@ impl WorkAccount {
     pub(crate) fn charge(&self, spent: Duration) {
         let Some(site) = self.site else { return };
         let (now, mut sites) = (clock::now(), self.meter.sites());
-        let bucket = sites.entry(now, site, || TokenBucket::new(self.meter.limit, now));
-        bucket.overdraw(now, spent.as_micros() as usize);
+        let limits = [
+            self.meter.limit,
+            RateLimit::of_interval(LONG_STEP_INTERVAL, 1),
+        ];
+        let full = || limits.map(|limit| TokenBucket::new(limit, now));
+        let [time, long_steps] = sites.entry(now, site, full);
+        let is_excused = spent > LONG_STEP && long_steps.take(now, LONG_STEP_INTERVAL.0 as usize);
+        let charged = if is_excused { LONG_STEP } else { spent };
+        time.overdraw(now, charged.as_micros() as usize);
     }
 
     pub(crate) fn in_debt_until(&self) -> Option<Micros> {
-        let until = self.meter.sites().get(&self.site?)?.ready_at(0);
+        let until = self.meter.sites().get(&self.site?)?[0].ready_at(0);
         (until > clock::now()).then_some(until)
     }
 }
@@ -123,6 +133,15 @@ mod tests {
             account.run(async { step() }).await;
         }
         began_at.elapsed()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_first_long_step_is_taken_for_a_pause_of_the_machine() {
+        let account = WorkMeter::new(crate::limits::SITE_PORT_WORK).account([192, 0, 2, 1].into());
+        account.charge(Duration::from_secs(1));
+        assert_eq!(account.in_debt_until(), None);
+        account.charge(Duration::from_secs(1));
+        assert!(account.in_debt_until() > Some(clock::now() + Micros::from_secs(1)));
     }
 
     #[tokio::test(start_paused = true)]

@@ -8,7 +8,7 @@ use std::{
 use serde_json::{Value, json};
 use synced_api::{
     Client, ClientError,
-    limits::{ANONYMOUS_STREAM_BYTES_MAX, ANONYMOUS_STREAM_PIECES_MAX, BODY_BYTES_MAX},
+    limits::{ANONYMOUS_STREAM_BYTES_MAX, BODY_BYTES_MAX},
 };
 use synced_harness::{Outcome, bot::Bot, cluster::SyncedCluster, folder};
 use synced_protocol::room::{Password, RoomRequest};
@@ -170,7 +170,7 @@ fn a_strangers_frame_is_limited_in_size_and_in_pieces() -> Outcome {
         describe_close(&connection).unwrap()
     };
     for (pieces, bytes) in [
-        (8 * ANONYMOUS_STREAM_PIECES_MAX, 1),
+        (ANONYMOUS_STREAM_BYTES_MAX / 8, 1),
         (1, ANONYMOUS_STREAM_BYTES_MAX),
     ] {
         let reason = api.runtime.block_on(attack(pieces, bytes));
