@@ -538,6 +538,11 @@ impl Cluster {
         self.clock.stamp(now)
     }
 
+    /// Like [`Self::stamp`], for an event that the counters of other timestamps must not reveal.
+    pub(crate) fn read_stamp(&mut self, now: Micros) -> HlcTimestamp {
+        self.clock.read_stamp(now)
+    }
+
     /// Makes all later timestamps greater than a committed one.
     pub(crate) fn adopt_stamp(&mut self, committed: HlcTimestamp) {
         self.clock.adopt(committed);

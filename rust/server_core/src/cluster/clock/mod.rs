@@ -119,6 +119,16 @@ impl ClusterClock {
         }
     }
 
+    /// Returns a timestamp that is no less than all earlier ones, and less than all later ones.
+    pub(super) fn read_stamp(&mut self, now: Micros) -> HlcTimestamp {
+        if self.is_synced {
+            // The first event of this microsecond still gets the counter 0.
+            let first = HlcTimestamp::from_physical(self.session_time(now));
+            self.hlc.adopt(HlcTimestamp(first.0.saturating_sub(1)));
+        }
+        self.hlc.latest()
+    }
+
     pub(super) fn adopt(&mut self, committed: HlcTimestamp) {
         self.hlc.adopt(committed);
     }

@@ -605,7 +605,7 @@ impl Views {
             };
             let frames = frames(Update {
                 log_index: world.log_index(),
-                hlc: io.cluster.stamp(io.now),
+                hlc: io.cluster.read_stamp(io.now),
                 cause: Cause::Range,
                 changes: changes.into(),
                 is_last: true,
