@@ -38,7 +38,7 @@ mod tick;
 mod tick_clock;
 
 pub use arbitration::{
-    Arbiter, ColliderSpec, ColliderState, Convex, Favored, Jurisdiction, Shape, Shot,
+    Arbiter, ColliderSpec, ColliderState, ContactNode, Convex, Favored, Jurisdiction, Shape, Shot,
 };
 pub use attachments::{AttachmentState, Blend, Grip, GripStatus, Outgoing, Role, separation_m};
 pub use body::{Body, BodyConfig, BodyEvent, Placement};

@@ -90,8 +90,6 @@ pub enum Request {
 
 /// One player's scene and session. No method may run a script of the game.
 pub trait Scene: Jurisdiction {
-    /// All players, in the order in which they take bodies over.
-    fn players(&self) -> impl Iterator<Item = PlayerId>;
     /// The last log entry that was applied.
     fn log_index(&self) -> LogIndex;
     /// Converts a local time.

@@ -6,16 +6,18 @@ use godot::{
     prelude::*,
 };
 use synced_physics::{
-    AnchorKind, AnchorNode, Arbiter, BodyMut, Collider, ContactRecords, Jurisdiction, Mode,
-    NodeOwnership, ObjectId, Request, Scene, SimulatorActivity, VIEW_EDGE_M,
+    AnchorKind, AnchorNode, Arbiter, BodyMut, Collider, ContactNode, ContactRecords, Jurisdiction,
+    Mode, NodeOwnership, ObjectId, Request, Scene, SimulatorActivity, VIEW_EDGE_M,
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     limits::MAX_NAME_BYTES,
+    message::PlayerEntry,
     mutation::{Mutation, ParentRef, Policy},
     simulation::SimulationClaim,
     time::Micros,
     value::Value,
+    whereabouts::{LevelEntry, SceneKey},
 };
 
 use super::{tree, view};
@@ -60,13 +62,42 @@ impl Jurisdiction for PhysicsScene<'_> {
         self.state.connection.me()
     }
 
-    fn referee(&self, id: NodeId) -> PlayerId {
-        self.state.referee(id)
+    fn players(&self) -> impl Iterator<Item = PlayerId> {
+        self.state.roster.simulators()
     }
 
-    fn is_alias(&self, name: &ParentRef) -> bool {
-        super::contacts::find(self.state, name)
-            .is_some_and(|node| tree::parent_ref(self.state, &node) != *name)
+    fn player(&self, id: PlayerId) -> Option<&PlayerEntry> {
+        self.state.roster.players().get(&id)
+    }
+
+    fn level(&self, level: SceneKey) -> Option<LevelEntry> {
+        self.state.levels.rounds().level(level)
+    }
+
+    fn contact_node(&self, id: NodeId) -> Option<ContactNode> {
+        let (nodes, local) = (&self.state.replicated, self.state.scene.get(id));
+        let (node, top) = (nodes.get(id)?, nodes.ancestry(id).last()?.spawn());
+        Some(ContactNode {
+            ownership: NodeOwnership::new(node.owner(), node.simulator()),
+            // Any player could report a level with the name of a spawned scene.
+            level: if top.node.is_derived() || !top.parent.path.is_empty() {
+                nodes.level_around(id)
+            } else {
+                SceneKey::NONE
+            },
+            is_accepted: !node.is_gift() && node.owner() != PlayerId::SERVER,
+            is_in_every_view: self.state.is_in_every_view(id),
+            confirms_contacts: local.map(|node| node.config().confirms_contacts),
+        })
+    }
+
+    fn is_scenery(&self, name: &ParentRef) -> bool {
+        let is_unowned = self.state.accepted_owner(name.anchor).is_none();
+        super::contacts::find(self.state, name).map_or(is_unowned, |node| {
+            let solids = ["CollisionObject3D", "CSGShape3D", "GridMap"];
+            tree::parent_ref(self.state, &node) == *name
+                && (is_unowned || solids.iter().any(|class| node.is_class(*class)))
+        })
     }
 
     fn has_wall(&self, ray: ObjectId, from: Vec3, to: Vec3) -> bool {
@@ -91,10 +122,6 @@ impl Jurisdiction for PhysicsScene<'_> {
 }
 
 impl Scene for PhysicsScene<'_> {
-    fn players(&self) -> impl Iterator<Item = PlayerId> {
-        self.state.roster.simulators()
-    }
-
     fn log_index(&self) -> LogIndex {
         self.state.replicated.log_index()
     }

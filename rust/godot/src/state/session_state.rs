@@ -552,26 +552,6 @@ impl SessionState {
         &mut self.arbiter
     }
 
-    /// The player who decides the contacts of a node with other players' things: the authority of
-    /// its level, or its mover if that authority may not have the node in view.
-    pub(crate) fn referee(&self, id: NodeId) -> PlayerId {
-        let Some(node) = self.replicated.get(id) else {
-            return PlayerId::SERVER;
-        };
-        let mover = NodeOwnership::new(node.owner(), node.simulator()).sender();
-        let authority = self
-            .levels
-            .rounds()
-            .level(self.replicated.level_around(id))
-            .map(|level| level.authority);
-        let authority = authority
-            .filter(|player| *player != PlayerId::SERVER)
-            .or_else(|| self.roster.first_near(mover));
-        authority
-            .filter(|player| *player == self.roster.acting_host() || self.is_in_every_view(id))
-            .unwrap_or(mover)
-    }
-
     pub(crate) fn is_in_every_view(&self, id: NodeId) -> bool {
         self.replicated
             .ancestry(id)

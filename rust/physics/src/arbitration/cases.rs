@@ -8,7 +8,8 @@ use synced_protocol::{
 };
 
 use super::{
-    evidence::{self, Jurisdiction},
+    evidence,
+    referee::{self, Jurisdiction},
     track::Tracks,
 };
 use crate::thresholds::{
@@ -56,6 +57,18 @@ fn time_between(one: &ContactClaim, other: &ContactClaim) -> Micros {
             .abs_diff(other.striker.at.0)
             .min(one.target.at.0.abs_diff(other.target.at.0)),
     )
+}
+
+/// Whether there is evidence for one of two reports that agree. Both may come from one forger.
+fn is_borne_out(
+    tracks: &Tracks,
+    scene: &impl Jurisdiction,
+    reporter: PlayerId,
+    claim: &ContactClaim,
+) -> bool {
+    reporter == scene.me()
+        || evidence::supports(tracks, scene, claim)
+        || evidence::shows_meeting(tracks, claim)
 }
 
 impl Case {
@@ -126,7 +139,16 @@ impl Case {
         let admits_hit =
             claim.target.kind == ColliderKind::Body && claim.target.player == self.reporter;
         match self.stage {
-            Stage::Agreed => Some(true),
+            Stage::Agreed => {
+                let second = self
+                    .second
+                    .iter()
+                    .map(|(reporter, claim)| (*reporter, claim));
+                let counts = second
+                    .chain([(self.reporter, claim)])
+                    .any(|(reporter, claim)| is_borne_out(tracks, scene, reporter, claim));
+                (counts || is_due).then_some(counts)
+            }
             _ if admits_hit || judge.is_none_or(|judge| judge == self.reporter) => {
                 if is_supported() {
                     Some(true)
@@ -146,7 +168,10 @@ impl Case {
     fn choose_view(&mut self, tracks: &Tracks, scene: &impl Jurisdiction) {
         if let Some((reporter, second)) = &mut self.second
             && !evidence::supports(tracks, scene, &self.claim)
-            && (second.time() > self.claim.time() || evidence::supports(tracks, scene, second))
+            && is_borne_out(tracks, scene, *reporter, second)
+            && (second.time() > self.claim.time()
+                || evidence::supports(tracks, scene, second)
+                || !is_borne_out(tracks, scene, self.reporter, &self.claim))
         {
             std::mem::swap(&mut self.claim, second);
             std::mem::swap(&mut self.reporter, reporter);
@@ -180,6 +205,8 @@ impl Cases {
                 case.second = Some((reporter, claim.clone()));
                 if !matches!(case.stage, Stage::Confirmed | Stage::Blocked) {
                     case.stage = Stage::Agreed;
+                    // The evidence for this report may still be on its way.
+                    case.deadline = case.deadline.max(now + DEFENSE_WAIT_MAX);
                 }
             }
             return false;
@@ -310,7 +337,7 @@ impl Cases {
         for index in 0..self.0.len() {
             let case = &self.0[index];
             let is_own = (case.is_open() || matches!(case.stage, Stage::Denied(_)))
-                && scene.referee(case.nodes()[0]) == scene.me();
+                && referee::of(scene, &case.claim) == Some(scene.me());
             let is_next = || {
                 now >= case.deadline
                     || !self.0[..index]
@@ -330,9 +357,19 @@ impl Cases {
                     .iter()
                     .filter(|other| other.stage == Stage::Confirmed)
             };
-            let stage = if !counts {
+            // A defender who decides a hit knows of its own parry, whose referee may be far away.
+            let parries = self.0.iter().filter(|other| {
+                case.claim.target.player == scene.me()
+                    && (other.stage == Stage::Agreed
+                        || other.is_open() && other.reporter == scene.me())
+                    && referee::of(scene, &other.claim) != Some(scene.me())
+            });
+            let stage = if !counts || referee::unopened_level(scene, &case.claim).is_some() {
                 Stage::Dismissed
-            } else if confirmed().any(|other| other.blocks(case, tracks, scene)) {
+            } else if confirmed()
+                .chain(parries)
+                .any(|other| other.blocks(case, tracks, scene))
+            {
                 Stage::Blocked
             } else {
                 let is_repetition = case.claim.striker.kind != ColliderKind::Ray

@@ -3,36 +3,21 @@
 use glam::Vec3;
 use synced_protocol::{
     contact::{ColliderKind, ContactClaim, Sighting},
-    id::{NodeId, PlayerId},
+    id::PlayerId,
     input::Pose,
-    mutation::ParentRef,
     time::Micros,
 };
 
 use super::{
+    referee::Jurisdiction,
     shape::{Sweep, at_point},
     track::{Track, Tracks},
 };
-use crate::{
-    engine::ObjectId,
-    thresholds::{
-        BLOCK_TIME_MAX, CLAIM_ERROR_M, CLAIM_TIME_ERROR, CORE_SHARE, DODGE_TIME, LONG_REACH_M,
-        PAUSE_SHARE, PREDICTION_ERROR_M, PREDICTION_TIME_MAX, REWIND_MAX, STRAIGHT_SHARE,
-        UNNOTICED_M,
-    },
+use crate::thresholds::{
+    BLOCK_TIME_MAX, CLAIM_ERROR_M, CLAIM_TIME_ERROR, CORE_SHARE, DODGE_TIME, LONG_REACH_M,
+    PARTING_M, PAUSE_SHARE, PREDICTION_ERROR_M, PREDICTION_TIME_MAX, REWIND_MAX, STRAIGHT_SHARE,
+    UNNOTICED_M,
 };
-
-/// The part of a [`Scene`](crate::Scene) that a referee consults.
-pub trait Jurisdiction {
-    /// This player.
-    fn me(&self) -> PlayerId;
-    /// The player who decides the contacts of a node. It depends only on the log.
-    fn referee(&self, id: NodeId) -> PlayerId;
-    /// Whether a name leads to a node whose [path](crate::Scene::path_of) is another one.
-    fn is_alias(&self, name: &ParentRef) -> bool;
-    /// Whether a ray would meet a collider that never moves, between two points in shared space.
-    fn has_wall(&self, ray: ObjectId, from: Vec3, to: Vec3) -> bool;
-}
 
 /// Whether both colliders were where a claim says, and touch there.
 pub(super) fn supports(tracks: &Tracks, scene: &impl Jurisdiction, claim: &ContactClaim) -> bool {
@@ -63,17 +48,13 @@ pub(super) fn supports(tracks: &Tracks, scene: &impl Jurisdiction, claim: &Conta
     else {
         return false;
     };
-    let can_meet = |target: &Track| {
-        let [(layer, mask), other] = [striker, target].map(Track::recent_layers);
-        // The referee disables the colliders of a player whom it has blocked.
-        (layer & other.1) | (mask & other.0) != 0 || other == (0, 0)
-    };
+    let can_meet = |target| layers_match(striker, target);
     if claim.striker.kind != ColliderKind::Ray {
         return is_at_contact(&claim.target, CLAIM_TIME_ERROR, 0.0).is_some_and(can_meet);
     }
     let is_scenery = claim.target.player == PlayerId::SERVER
         && !tracks.has_node(claim.target.collider.anchor)
-        && !scene.is_alias(&claim.target.collider);
+        && scene.is_scenery(&claim.target.collider);
     (is_scenery
         || is_at_contact(&claim.target, PREDICTION_TIME_MAX, PREDICTION_ERROR_M)
             .is_some_and(can_meet))
@@ -83,6 +64,38 @@ pub(super) fn supports(tracks: &Tracks, scene: &impl Jurisdiction, claim: &Conta
             Vec3::from(claim.position)
                 .move_towards(claim.striker.pose.position.into(), CLAIM_ERROR_M),
         )
+}
+
+/// Whether both colliders have met on the referee's own screen, near the time and the place of a
+/// claim. Each game shows a vehicle at another place, so the poses of its riders' claims fit no
+/// track. This is too coarse for a contact that only one player reports.
+pub(super) fn shows_meeting(tracks: &Tracks, claim: &ContactClaim) -> bool {
+    let Some([striker, target]) = tracks.of(claim.sides()) else {
+        return false;
+    };
+    let reach_m = striker.spec.shape.reach_m() + target.spec.shape.reach_m() + PARTING_M;
+    let drift_m = target.spec.shape.reach_m() + target.way_m() + CLAIM_ERROR_M;
+    striker.spec.favors.is_some()
+        && striker.has_been(&claim.striker)
+        && target.has_been(&claim.target)
+        && layers_match(striker, target)
+        && striker.beside(target).any(|[one, other]| {
+            one.at.0.abs_diff(claim.time().0) < REWIND_MAX.0
+                && other.pose.position.distance(claim.position.into()) < drift_m
+                && one.pose.position.distance(other.pose.position) < reach_m
+                && striker
+                    .spec
+                    .shape
+                    .gap(one.pose, &target.spec.shape, other.pose)
+                    .width_m
+                    < PARTING_M
+        })
+}
+
+fn layers_match(striker: &Track, target: &Track) -> bool {
+    let [(layer, mask), other] = [striker, target].map(Track::recent_layers);
+    // The referee disables the colliders of a player whom it has blocked.
+    (layer & other.1) | (mask & other.0) != 0 || other == (0, 0)
 }
 
 /// Whether the striker went through the core of the target, although the defender reports a miss

@@ -9,6 +9,7 @@ use synced_protocol::{
     time::Micros,
 };
 
+use super::referee;
 use crate::{
     scene::Scene,
     thresholds::{CASE_LIFETIME, CLAIM_BYTES_MAX},
@@ -36,18 +37,21 @@ pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now:
     let me = scene.me();
     let is_recent = |at: Micros| at.0.abs_diff(now.0) < 2 * CASE_LIFETIME.0;
     let is_valid = |claim: &ContactClaim| is_sound(claim) && is_recent(claim.time());
-    let referee = |claim: &ContactClaim| scene.referee(claim.striker.collider.anchor);
+    let referee = |claim: &ContactClaim| referee::of(scene, claim);
     match message {
         ContactMessage::Claim(claim)
             if is_valid(&claim)
                 && (claim.striker.player == from
                     || claim.target.player == from && claim.striker.kind != ColliderKind::Ray) =>
         {
+            let is_referee = referee(&claim) == Some(me);
+            let unopened = referee::unopened_level(scene, &claim).filter(|_| is_referee);
             // The attacker may have kept its report from the defender.
             let asked = claim
                 .defender()
-                .filter(|defender| referee(&claim) == me && ![me, from].contains(defender));
+                .filter(|defender| is_referee && ![me, from].contains(defender));
             let arbiter = scene.arbiter();
+            arbiter.unopened_level = unopened.or(arbiter.unopened_level);
             if arbiter.cases.report(&claim, from, now)
                 && let Some(defender) = asked
             {
@@ -56,7 +60,12 @@ pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now:
                     .add(Recipients::One(defender), &ContactMessage::Question(claim));
             }
         }
-        ContactMessage::Question(claim) if is_valid(&claim) && referee(&claim) == from => {
+        // A question about this player's own stroke would pass for its own report.
+        ContactMessage::Question(claim)
+            if is_valid(&claim)
+                && claim.defender() == Some(me)
+                && referee(&claim) == Some(from) =>
+        {
             scene
                 .arbiter()
                 .cases

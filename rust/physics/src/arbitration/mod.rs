@@ -13,9 +13,12 @@ mod evidence;
 mod gjk;
 pub(crate) mod messages;
 mod outbox;
+mod referee;
 mod restraints;
 mod running;
 mod shape;
+#[cfg(test)]
+mod tests;
 mod track;
 
 use std::rc::Rc;
@@ -28,6 +31,7 @@ use synced_protocol::{
     messaging::Recipients,
     mutation::ParentRef,
     time::Micros,
+    whereabouts::SceneKey,
 };
 
 use self::{
@@ -38,7 +42,7 @@ use self::{
     track::{Track, Tracks},
 };
 pub use self::{
-    evidence::Jurisdiction,
+    referee::{ContactNode, Jurisdiction},
     shape::{Convex, Shape},
     track::{ColliderSpec, ColliderState, Favored},
 };
@@ -59,6 +63,7 @@ pub struct Arbiter {
     /// When each pair of nodes was last returned as a predicted contact.
     predicted: Vec<([NodeId; 2], Micros)>,
     unconfirmed_shots: Vec<ParentRef>,
+    unopened_level: Option<SceneKey>,
     meetings: Meetings,
 }
 
@@ -87,6 +92,12 @@ impl Arbiter {
     /// exceeded the limit of cases.
     pub fn poll_unconfirmed_shot(&mut self) -> Option<ParentRef> {
         self.unconfirmed_shots.pop()
+    }
+
+    /// Returns the level of a contact that cannot count, because the room's game server has not
+    /// opened it. The players who claim the contact learn this, and so does the game server.
+    pub const fn poll_unopened_level(&mut self) -> Option<SceneKey> {
+        self.unopened_level.take()
     }
 
     /// The held nodes that must be elsewhere in the next physics step, each with the motion in

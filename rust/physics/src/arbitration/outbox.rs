@@ -8,7 +8,7 @@ use synced_protocol::{
     messaging::{Channel, Delivery, Recipients, Service},
 };
 
-use super::evidence::Jurisdiction;
+use super::referee::{self, Jurisdiction};
 use crate::thresholds::NOTICE_TICKS;
 
 /// The messages that are still repeated, with their remaining ticks. A reliable message would
@@ -43,7 +43,7 @@ impl Outbox {
         message: &ContactMessage,
     ) {
         let mut players = vec![
-            scene.referee(claim.striker.collider.anchor),
+            referee::of(scene, claim).unwrap_or(PlayerId::SERVER),
             claim.striker.player,
             claim.target.player,
         ];

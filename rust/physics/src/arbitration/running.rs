@@ -14,7 +14,7 @@ use synced_protocol::{
 };
 
 use super::{
-    Arbiter, Shot, messages,
+    Arbiter, Shot, messages, referee,
     shape::{Shape, Sweep, at_point},
     track::ColliderSpec,
 };
@@ -124,7 +124,7 @@ impl Arbiter {
         claim
     }
 
-    /// Handles a call of [`Verdict::METHOD`]. Returns its verdict if the caller is the node's
+    /// Handles a call of [`Verdict::METHOD`]. Returns its verdict if the caller is the contact's
     /// referee at this position of the log.
     pub fn admit(scene: &mut impl Scene, call: &MethodCall) -> Option<Verdict> {
         let [Value::PackedByteArray(bytes)] = &call.arguments[..] else {
@@ -133,7 +133,7 @@ impl Arbiter {
         let verdict = control::decode(bytes)
             .ok()
             .filter(|Verdict { claim, .. }| {
-                scene.referee(call.node) == call.caller
+                referee::of(scene, claim) == Some(call.caller)
                     && claim.striker.collider.anchor == call.node
                     && messages::is_sound(claim)
             })?;
@@ -143,10 +143,14 @@ impl Arbiter {
         Some(verdict)
     }
 
-    /// Returns whether the claim opens a case.
+    /// Returns `false` if the claim repeats a case, or exceeds the limit of cases.
     fn claim(&mut self, scene: &impl Scene, claim: &ContactClaim) -> bool {
         self.outbox
             .add_for(scene, claim, &ContactMessage::Claim(claim.clone()));
+        if let Some(level) = referee::unopened_level(scene, claim) {
+            self.unopened_level = Some(level);
+            return true;
+        }
         self.cases.report(claim, scene.me(), self.now)
     }
 

@@ -231,6 +231,23 @@ impl Track {
             .any(|(_, state)| (state.kind, state.player) == (seen.kind, seen.player))
     }
 
+    /// The distance between the oldest and the latest position.
+    pub(super) fn way_m(&self) -> f32 {
+        let oldest = self.states[0].1.pose.position;
+        oldest.distance(self.latest().pose.position)
+    }
+
+    /// The states of this collider and another one, in each tick that has observed both.
+    pub(super) fn beside<'a>(
+        &'a self,
+        other: &'a Self,
+    ) -> impl Iterator<Item = [&'a ColliderState; 2]> {
+        self.states.iter().filter_map(|(tick_at, state)| {
+            let index = other.states.binary_search_by_key(tick_at, |(at, _)| *at);
+            Some([state, &other.states[index.ok()?].1])
+        })
+    }
+
     /// The layers that the collider has recently been on, and those that it has detected.
     pub(super) fn recent_layers(&self) -> (u32, u32) {
         self.states

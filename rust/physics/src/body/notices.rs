@@ -53,3 +53,20 @@ impl Notices {
         Some(before)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_notice_without_a_claim_is_undone_and_its_sender_is_ignored() {
+        let (mut notices, liar, before) = (Notices::default(), PlayerId(2), BodyState::default());
+        notices.follow(Micros::ZERO, before);
+        assert_eq!(notices.take_expired(liar, NOTICE_PATIENCE), None);
+        let now = NOTICE_PATIENCE + Micros(1);
+        assert_eq!(notices.take_expired(liar, now), Some(before));
+        assert!(notices.trusts(PlayerId(3), now));
+        assert!(!notices.trusts(liar, NOTICE_PATIENCE + NOTICE_DISTRUST));
+        assert!(notices.trusts(liar, now + NOTICE_DISTRUST));
+    }
+}

@@ -33,22 +33,25 @@ position = Vector3(0, 1, 0)
 [node name="Shape" type="CollisionShape3D" parent="Roof"]
 shape = SubResource("roof")
 "#;
+const LOBBY: &str = "[gd_scene format=3]\n[node name=\"Lobby\" type=\"Node3D\"]\n";
 const ARENA: &str = "player.get_node(\"/root/Arena\")";
 const DUELIST: &str = "player.get_node(\"/root/Arena/Duelist\")";
 
-#[test]
-fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Outcome {
-    let files = folder::fresh("game-logic-files")?;
+/// Returns a shooter and a target. The game server opens their arena, or else an empty lobby.
+fn begin(name: &str, opens_arena: bool) -> Outcome<(GameSession, [Player; 2])> {
+    let files = folder::fresh(&format!("{name}-files"))?;
+    let lobby = files.join("lobby.tscn");
+    fs::write(&lobby, LOBBY).map_err(Failure::of("lobby.tscn"))?;
     let scene = files.join("arena.tscn");
     let mut command = Godot::find()?.headless(
         &folder::repository().join("tests/godot/e2e"),
         &files.join("home"),
     )?;
-    command.arg(&scene);
+    command.arg(if opens_arena { &scene } else { &lobby });
     let options = game_server()
         .set("host_rights", true)
         .set("game_server", game_servers::setting(&command));
-    let session = GameSession::begin_with("game-logic", &options)?;
+    let session = GameSession::begin_with(name, &options)?;
     let script = CodeBlock::find(PAGE, "func fire")?
         .code
         .replace("synced://127.0.0.1:4870", &session.server().url())
@@ -68,11 +71,30 @@ fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Ou
         ))?;
         Ok(player)
     };
-    let (mut ann, mut ben) = (join("ann", false)?, join("ben", true)?);
+    let (mut ann, ben) = (join("ann", false)?, join("ben", true)?);
     ann.until(&format!(
         "{DUELIST}.is_ready() and {DUELIST}.other().position.length() > 2"
     ))?;
+    Ok((session, [ann, ben]))
+}
 
+#[test]
+fn a_level_that_the_game_server_has_not_opened_has_no_hits_and_one_error() -> Outcome {
+    const ERROR: &str = "arena.tscn\", because the room's game server has not opened it";
+    let (session, [mut ann, ben]) = begin("game-logic-unopened", false)?;
+    ann.until("not SyncedSession.is_in_same_level(SyncedSession.get_host_id())")?;
+    ann.run(&format!("await {DUELIST}.predict(3)"))?;
+    ann.wait_for_log(ERROR)?;
+    assert_eq!(ann.get::<u32>(&format!("{DUELIST}.hits"))?, 0);
+    assert_eq!(ann.count_in_log(ERROR), 1);
+    assert_eq!(ann.count_in_log("a predicted hit was not confirmed"), 0);
+    ann.quit_expecting(&[ERROR])?;
+    session.end([ben])
+}
+
+#[test]
+fn a_game_server_scores_what_the_shooter_saw_and_nothing_that_was_forged() -> Outcome {
+    let (session, [mut ann, mut ben]) = begin("game-logic", true)?;
     ann.run(&format!("await {DUELIST}.hit(3); await seconds(1)"))?;
     assert_forged_shots_fail(&mut ann)?;
 

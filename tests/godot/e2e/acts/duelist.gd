@@ -40,10 +40,17 @@ func other() -> Node3D:
 ## Fires until so many more hits are confirmed. On a busy machine, an honest shot can be too late.
 func hit(times: int) -> void:
 	var wanted := hits + times
-	if hits == 0:
-		_synced(own("hands")).contact_confirmed.connect(func(contact: Dictionary) -> void: hits += signi(contact.other_player_id))
+	_count_hits()
 	while hits < wanted:
 		get_parent().fire()
+		await get_tree().create_timer(0.7).timeout
+
+
+## Fires until so many shots have hit on this screen.
+func predict(times: int) -> void:
+	_count_hits()
+	while times > 0:
+		times -= signi(_synced(own("hands")).shoot(own("hands").get_node("Muzzle")).get("other_player_id", 0))
 		await get_tree().create_timer(0.7).timeout
 
 
@@ -55,6 +62,11 @@ func forge(node: Node, property: StringName, value: Variant) -> bool:
 	node.set(property, honest)
 	await get_tree().create_timer(0.8).timeout
 	return contact.get("other_player_id", 0) != 0
+
+
+func _count_hits() -> void:
+	if hits == 0:
+		_synced(own("hands")).contact_confirmed.connect(func(contact: Dictionary) -> void: hits += signi(contact.other_player_id))
 
 
 func _find(group: StringName, is_own: bool) -> Node3D:

@@ -8,6 +8,8 @@
 //!   shares, also during the flood with which six seeds in seven end;
 //! - the adversary receives the same frames and datagrams in both plays (*noninterference*: Goguen
 //!   and Meseguer, "Security Policies and Security Models", 1982).
+//!
+//! Only games read contacts, so the adversary then forges those in a [physics game](physics).
 
 mod client;
 mod coverage;
@@ -26,7 +28,8 @@ use self::{
 };
 use crate::{
     checker::{Invariant, Violation, ensure},
-    plan::AdversaryPlan,
+    physics,
+    plan::{AdversaryPlan, PhysicsPlan},
     report::RunReport,
     simulation::environment::SimulationConfig,
 };
@@ -59,7 +62,7 @@ pub(crate) fn run(
             describe(other)
         );
     }
-    Ok(())
+    physics::run(config, PhysicsPlan::FORGERY, report)
 }
 
 fn describe(received: Option<&Bytes>) -> String {

@@ -5,11 +5,13 @@
 //! - no screen shows a step above the bound, except for jumps after late news;
 //! - all copies come to rest at the confirmed pose;
 //! - all players get the same confirmed contacts;
-//! - each attack of a duel ends as it does offline, also with the seats exchanged.
+//! - each attack of a duel ends as it does offline, also with the seats exchanged;
+//! - no forged contact is confirmed.
 
 mod bot;
 mod duel;
 mod engine;
+mod forgery;
 mod game;
 mod referee;
 
@@ -18,18 +20,23 @@ use synced_client::{NetworkSession, Session, SessionConfig, session_channel};
 use synced_consensus::RaftConfig;
 use synced_physics::{Mover, PhysicsPass, Scene};
 use synced_protocol::{
+    game_server::Ticket,
     id::{ReplicaId, ServerId},
     link::{Event, Logic},
     message::{self, JoinKey},
     time::Micros,
 };
-use synced_server_core::{ClusterConfig, Server, ServerConfig};
+use synced_server_core::{
+    ClusterConfig, GameServerMode, Server, ServerConfig,
+    requests::{self, GetTicket, Request},
+};
 use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, initial_group};
 
 use self::{
     bot::Bot,
     duel::Duel,
     engine::RADIUS_M,
+    forgery::{FORGERS, Forgery, Host},
     game::Game,
     referee::{Referee, check_contacts, check_rest},
 };
@@ -69,8 +76,11 @@ struct Match<'a> {
     /// The games of the players who have left.
     former: Vec<Game>,
     referee: Referee,
-    /// Replaces the bots.
+    /// Each of these replaces the bots.
     duel: Option<Duel>,
+    forgery: Option<Forgery>,
+    /// Makes the next player the game server.
+    ticket: Option<Ticket>,
 }
 
 /// Plays one seed, and adds its counts to `report`.
@@ -120,7 +130,7 @@ impl<'a> Match<'a> {
         net.add_server(groups.clone());
         let cluster = ClusterConfig::new("court", RaftConfig::new(ReplicaId::new(id, 0)));
         let server = Server::clustered(
-            ServerConfig::new(game_id()),
+            server_config(plan, config.seed),
             cluster,
             groups,
             [7; 32],
@@ -141,13 +151,36 @@ impl<'a> Match<'a> {
             former: Vec::new(),
             referee: Referee::default(),
             duel: None,
+            forgery: None,
+            ticket: None,
         };
-        if plan.game == PhysicsGame::Duel {
-            play.seat_duel(seating, round_trip);
-        } else {
-            play.players = (0..play.seats).map(|seat| play.join(seat)).collect();
+        match plan.game {
+            PhysicsGame::Duel => play.seat_duel(seating, round_trip),
+            PhysicsGame::Forgery => play.seat_forgery(id),
+            _ => play.players = (0..play.seats).map(|seat| play.join(seat)).collect(),
         }
         Ok(play)
+    }
+
+    fn seat_forgery(&mut self, server: ServerId) {
+        self.net.run(Micros::from_secs(1));
+        // A server without game servers refuses this.
+        let request = Request::from(GetTicket {
+            room: Default::default(),
+        });
+        self.ticket = self
+            .net
+            .admin_request(server, request.encode())
+            .and_then(|answer| {
+                let response = serde_json::from_slice(&answer).ok()?;
+                let answer: requests::Ticket = requests::decode_response(response).ok()?.ok()?;
+                answer.ticket.parse().ok()
+            });
+        (self.seats, self.balls) = (forgery::SEATS, 0);
+        (0..self.seats).for_each(|seat| self.join_in_turn(seat));
+        self.start_frames();
+        let forgery = Forgery::new(self.config.seed, self.net.now() + WARM_UP, self.config.time);
+        self.ends_at = self.forgery.insert(forgery).ends_at();
     }
 
     /// The first seat is the referee. In half of the seeds, the server is in its game.
@@ -162,33 +195,48 @@ impl<'a> Match<'a> {
             };
             self.net
                 .set_delay_of_new_clients(Micros(round_trip.0 * quarters / 4));
-            let player = self.join(seat);
-            self.players.push(player);
-            self.wake(seat);
-            self.net.run(Micros::from_secs(1));
+            self.join_in_turn(seat);
         }
         let (starts_at, rounds) = (self.net.now() + WARM_UP, self.config.time.0 / duel::ROUND.0);
-        for player in &mut self.players {
-            player.frame_at = self.net.now() + Micros(self.random.below(self.tick.0));
-        }
+        self.start_frames();
         let seats = [seating, 1 - seating].map(|role| self.seats - 2 + role);
         self.duel = Some(Duel::new(&mut self.random, starts_at, rounds, seats));
         (self.ends_at, self.balls) = (starts_at + Micros(rounds * duel::ROUND.0), 0);
     }
 
+    fn join_in_turn(&mut self, seat: usize) {
+        let player = self.join(seat);
+        self.players.push(player);
+        self.wake(seat);
+        self.net.run(Micros::from_secs(1));
+    }
+
+    fn start_frames(&mut self) {
+        for player in &mut self.players {
+            player.frame_at = self.net.now() + Micros(self.random.below(self.tick.0));
+        }
+    }
+
     fn join(&mut self, seat: usize) -> Player {
         let (seed, now) = (self.random.next_u64(), self.net.now());
         let session = Session::new(
-            SessionConfig::new(game_id(), "player"),
+            SessionConfig {
+                host_token: self.ticket.take().map(|ticket| ticket.key),
+                ..SessionConfig::new(game_id(), "player")
+            },
             JoinKey(u128::from(seed).to_le_bytes()),
             seed,
         );
         let (channel, network) = session_channel(session, || {});
         let clock_ahead = Micros(self.random.below(100_000_000));
+        let address = match self.plan.game {
+            PhysicsGame::Forgery => seat.min(FORGERS[0]),
+            _ => seat,
+        };
         Player {
             client: self
                 .net
-                .add_client(network, [198, 51, 100, seat as u8], clock_ahead),
+                .add_client(network, [198, 51, 100, address as u8], clock_ahead),
             game: Game::new(channel, self.tick, self.config.bug),
             pass: PhysicsPass::default(),
             bot: Bot::new(self.plan.game, seat, self.seats, now + WARM_UP),
@@ -268,6 +316,10 @@ impl<'a> Match<'a> {
                 break;
             }
         }
+        if let Some(forgery) = &self.forgery {
+            let mut honest = self.players.iter().take(FORGERS[0]);
+            return honest.try_for_each(|player| forgery.check(&player.game, report));
+        }
         let games = || {
             self.players
                 .iter()
@@ -326,6 +378,10 @@ impl<'a> Match<'a> {
                 result = duel.play(seat, game, now, |outcome| report.count(outcome));
                 return;
             }
+            if let Some(forgery) = &mut self.forgery {
+                forgery.play(seat, game, now, &mut self.random);
+                return;
+            }
             let since = *running_since.get_or_insert_with(|| {
                 game.spawn_paddle(bot.paddle());
                 for number in (0..self.balls as u32).filter(|_| *client == 0) {
@@ -354,6 +410,17 @@ impl<'a> Match<'a> {
                 network.handle(now, Event::Woken)
             });
     }
+}
+
+fn server_config(plan: PhysicsPlan, seed: u64) -> ServerConfig {
+    let mut config = ServerConfig::new(game_id());
+    if plan.game == PhysicsGame::Forgery {
+        config.host_rights = Host::of(seed) != Host::WithoutRights;
+        if Host::of(seed) == Host::GameServer {
+            config.game_servers = vec![(game_id(), GameServerMode::External)];
+        }
+    }
+    config
 }
 
 fn game_id() -> message::Game {

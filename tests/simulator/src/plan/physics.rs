@@ -32,9 +32,21 @@ pub enum PhysicsGame {
     Scramble,
     /// Two players attack, defend and cheat, and then exchange their seats. A third one hosts.
     Duel,
+    /// Two connections forge contacts. The game always has four players, and no balls.
+    Forgery,
 }
 
 impl PhysicsPlan {
+    /// The game with which each seed of an adversary ends.
+    pub(crate) const FORGERY: Self = Self {
+        game: PhysicsGame::Forgery,
+        players: [4, 4],
+        balls: [1, 1],
+        round_trip_ms: [0, 150],
+        loss_percent: [0, 0],
+        fault_every_ms: None,
+    };
+
     pub(super) fn check(&self) -> Result<(), PlanError> {
         for (name, [from, to], min, max) in [
             ("physics.players", self.players, 2, 8),

@@ -88,6 +88,7 @@ fn the_adversary_sends_every_message_reaches_every_check_and_gains_nothing() {
         );
     }
     assert!(seen.contains("honest requests: kicked"), "{seen:?}");
+    assert!(seen.contains("real hits by a forger"), "{seen:?}");
     assert!(seen.contains("floods into debt"), "{seen:?}");
     assert!(seen.contains("honest requests: transferred"), "{seen:?}");
 }
@@ -104,4 +105,10 @@ fn a_seed_replays_the_same_attack() {
 #[test]
 fn the_time_of_a_hidden_players_plan_reveals_nothing() {
     assert_eq!(run_with("adversary", 6480, 2, None).violation, None);
+}
+
+/// With this seed, the ranges of the hidden player and of the adversary change in one microsecond.
+#[test]
+fn a_timestamp_does_not_reveal_what_enters_a_hidden_players_range() {
+    assert_eq!(run_with("adversary", 10, 3, None).violation, None);
 }

@@ -81,6 +81,16 @@ fn duels_end_as_they_do_offline_whoever_hosts() {
 }
 
 #[test]
+fn two_connections_forge_no_contact_with_any_kind_of_host() {
+    let counts = play(
+        "forgery",
+        12,
+        ["real hits by a forger", "verdicts among forgers"],
+    );
+    assert!(!counts.contains(&0), "{counts:?}");
+}
+
+#[test]
 fn the_same_seed_replays_the_same_game() {
     let [first, again, other] = [1, 1, 2].map(|seed| run_with("bodies", seed, 5, None));
     assert_eq!(first, again);

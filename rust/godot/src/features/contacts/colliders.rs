@@ -93,7 +93,7 @@ impl Colliders {
             watched.refresh(state, id, now);
             *count += usize::from(!watched.colliders.is_empty());
             let sender = if player == PlayerId::SERVER {
-                state.referee(id)
+                authority(state, id)
             } else {
                 player
             };
@@ -164,6 +164,17 @@ impl Colliders {
                 .chain(state.scene.confirming().iter().rev()),
         );
     }
+}
+
+/// The player whose scripts move an unowned node.
+fn authority(state: &SessionState, id: NodeId) -> PlayerId {
+    let stand_in = state
+        .replicated
+        .get(id)
+        .map(|node| state.stand_in(node.round().level, node.spawn().policy));
+    stand_in
+        .filter(|player| *player != PlayerId::SERVER)
+        .unwrap_or(state.roster.host())
 }
 
 fn is_character(node: &SceneNode) -> bool {

@@ -1,11 +1,12 @@
 //! Runs the arbiter after the scripts of a physics tick.
 
+use godot::prelude::*;
 use synced_physics::Arbiter;
 use synced_transport::clock;
 
 use super::{Colliders, shots};
 use crate::{
-    engine::{math, pose, space},
+    engine::{error_log, math, pose, space},
     scene::{contacts, physics::PhysicsScene},
     state::{SessionHandle, Shared},
 };
@@ -25,7 +26,30 @@ pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
         contacts::announce(session, "contact_predicted", claim);
     }
     shots::report_unconfirmed(session);
+    report_unopened_level(session);
     displace(session);
+}
+
+/// Prints only one error in a session, because a player can invent any number of levels.
+fn report_unopened_level(session: &SessionHandle) {
+    let level = session.with(|state| {
+        let level = state.arbiter().poll_unopened_level()?;
+        error_log::is_first("unopened level").then(|| {
+            let players = state.roster.players().values();
+            let mut reports = players.filter_map(|player| player.whereabouts.as_deref());
+            let reported = reports
+                .find(|report| report.level == level)
+                .map(|report| report.level_file.as_str());
+            let file = state.roots.known_file(level).or(reported);
+            file.map_or_else(|| "a level".to_owned(), |file| format!("{file:?}"))
+        })
+    });
+    if let Some(level) = level {
+        godot_error!(
+            "SyncedSession: no contact with a player is confirmed in {level}, because \
+             the room's game server has not opened it. Open that level in the game server too"
+        );
+    }
 }
 
 /// Moves held things for this step only. They are back in their hands before the frame is drawn.

@@ -69,6 +69,10 @@ impl Game {
         }
     }
 
+    pub(in crate::physics) fn propose(&mut self, step: Mutation) {
+        self.channel.propose(step);
+    }
+
     pub(in crate::physics) fn despawn(&mut self, node: NodeId) {
         self.channel.propose(builders::steps([
             builders::give(node, self.me),

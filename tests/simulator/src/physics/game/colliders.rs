@@ -87,6 +87,7 @@ impl Game {
 
     pub(super) fn confirm_verdict(&mut self, call: &MethodCall) {
         if let Some(verdict) = Arbiter::admit(self, call) {
+            self.verdicts.push((call.caller, verdict.claim.clone()));
             self.confirmed.push(ConfirmedContact {
                 after: self.log_index,
                 seen: self.log_index,

@@ -15,6 +15,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
+    whereabouts::SceneKey,
 };
 
 use super::{Ball, ConfirmedContact, Game, POSITION, Paddle, Pending, position_in};
@@ -53,7 +54,24 @@ impl Game {
                 (self.clock_offset_us, self.round_trip) = (estimate.offset_us, estimate.round_trip)
             }
             SessionEvent::PlayerJoined(player) => {
-                self.players.insert(player.player);
+                self.players.insert(player.player, player);
+            }
+            SessionEvent::WhereaboutsChanged(player, to) => {
+                self.players
+                    .entry(player)
+                    .and_modify(|entry| entry.whereabouts = Some(to));
+            }
+            SessionEvent::LevelChanged(level, entry) => {
+                self.levels.remove(&level);
+                self.levels.extend(entry.map(|entry| (level, entry)));
+            }
+            SessionEvent::Reparented { node, parent } => {
+                self.scenes.insert(node, SceneKey::of(&parent.path));
+            }
+            SessionEvent::AudienceChanged { node, audience } => {
+                self.ranged.remove(&node);
+                self.ranged
+                    .extend(audience.visibility.radius().map(|_| node));
             }
             SessionEvent::PlayerLeft(player) => {
                 self.players.remove(&player);
@@ -225,7 +243,7 @@ impl Game {
         };
         let Some(report) = self
             .records
-            .admit(call, self.me, sender, self.players.iter().copied())
+            .admit(call, self.me, sender, self.players.keys().copied())
         else {
             return;
         };

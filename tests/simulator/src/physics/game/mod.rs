@@ -19,9 +19,12 @@ use synced_physics::{
     SimulatorActivity,
 };
 use synced_protocol::{
+    contact::ContactClaim,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
+    message::PlayerEntry,
     time::Micros,
     value::{BodyState, Value},
+    whereabouts::{LevelEntry, SceneKey},
 };
 use synced_testbed::builders;
 
@@ -43,7 +46,11 @@ pub(super) struct Game {
     now: Micros,
     length: Micros,
     me: PlayerId,
-    players: BTreeSet<PlayerId>,
+    players: BTreeMap<PlayerId, PlayerEntry>,
+    levels: BTreeMap<SceneKey, LevelEntry>,
+    /// The scene around each node that was reparented, and the nodes with a radius.
+    scenes: BTreeMap<NodeId, SceneKey>,
+    ranged: BTreeSet<NodeId>,
     /// The log index at the join, and the present one.
     joined_at: Option<LogIndex>,
     log_index: LogIndex,
@@ -59,6 +66,7 @@ pub(super) struct Game {
     /// `Some` while a cheater delays its messages.
     held_back: Option<Vec<OutgoingMessage>>,
     confirmed: Vec<ConfirmedContact>,
+    verdicts: Vec<(PlayerId, ContactClaim)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,7 +131,10 @@ impl Game {
             now: Micros::ZERO,
             length,
             me: PlayerId::SERVER,
-            players: BTreeSet::new(),
+            players: BTreeMap::new(),
+            levels: BTreeMap::new(),
+            scenes: BTreeMap::new(),
+            ranged: BTreeSet::new(),
             joined_at: None,
             log_index: LogIndex::ZERO,
             clock_offset_us: 0,
@@ -138,6 +149,7 @@ impl Game {
             arbiter: Arbiter::default(),
             held_back: None,
             confirmed: Vec::new(),
+            verdicts: Vec::new(),
         }
     }
 
@@ -181,8 +193,17 @@ impl Game {
         &self.confirmed
     }
 
+    /// The accepted verdicts, with their referees.
+    pub(super) fn verdicts(&self) -> &[(PlayerId, ContactClaim)] {
+        &self.verdicts
+    }
+
+    pub(super) fn session_now(&self) -> Micros {
+        self.session_time(self.now)
+    }
+
     pub(super) fn rival(&self, counter: u32) -> Option<Vec3> {
-        let mut others = self.players.iter().filter(|player| **player != self.me);
+        let mut others = self.players.keys().filter(|player| **player != self.me);
         others.find_map(|player| self.position(NodeId::spawned(*player, counter)))
     }
 

@@ -2,18 +2,20 @@
 
 use glam::Vec3;
 use synced_physics::{
-    AnchorKind, AnchorNode, Arbiter, BodyMut, Collider, ContactRecords, Jurisdiction,
+    AnchorKind, AnchorNode, Arbiter, BodyMut, Collider, ContactNode, ContactRecords, Jurisdiction,
     NodeOwnership, ObjectId, Request, Scene, SimulatorActivity,
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
+    message::PlayerEntry,
     mutation::{Mutation, ParentRef, Policy},
     time::Micros,
     value::Value,
+    whereabouts::{LevelEntry, SceneKey},
 };
 use synced_testbed::builders;
 
-use super::{Ball, Game, Pending, shown_at};
+use super::{Ball, Game, HEAD, Pending, shown_at};
 
 fn parts(ball: &mut Ball) -> BodyMut<'_> {
     BodyMut {
@@ -28,12 +30,33 @@ impl Jurisdiction for Game {
         self.me
     }
 
-    fn referee(&self, _: NodeId) -> PlayerId {
-        self.players().next().unwrap_or_default()
+    fn players(&self) -> impl Iterator<Item = PlayerId> {
+        self.players.keys().copied()
     }
 
-    fn is_alias(&self, _: &ParentRef) -> bool {
-        false
+    fn player(&self, id: PlayerId) -> Option<&PlayerEntry> {
+        self.players.get(&id)
+    }
+
+    fn level(&self, level: SceneKey) -> Option<LevelEntry> {
+        self.levels.get(&level).copied()
+    }
+
+    fn contact_node(&self, id: NodeId) -> Option<ContactNode> {
+        let ownership = *self.ownership(id)?;
+        let is_head =
+            self.paddles.contains_key(&id) && id == NodeId::spawned(ownership.owner(), HEAD);
+        Some(ContactNode {
+            ownership,
+            level: self.scenes.get(&id).copied().unwrap_or_default(),
+            is_accepted: ownership.owner() != PlayerId::SERVER,
+            is_in_every_view: !self.ranged.contains(&id),
+            confirms_contacts: Some(!is_head),
+        })
+    }
+
+    fn is_scenery(&self, _: &ParentRef) -> bool {
+        true
     }
 
     fn has_wall(&self, _: ObjectId, _: Vec3, _: Vec3) -> bool {
@@ -42,10 +65,6 @@ impl Jurisdiction for Game {
 }
 
 impl Scene for Game {
-    fn players(&self) -> impl Iterator<Item = PlayerId> {
-        self.players.iter().copied()
-    }
-
     fn log_index(&self) -> LogIndex {
         self.log_index
     }
@@ -131,7 +150,7 @@ impl Scene for Game {
     }
 
     fn is_responsible(&self, _: NodeId) -> bool {
-        self.players.first() == Some(&self.me)
+        self.players().next() == Some(self.me)
     }
 
     fn activity(&mut self) -> &mut SimulatorActivity {

@@ -1,0 +1,325 @@
+//! Attacks on the choice of a referee and on its evidence.
+
+use synced_protocol::{
+    contact::{
+        ColliderKind::{Body, Free, Held, Ray},
+        ContactClaim,
+    },
+    identity::PlayerIdentity,
+    message::PlayerEntry,
+    simulation::Simulator,
+    whereabouts::{LevelEntry, OpenScene, Round, Whereabouts},
+};
+
+use super::*;
+use crate::{NodeOwnership, thresholds::CASES_PER_PLAYER_MAX};
+
+const HOST: PlayerId = PlayerId(1);
+const GUEST: PlayerId = PlayerId(2);
+const VICTIM: PlayerId = PlayerId(3);
+const ATTACKER: PlayerId = PlayerId(4);
+const PUPPET: PlayerId = PlayerId(5);
+const CONTACT_AT: Micros = Micros::from_secs(1);
+
+/// Each player has one node, in its level. All but the victim's are weapons.
+struct Room {
+    players: Vec<PlayerEntry>,
+    hidden: Vec<PlayerId>,
+    is_gift: bool,
+}
+
+impl Room {
+    fn new(levels: [&str; 5]) -> Self {
+        let players = (1..)
+            .zip(levels.map(SceneKey::of))
+            .map(|(id, level)| PlayerEntry {
+                player: PlayerId(id),
+                host_rights: true,
+                whereabouts: Some(Box::new(Whereabouts {
+                    level,
+                    scenes: vec![OpenScene {
+                        round: Round { level, number: 1 },
+                        is_level: true,
+                        visit: 0,
+                    }],
+                    ..Whereabouts::default()
+                })),
+                ..PlayerEntry::default()
+            });
+        Self {
+            players: players.collect(),
+            hidden: Vec::new(),
+            is_gift: false,
+        }
+    }
+
+    fn referee(&self, striker: PlayerId, target: PlayerId) -> Option<PlayerId> {
+        referee::of(self, &contact(striker, Held, target))
+    }
+}
+
+impl Jurisdiction for Room {
+    fn me(&self) -> PlayerId {
+        HOST
+    }
+
+    fn players(&self) -> impl Iterator<Item = PlayerId> {
+        self.players.iter().map(|entry| entry.player)
+    }
+
+    fn player(&self, id: PlayerId) -> Option<&PlayerEntry> {
+        self.players.iter().find(|entry| entry.player == id)
+    }
+
+    fn level(&self, level: SceneKey) -> Option<LevelEntry> {
+        let is_there = |entry: &&PlayerEntry| entry.whereabouts.as_ref().unwrap().level == level;
+        let authority = self.players.iter().find(is_there)?.player;
+        Some(LevelEntry {
+            round: 1,
+            authority,
+        })
+    }
+
+    fn contact_node(&self, id: NodeId) -> Option<ContactNode> {
+        let owner = id.spawner()?;
+        Some(ContactNode {
+            ownership: NodeOwnership::new(owner, Simulator::default()),
+            is_accepted: !self.is_gift,
+            level: self.player(owner)?.whereabouts.as_ref()?.level,
+            is_in_every_view: !self.hidden.contains(&owner),
+            confirms_contacts: Some(owner != VICTIM),
+        })
+    }
+
+    fn is_scenery(&self, _: &ParentRef) -> bool {
+        true
+    }
+
+    fn has_wall(&self, _: ObjectId, _: Vec3, _: Vec3) -> bool {
+        false
+    }
+}
+
+/// Two spheres touch at the origin.
+fn contact(striker: PlayerId, kind: ColliderKind, target: PlayerId) -> ContactClaim {
+    let seen = |player, kind, x: f32| Sighting {
+        collider: ParentRef::at(NodeId::spawned(player, 1)),
+        kind,
+        player,
+        at: CONTACT_AT,
+        pose: shape::at_point(Vec3::X * x).into(),
+    };
+    ContactClaim {
+        striker: seen(striker, kind, -0.1),
+        target: seen(target, Body, 0.1),
+        position: [0.0; 3],
+    }
+}
+
+/// The attacker's weapon and the victim's head, as the referee's game shows them.
+#[derive(Clone, Copy)]
+struct Streams {
+    kind: ColliderKind,
+    gap_m: f32,
+    /// The speed of a vehicle, which the referee shows 0.2 s later than its riders do.
+    speed_m_s: f32,
+}
+
+const STROKE: Streams = Streams {
+    kind: Held,
+    gap_m: 0.0,
+    speed_m_s: 0.0,
+};
+
+impl Streams {
+    fn observe(self, arbiter: &mut Arbiter, now: Micros) {
+        let ContactClaim {
+            striker, target, ..
+        } = contact(ATTACKER, self.kind, VICTIM);
+        let z = self.speed_m_s * (now.as_secs_f64() as f32 - 1.2);
+        for (seen, x) in [(striker, -0.1), (target, 0.1 + self.gap_m)] {
+            let spec = ColliderSpec {
+                object: ObjectId(seen.player.0.into()),
+                name: seen.collider,
+                shape: Shape::new(vec![Convex::sphere(0.1)]),
+                is_area: false,
+                favors: (seen.kind != Body).then_some(Favored::Defender),
+            };
+            let pose = shape::at_point(Vec3::new(x, 0.0, z));
+            let state = ColliderState {
+                kind: seen.kind,
+                player: seen.player,
+                at: now,
+                pose,
+                layer: 1,
+                mask: 1,
+            };
+            arbiter.observe(now, &Rc::new(spec), state);
+        }
+    }
+
+    /// Returns the contacts that are confirmed within 0.5 s of the reports.
+    fn judge(self, reports: &[(PlayerId, &ContactClaim)]) -> Vec<ContactClaim> {
+        let (room, mut arbiter, mut verdicts) =
+            (Room::new(["Arena"; 5]), Arbiter::default(), Vec::new());
+        for now in (0..=1_500).step_by(10).map(Micros::from_millis) {
+            self.observe(&mut arbiter, now);
+            for (reporter, claim) in reports.iter().filter(|_| now == CONTACT_AT) {
+                arbiter.cases.report(claim, *reporter, now);
+            }
+            verdicts.extend(arbiter.cases.decide(&arbiter.tracks, &room, now));
+        }
+        verdicts.into_iter().map(|verdict| verdict.claim).collect()
+    }
+}
+
+#[test]
+fn a_level_of_ones_own_makes_nobody_a_referee() {
+    let room = Room::new(["Arena", "Arena", "Arena", "Own", "Own"]);
+    assert_eq!(room.referee(ATTACKER, VICTIM), Some(HOST));
+    assert_eq!(room.referee(VICTIM, ATTACKER), None);
+
+    let mut room = Room::new(["Lobby", "Arena", "Arena", "Arena", "Arena"]);
+    assert_eq!(room.referee(ATTACKER, VICTIM), Some(GUEST));
+    room.players[0].identity = Some(PlayerIdentity::GAME_SERVER);
+    assert_eq!(room.referee(ATTACKER, VICTIM), Some(HOST));
+}
+
+#[test]
+fn a_player_who_hides_a_weapon_leaves_its_hits_to_the_target() {
+    let mut room = Room::new(["Lobby", "Arena", "Arena", "Arena", "Arena"]);
+    room.hidden = vec![ATTACKER, VICTIM];
+    assert_eq!(room.referee(ATTACKER, VICTIM), Some(VICTIM));
+    assert_eq!(room.referee(VICTIM, ATTACKER), Some(GUEST));
+    assert_eq!(room.referee(ATTACKER, PUPPET), Some(GUEST));
+    room.is_gift = true;
+    assert_eq!(room.referee(ATTACKER, VICTIM), Some(GUEST));
+}
+
+#[test]
+fn two_reports_that_agree_need_evidence() {
+    let hit = contact(ATTACKER, Held, VICTIM);
+    let reports = [(ATTACKER, &hit), (VICTIM, &hit)];
+    assert_eq!(STROKE.judge(&reports).len(), 1);
+    assert_eq!(
+        Streams {
+            gap_m: 0.11,
+            ..STROKE
+        }
+        .judge(&reports),
+        []
+    );
+
+    let moved = ContactClaim {
+        position: [5.0; 3],
+        ..hit.clone()
+    };
+    assert_eq!(STROKE.judge(&[(ATTACKER, &moved), (VICTIM, &moved)]), []);
+    assert_eq!(STROKE.judge(&[(VICTIM, &moved), (ATTACKER, &hit)]), [hit]);
+}
+
+#[test]
+fn riders_of_a_vehicle_who_agree_get_their_contact() {
+    let (ride, hit) = (
+        Streams {
+            speed_m_s: 20.0,
+            ..STROKE
+        },
+        contact(ATTACKER, Held, VICTIM),
+    );
+    assert_eq!(ride.judge(&[(ATTACKER, &hit)]), []);
+    assert_eq!(ride.judge(&[(ATTACKER, &hit), (VICTIM, &hit)]), [hit]);
+}
+
+#[test]
+fn each_side_must_be_moved_by_the_player_that_it_names() {
+    let [mut head, mut sword, mut scenery] =
+        [Held, Held, Ray].map(|kind| contact(ATTACKER, kind, VICTIM));
+    head.target.player = PUPPET;
+    assert_eq!(STROKE.judge(&[(ATTACKER, &head), (PUPPET, &head)]), []);
+    sword.striker.player = PUPPET;
+    assert_eq!(STROKE.judge(&[(PUPPET, &sword), (VICTIM, &sword)]), []);
+    scenery.target.player = PlayerId::SERVER;
+    assert_eq!(
+        Streams {
+            kind: Ray,
+            ..STROKE
+        }
+        .judge(&[(ATTACKER, &scenery)]),
+        []
+    );
+}
+
+#[test]
+fn a_claim_beyond_the_tolerances_does_not_count() {
+    for (kind, gap_m, hits) in [
+        (Held, 0.05, 1),
+        (Held, 0.07, 0),
+        (Ray, 0.13, 1),
+        (Ray, 0.15, 0),
+    ] {
+        let (streams, hit) = (
+            Streams {
+                kind,
+                gap_m,
+                ..STROKE
+            },
+            contact(ATTACKER, kind, VICTIM),
+        );
+        assert_eq!(
+            streams.judge(&[(ATTACKER, &hit)]).len(),
+            hits,
+            "{kind:?}, {gap_m} m"
+        );
+    }
+    for (error_m, hits) in [(0.13, 1), (0.15, 0)] {
+        let mut hit = contact(ATTACKER, Free, VICTIM);
+        hit.striker.pose.position[0] += error_m;
+        assert_eq!(
+            Streams {
+                kind: Free,
+                ..STROKE
+            }
+            .judge(&[(ATTACKER, &hit)])
+            .len(),
+            hits
+        );
+    }
+    for (ages_ms, hits) in [
+        ([390, 390], 1),
+        ([410, 410], 0),
+        ([0, 390], 1),
+        ([0, 410], 0),
+    ] {
+        let mut hit = contact(ATTACKER, Held, VICTIM);
+        [hit.striker.at, hit.target.at] = ages_ms.map(|age| CONTACT_AT - Micros::from_millis(age));
+        assert_eq!(STROKE.judge(&[(ATTACKER, &hit)]).len(), hits, "{ages_ms:?}");
+    }
+}
+
+#[test]
+fn a_flood_of_shots_is_limited() {
+    let shots = Vec::from_iter((0..100).map(|age| {
+        let mut shot = contact(ATTACKER, Ray, VICTIM);
+        shot.striker.at = CONTACT_AT - Micros(age);
+        shot
+    }));
+    let reports = Vec::from_iter(shots.iter().map(|shot| (ATTACKER, shot)));
+    assert_eq!(
+        Streams {
+            kind: Ray,
+            ..STROKE
+        }
+        .judge(&reports)
+        .len(),
+        CASES_PER_PLAYER_MAX
+    );
+}
+
+#[test]
+fn a_report_cannot_name_another_players_body() {
+    let (mut arbiter, head) = (Arbiter::default(), ObjectId(VICTIM.0.into()));
+    STROKE.observe(&mut arbiter, CONTACT_AT);
+    assert!(arbiter.protects(head, ATTACKER));
+    assert!(!arbiter.protects(head, VICTIM));
+}
