@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{bounded, id::NodeId};
 
 /// A parent in the scene tree: a path from a synced node or the session's root.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ParentRef {
     /// A synced node, or [`NodeId::ROOT`].
     pub anchor: NodeId,

@@ -1,9 +1,14 @@
 //! Queries about the scene tree.
 
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
 use godot::{
     classes::{Engine, SceneTree},
     prelude::*,
 };
+
+/// Not part of the session's state, which may be borrowed while the engine reports a change.
+static REVISION: AtomicU64 = AtomicU64::new(0);
 
 /// A node's path below the tree's root, which is the same on every machine that has loaded the same
 /// scene.
@@ -36,4 +41,14 @@ pub(crate) fn scene_tree() -> Option<Gd<SceneTree>> {
 /// The root node of the scene tree.
 pub(crate) fn tree_root() -> Option<Gd<Node>> {
     scene_tree()?.get_root().map(Gd::upcast)
+}
+
+/// Records that a path which has led nowhere may lead to a node now.
+pub(crate) fn note_new_path() {
+    REVISION.fetch_add(1, Relaxed);
+}
+
+/// Increases with each [new path](note_new_path).
+pub(crate) fn revision() -> u64 {
+    REVISION.load(Relaxed)
 }

@@ -159,14 +159,14 @@ fn find_parent(
             && !state.replicated.displaced().contains(&id)
             && (anchor == NodeId::ROOT || state.directory.root(anchor).is_some());
         let Some(spawner) = spawner.filter(|_| parent.is_some() || may_fall_back) else {
-            state.waiting.queue_instantiation(id);
+            state.waiting.block_instantiation(id);
             return None;
         };
         Some((node.spawn().clone(), scene, spawner.clone(), parent))
     })?;
     let parent = parent.or_else(|| fallback_parent(&spawner, &spawn));
     if parent.is_none() {
-        session.with(|state| state.waiting.queue_instantiation(id));
+        session.with(|state| state.waiting.block_instantiation(id));
     }
     Some((spawn, scene, spawner, parent?))
 }

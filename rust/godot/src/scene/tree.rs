@@ -69,6 +69,18 @@ pub(super) fn path_from(
     }
 }
 
+/// Tells a pass when a node without an instance may have got its parent or its spawner.
+#[derive(Debug, Default)]
+pub(crate) struct TreeChanges(Option<[u64; 2]>);
+
+impl TreeChanges {
+    /// Returns whether the local tree or the session's has a new path since the last call.
+    pub(crate) fn take(&mut self, state: &SessionState) -> bool {
+        let revisions = [hierarchy::revision(), state.replicated.revision()];
+        self.0.replace(revisions) != Some(revisions)
+    }
+}
+
 /// Returns the parent that a node has in the session, if it is in the scene.
 pub(crate) fn replicated_parent(state: &SessionState, id: NodeId) -> Option<Gd<Node>> {
     resolve_parent(

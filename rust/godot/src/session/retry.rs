@@ -1,7 +1,8 @@
 //! Retries the nodes whose parent or spawner was not in the scene.
 //!
 //! Godot has no signal for a node appearing at a given path, so this module polls. Another player
-//! can create thousands of waiting nodes, so each frame retries only a few, round-robin.
+//! can create thousands of waiting nodes, so each frame retries only a few, round-robin. Those
+//! without an instance are retried only after the tree has changed.
 
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_transport::clock;
@@ -10,7 +11,8 @@ use crate::{
     engine::hierarchy,
     scene::{
         binding::{self, BindingTime},
-        instantiate, tree,
+        instantiate,
+        tree::{self, TreeChanges},
     },
     send::propose,
     state::SessionHandle,
@@ -24,11 +26,17 @@ const TIME_MAX: Micros = Micros(250);
 pub(crate) struct RetryPass {
     uninstantiated: NodeId,
     parentless: NodeId,
+    changes: TreeChanges,
 }
 
 impl RetryPass {
     /// Retries waiting nodes. The nodes that have left the tree must be processed first.
     pub(crate) fn run(&mut self, session: &SessionHandle, time: BindingTime) {
+        session.with(|state| {
+            if self.uninstantiated == NodeId::ROOT && self.changes.take(state) {
+                state.waiting.queue_blocked();
+            }
+        });
         in_turn(
             &mut self.uninstantiated,
             |last| session.with(|state| state.waiting.next_uninstantiated(last)),

@@ -6,7 +6,7 @@ use synced_client::stats::ClientStats;
 use synced_protocol::latency::LatencySummary;
 
 use crate::{
-    state::SessionState,
+    state::{SessionState, node_visits},
     tracker::{Tracker, openxr},
 };
 
@@ -58,6 +58,7 @@ fn frame(state: &SessionState) -> VarDictionary {
         "frames" => count(frames),
         "frames_over_budget" => count(over_budget),
         "allocations" => count(total.allocations),
+        "visits" => count(node_visits()),
         "nodes" => state.scene.iter().len() as i64,
     }
 }

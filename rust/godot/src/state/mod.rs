@@ -45,6 +45,7 @@ pub(crate) use nodes::transitions::{
     SpawnedInstance,
 };
 pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, Stage};
+pub(crate) use nodes::visits::node_visits;
 pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
 pub(crate) use player_data::{DataBinding, Urgency};
 pub(crate) use session_handle::SessionHandle;

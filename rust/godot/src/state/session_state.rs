@@ -387,6 +387,7 @@ impl SessionState {
         self.directory
             .insert(id, node.handle().instance_id(), node.root());
         self.scene.insert(id, node);
+        self.attachments.activate(id);
         self.waiting.queue_binding(id);
         self.references.resolve(id);
     }

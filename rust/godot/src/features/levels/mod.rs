@@ -24,6 +24,7 @@ impl LevelPass {
         session.with(|state| {
             if state.roots.refresh() {
                 state.levels.outdate_report();
+                hierarchy::note_new_path();
             }
             if state.connection.is_joined() {
                 levels::follow_host(state, false);
@@ -61,6 +62,7 @@ pub(crate) fn watch_tree(session: SessionHandle) {
         notice(&node);
     }
     let on_added = Callable::from_fn("notice_level", move |arguments| {
+        hierarchy::note_new_path();
         let node = arguments
             .first()
             .and_then(|argument| argument.try_to::<Gd<Node>>().ok());
@@ -69,4 +71,6 @@ pub(crate) fn watch_tree(session: SessionHandle) {
         }
     });
     tree.connect("node_added", &on_added);
+    let on_renamed = Callable::from_fn("notice_name", |_| hierarchy::note_new_path());
+    tree.connect("node_renamed", &on_renamed);
 }

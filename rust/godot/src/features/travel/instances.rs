@@ -1,5 +1,7 @@
 //! Gives a node that has left its level an instance in the tree exactly while its parent is there.
 
+use std::{collections::BTreeSet, ops::Bound};
+
 use godot::prelude::*;
 use synced_protocol::{id::NodeId, mutation::Origin};
 
@@ -9,7 +11,10 @@ use crate::{
         error_log::{self, Severity},
         hierarchy::path_from_root,
     },
-    scene::{report, returning, travel, tree},
+    scene::{
+        report, returning, travel,
+        tree::{self, TreeChanges},
+    },
     state::{SessionHandle, SessionState},
 };
 
@@ -20,6 +25,12 @@ const POLLS_PER_FRAME: usize = 32;
 pub(crate) struct InstancePass {
     /// The nodes that are left of the present turn.
     due: Vec<NodeId>,
+    /// The displaced nodes that take part in the turns. One without an instance takes part once
+    /// after each change of the tree.
+    displaced: BTreeSet<NodeId>,
+    /// The last node that was added to those, while more are to follow.
+    listed: Option<NodeId>,
+    changes: TreeChanges,
     search: LevelSearch,
 }
 
@@ -37,11 +48,12 @@ impl InstancePass {
     pub(crate) fn run(&mut self, session: &SessionHandle) {
         if self.due.is_empty() {
             session.with(|state| {
+                self.list_displaced(state);
                 self.due.extend(
                     state
                         .travelers
                         .instances()
-                        .chain(state.replicated.displaced().iter().copied())
+                        .chain(self.displaced.iter().copied())
                         .chain(
                             state
                                 .attachments
@@ -61,6 +73,9 @@ impl InstancePass {
             .due
             .drain(self.due.len().saturating_sub(POLLS_PER_FRAME)..)
         {
+            if !session.with(|state| needs_polling(state, id)) {
+                self.displaced.remove(&id);
+            }
             match session.with(|state| decide(state, id)) {
                 Some(Action::Park(root)) => park(session, id, &root),
                 Some(Action::Add(root, mut parent)) => {
@@ -79,6 +94,29 @@ impl InstancePass {
         }
         self.search.run(session);
     }
+
+    fn list_displaced(&mut self, state: &SessionState) {
+        let from = match self.listed {
+            Some(last) => Bound::Excluded(last),
+            None if self.changes.take(state) => Bound::Unbounded,
+            None => return,
+        };
+        // A turn is at most doubled, so that nodes with an instance do not wait for the others.
+        let count = POLLS_PER_FRAME.max(self.displaced.len());
+        let mut rest = state.replicated.displaced().range((from, Bound::Unbounded));
+        self.displaced.extend(rest.clone().take(count));
+        self.listed = rest.nth(count - 1).copied();
+    }
+}
+
+/// Whether a node is displaced, and its next action can become due without a change of the tree.
+fn needs_polling(state: &SessionState, id: NodeId) -> bool {
+    state.replicated.displaced().contains(&id)
+        && (state.scene.contains(id)
+            || state.travelers.parked(id).is_some()
+            || state.proposals.has_node(id)
+            || state.waiting.is_ending(id)
+            || state.waiting.has_changes())
 }
 
 fn decide(state: &mut SessionState, id: NodeId) -> Option<Action> {

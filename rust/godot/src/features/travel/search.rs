@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    engine::{background_load, level_list},
+    engine::{background_load, hierarchy, level_list},
     scene::report,
     state::{SessionHandle, SessionState},
 };
@@ -108,6 +108,7 @@ impl LevelSearch {
                     });
                     if self.wanted.len() < count && state.travelers.spawner(id).is_none() {
                         state.travelers.add_spawner(id, spawner);
+                        hierarchy::note_new_path();
                         taken.push(node);
                     }
                 });

@@ -57,7 +57,10 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
         ),
         None => {}
     }
-    session.with(|state| state.attachments.forget_if_idle(id));
+    session.with(|state| {
+        let has_instance = state.scene.contains(id) || state.travelers.parked(id).is_some();
+        state.attachments.deactivate_if_idle(id, has_instance);
+    });
 }
 
 /// Advances a node's state machine. Returns whether it shows another attachment now.

@@ -1,7 +1,7 @@
 //! The attachments that this game shows, and what it has done to their nodes.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, HashMap, VecDeque},
     rc::Rc,
 };
 
@@ -16,7 +16,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{replicated::ReplicatedNodes, travelers::HolderKey};
+use super::{replicated::ReplicatedNodes, travelers::HolderKey, visits};
 
 /// The number of other players' actions that can wait for the end of a frame.
 const ACTIONS_MAX: usize = 256;
@@ -129,6 +129,11 @@ impl HolderChange {
 #[derive(Debug, Default)]
 pub(crate) struct Attachments {
     states: BTreeMap<NodeId, AttachmentState>,
+    /// The nodes with an instance or an unfinished change. Passes visit only these, because another
+    /// player can attach thousands of nodes that this game lacks.
+    active: BTreeSet<NodeId>,
+    /// The other nodes that occupy a socket.
+    inactive_contents: HashMap<ParentRef, NodeId>,
     mounted: BTreeMap<NodeId, Mounted>,
     /// The mounted nodes, holders first.
     order: Vec<NodeId>,
@@ -148,26 +153,56 @@ impl Attachments {
     pub(crate) const ACTION: &str = "_synced_action";
 
     pub(crate) fn get(&self, id: NodeId) -> Option<&AttachmentState> {
+        visits::add(1);
         self.states.get(&id)
     }
 
     pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut AttachmentState> {
+        self.activate(id);
         self.states.get_mut(&id)
     }
 
     pub(crate) fn entry(&mut self, id: NodeId) -> &mut AttachmentState {
+        self.activate(id);
+        self.active.insert(id);
         self.states.entry(id).or_default()
     }
 
-    /// Returns the node after `last`. Scripts can change the list between two calls.
+    /// Returns the active node after `last`. Scripts can change the list between two calls.
     pub(crate) fn next(&self, last: Option<NodeId>) -> Option<NodeId> {
         let from = last.map_or(Some(0), |last| last.0.checked_add(1))?;
-        self.states.range(NodeId(from)..).next().map(|(id, _)| *id)
+        self.active.range(NodeId(from)..).next().copied()
     }
 
-    pub(crate) fn forget_if_idle(&mut self, id: NodeId) {
-        if self.get(id).is_some_and(AttachmentState::is_idle) && !self.mounted.contains_key(&id) {
+    /// Lets the passes visit a node again, if it is attached.
+    pub(crate) fn activate(&mut self, id: NodeId) {
+        if let Some(state) = self.states.get(&id)
+            && self.active.insert(id)
+            && let Some(socket) = state.shown().and_then(socket_of)
+            && self.inactive_contents.get(socket) == Some(&id)
+        {
+            self.inactive_contents.remove(socket);
+        }
+    }
+
+    /// Takes a node out of the passes if they have nothing left to do for it.
+    pub(crate) fn deactivate_if_idle(&mut self, id: NodeId, has_instance: bool) {
+        let Some(state) = self
+            .states
+            .get(&id)
+            .filter(|_| !self.mounted.contains_key(&id))
+        else {
+            return;
+        };
+        let is_own = state.is_pending() || state.is_borrowed().is_some();
+        if state.is_idle() {
+            self.active.remove(&id);
             self.states.remove(&id);
+        } else if !(has_instance || is_own || state.is_due()) {
+            self.active.remove(&id);
+            let socket = state.shown().and_then(socket_of);
+            self.inactive_contents
+                .extend(socket.map(|socket| (socket.clone(), id)));
         }
     }
 
@@ -175,10 +210,11 @@ impl Attachments {
         self.get(id)?.shown()
     }
 
+    /// The attachments of the active nodes, which include all that have an instance.
     pub(crate) fn all_shown(&self) -> impl Iterator<Item = (NodeId, &Attachment)> {
-        self.states
+        self.active
             .iter()
-            .filter_map(|(id, state)| Some((*id, state.shown()?)))
+            .filter_map(|id| Some((*id, self.shown(*id)?)))
     }
 
     pub(crate) fn status(&self, id: NodeId, me: PlayerId) -> GripStatus {
@@ -188,8 +224,9 @@ impl Attachments {
 
     pub(crate) fn content_of(&self, socket: &ParentRef) -> Option<NodeId> {
         self.all_shown()
-            .find(|(_, held)| held.mount.kind == HolderKind::Socket && held.mount.holder == *socket)
+            .find(|(_, held)| socket_of(held) == Some(socket))
             .map(|(id, _)| id)
+            .or_else(|| self.inactive_contents.get(socket).copied())
     }
 
     /// Returns the attachments with which a node moves, beginning with the nearest.
@@ -250,7 +287,10 @@ impl Attachments {
 
     /// Whether any node is about to change its holder.
     pub(crate) fn has_due(&self) -> bool {
-        self.states.values().any(AttachmentState::is_due)
+        self.active
+            .iter()
+            .filter_map(|id| self.get(*id))
+            .any(AttachmentState::is_due)
     }
 
     pub(crate) fn end_frame(&mut self) {
@@ -263,6 +303,8 @@ impl Attachments {
     /// keeps the contents of sockets too.
     pub(crate) fn end_session(&mut self, me: PlayerId, keeps_scene: bool) {
         let is_authored = |id: NodeId| id == NodeId::ROOT || id.is_derived() && !id.is_part();
+        self.active.extend(self.states.keys());
+        self.inactive_contents.clear();
         for (&id, state) in &mut self.states {
             let kept = state.shown().and_then(|held| {
                 let mount = held.hand_of(me).or(Some(&held.mount)
@@ -363,4 +405,8 @@ impl Attachments {
             .map(|(_, change)| change)
             .collect()
     }
+}
+
+fn socket_of(held: &Attachment) -> Option<&ParentRef> {
+    (held.mount.kind == HolderKind::Socket).then_some(&held.mount.holder)
 }

@@ -16,5 +16,6 @@ pub(super) mod transitions;
 pub(super) mod travelers;
 pub(super) mod turns;
 pub(super) mod view;
+pub(super) mod visits;
 pub(super) mod waiting;
 pub(super) mod watch_list;

@@ -7,6 +7,8 @@ use std::{
 
 use synced_protocol::id::{NodeId, mix};
 
+use super::visits;
+
 /// The default hasher takes so many instructions that the CPU cannot overlap the cache misses of
 /// consecutive lookups.
 pub(in crate::state) type NodeMap<V> = HashMap<NodeId, V, IdHasher>;
@@ -25,6 +27,7 @@ impl BuildHasher for IdHasher {
     type Hasher = Self;
 
     fn build_hasher(&self) -> Self {
+        visits::add(1);
         *self
     }
 }

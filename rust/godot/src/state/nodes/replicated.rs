@@ -15,7 +15,7 @@ use synced_protocol::{
     whereabouts::SceneKey,
 };
 
-use super::node_map::NodeMap;
+use super::{node_map::NodeMap, visits};
 use crate::{engine::variant::engine_bytes, state::values::synced_property::PropertyKey};
 
 /// A node of the session.
@@ -134,6 +134,7 @@ pub(crate) struct ReplicatedNodes {
     reattached: BTreeSet<NodeId>,
     /// The nodes that are in another level than that of their round, or in none.
     displaced: BTreeSet<NodeId>,
+    revision: u64,
     log_index: LogIndex,
     memory_bytes: usize,
 }
@@ -154,6 +155,11 @@ impl ReplicatedNodes {
         self.memory_bytes
     }
 
+    /// Increases when a node is added or gets another parent.
+    pub(crate) const fn revision(&self) -> u64 {
+        self.revision
+    }
+
     /// The last commit that was applied.
     pub(crate) const fn log_index(&self) -> LogIndex {
         self.log_index
@@ -172,6 +178,7 @@ impl ReplicatedNodes {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &ReplicatedNode)> {
+        visits::add(self.nodes.len());
         self.nodes.iter().map(|(id, node)| (*id, node))
     }
 
@@ -309,6 +316,7 @@ impl ReplicatedNodes {
     }
 
     fn note_level(&mut self, id: NodeId) {
+        self.revision += 1;
         let levels = [
             self.get(id)
                 .map_or(SceneKey::NONE, |node| node.round().level),

@@ -21,8 +21,10 @@ use super::{
 pub(crate) struct WaitingNodes {
     /// `SyncedNode`s in the scene that the next binding pass tries to bind.
     unbound: BTreeSet<NodeId>,
-    /// Spawned nodes whose spawner or parent is not in the local scene yet.
+    /// Spawned nodes that the retry pass tries to instantiate.
     uninstantiated: BTreeSet<NodeId>,
+    /// Spawned nodes whose spawner or parent was not in the local scene at the last attempt.
+    blocked: BTreeSet<NodeId>,
     /// `SyncedNode`s in the local scene whose replicated parent is missing from it.
     parentless: BTreeSet<NodeId>,
     /// Despawned parts of spawned scenes, which are removed with their scene's root.
@@ -121,7 +123,19 @@ impl WaitingNodes {
     }
 
     pub(crate) fn queue_instantiation(&mut self, id: NodeId) {
+        self.blocked.remove(&id);
         self.uninstantiated.insert(id);
+    }
+
+    /// Keeps a node out of the retry pass until [`Self::queue_blocked`] is called.
+    pub(crate) fn block_instantiation(&mut self, id: NodeId) {
+        self.blocked.insert(id);
+    }
+
+    pub(crate) fn queue_blocked(&mut self) {
+        // Only the few queued nodes are copied.
+        mem::swap(&mut self.uninstantiated, &mut self.blocked);
+        self.uninstantiated.extend(mem::take(&mut self.blocked));
     }
 
     /// Removes the first node after `last` that waits to be instantiated.
@@ -130,6 +144,7 @@ impl WaitingNodes {
     }
 
     pub(crate) fn take_uninstantiated(&mut self) -> BTreeSet<NodeId> {
+        self.queue_blocked();
         mem::take(&mut self.uninstantiated)
     }
 
@@ -328,6 +343,7 @@ impl WaitingNodes {
     /// Removes the entries of a despawned node.
     pub(crate) fn forget(&mut self, id: NodeId) {
         self.uninstantiated.remove(&id);
+        self.blocked.remove(&id);
         self.postponed_parts.remove(&id);
         self.unloaded.remove(&id);
         self.unchecked.remove(&id);

@@ -6,6 +6,7 @@
 mod arbitrary;
 mod attacks;
 mod fuzz;
+mod idle;
 mod memory;
 mod players;
 mod server;
