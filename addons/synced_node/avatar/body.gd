@@ -68,7 +68,7 @@ func _notification(what: int) -> void:
 	if what == NOTIFICATION_READY:
 		set_process(true)
 	elif what == NOTIFICATION_PROCESS:
-		if not _is_whole():
+		if not _has_parts():
 			set_process(false)
 			_set_player(0)
 			return
@@ -76,7 +76,7 @@ func _notification(what: int) -> void:
 		if id != player_id or synced.get_owner_id() != _owner_id:
 			_owner_id = synced.get_owner_id()
 			_set_player(id)
-		if humanoid != null:
+		if humanoid != null and _is_whole():
 			_animate()
 
 
@@ -86,8 +86,13 @@ func is_local() -> bool:
 
 
 ## A modified game can spawn an avatar without its tracked nodes, or despawn them later.
-func _is_whole() -> bool:
+func _has_parts() -> bool:
 	return is_instance_valid(head) and is_instance_valid(left_hand) and is_instance_valid(right_hand)
+
+
+## It can also move an avatar or a part to a level that is not open here, and so out of the tree.
+func _is_whole() -> bool:
+	return _has_parts() and head.is_inside_tree() and left_hand.is_inside_tree() and right_hand.is_inside_tree() and is_inside_tree()
 
 
 ## An avatar shows only a player who has asked for it, and only while no other player moves a part.
@@ -139,7 +144,7 @@ func _share_calibration() -> void:
 
 ## A [param layer] of [code]0[/code] leaves the avatar without hit shapes.
 func _set_hit_layer(layer: int) -> void:
-	if _hit_shapes.is_empty() and layer != 0 and _is_whole():
+	if _hit_shapes.is_empty() and layer != 0 and _has_parts():
 		for part: _HitShape.Part in _HitShape.Part.values():
 			_hit_shapes.append(_HitShape.new(part))
 			var tracked: Node3D = [head, head, left_hand, right_hand][part]

@@ -82,7 +82,7 @@ func hides_hand(player_id: int, point: Vector3, size: float, is_out: bool) -> bo
 
 
 func _place(radius: float, own: Body) -> void:
-	if own == null or not own._is_whole() or not own.head.is_inside_tree():
+	if own == null or not own._is_whole():
 		_radius = 0.0
 		return
 	var head := own.head.global_transform

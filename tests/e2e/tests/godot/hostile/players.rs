@@ -237,6 +237,25 @@ fn an_avatar_without_its_parts_is_hidden_and_prints_no_error() -> Outcome {
 }
 
 #[test]
+fn an_avatar_that_is_moved_to_a_closed_level_prints_no_error() -> Outcome {
+    let session = GameSession::begin_dedicated("hostile-parked-avatar")?;
+    let [mut victim, mut stranger] = meet(&session)?;
+    victim.run(&format!(
+        "world.set_meta('avatar', {AVATARS}.get_avatar(2))"
+    ))?;
+    stranger.run(&format!(
+        "var closed := Node3D.new()\nclosed.name = 'Closed'\n\
+         player.get_tree().root.add_child(closed)\n\
+         {AVATARS}.get_avatar().synced.reparent_synced(closed)"
+    ))?;
+    victim.until("not world.get_meta('avatar').is_inside_tree()")?;
+    victim.run(&format!(
+        "{FRAMES}\n{AVATARS}.get_nearest_avatar(Vector3.ZERO)"
+    ))?;
+    session.end([victim, stranger])
+}
+
+#[test]
 fn a_singular_transform_of_an_avatar_prints_no_error() -> Outcome {
     let session = GameSession::begin_dedicated("hostile-singular-avatar")?;
     let [mut victim, mut stranger] = meet(&session)?;
