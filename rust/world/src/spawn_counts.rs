@@ -1,4 +1,5 @@
 //! Counts the scenes of each spawner by who has spawned them, regardless of who owns them now.
+//! Declared nodes are counted in the same way.
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -10,11 +11,13 @@ use synced_protocol::{
 
 use crate::node::Node;
 
-/// Whom a scene is counted for. Each scene counts for both kinds.
+/// Whom a scene is counted for. Each scene counts for a player and a site.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Account {
     Player(PlayerId),
     Site(NetworkHash),
+    /// The site that has declared a node, which has [`NodeId::ROOT`] in place of a spawner.
+    Declarer(NetworkHash),
 }
 
 impl Account {
@@ -55,10 +58,15 @@ impl SpawnCounts {
     }
 }
 
-fn keys(node: &Node) -> Option<[(NodeId, Account); 2]> {
-    let Origin::Scene { spawner, .. } = node.origin() else {
-        return None;
-    };
-    let accounts = Account::both(node.id().spawner()?, node.creator());
-    Some(accounts.map(|account| (spawner.spawner, account)))
+fn keys(node: &Node) -> [Option<(NodeId, Account)>; 2] {
+    match (node.origin(), node.id().spawner()) {
+        (Origin::Scene { spawner, .. }, Some(player)) => {
+            Account::both(player, node.creator()).map(|account| Some((spawner.spawner, account)))
+        }
+        (Origin::Authored, _) => [
+            Some((NodeId::ROOT, Account::Declarer(node.creator().site()))),
+            None,
+        ],
+        _ => [None; 2],
+    }
 }

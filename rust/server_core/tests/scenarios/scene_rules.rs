@@ -12,9 +12,12 @@ use synced_protocol::{
         Transfer,
     },
     short_text::Role,
+    time::Micros,
     value::Value,
 };
-use synced_server_core::scene_rules::{SceneRules, SceneRulesFile, SpawnerPolicies, SpawnerPolicy};
+use synced_server_core::scene_rules::{
+    SceneRules, SceneRulesFile, SpawnerPolicies, SpawnerPolicy, UNKNOWN_NODES_MAX,
+};
 use synced_testbed::builders::{below, property};
 use synced_world::{Node, PathFinder};
 
@@ -191,6 +194,51 @@ fn scene_rules_override_the_declaration_of_a_node() {
     let bell = bell.id();
     session.propose(ann, Mutation::Despawn { node: bell });
     assert!(session.server.world().node(bell).is_some());
+}
+
+#[test]
+fn an_address_has_a_limit_of_unknown_nodes_even_if_its_player_returns() {
+    let declare = |session: &mut TestSession, by, path: &str| {
+        session.advance(Micros::from_millis(2));
+        session.propose(
+            by,
+            Mutation::Spawn(declared(path, below(NodeId::ROOT, "Main"))),
+        );
+        session
+            .client_mut(by)
+            .rejected
+            .pop()
+            .map(|(.., reason)| reason)
+    };
+    let mut session = session();
+    let stranger = session.join_from([203, 0, 113, 7], "Stranger");
+    let limit = UNKNOWN_NODES_MAX + rules(false).node_count();
+    for number in 0..limit {
+        assert_eq!(declare(&mut session, stranger, &number.to_string()), None);
+    }
+    let refusal = declare(&mut session, stranger, "More").unwrap();
+    assert!(
+        refusal.to_string().ends_with("export their scene"),
+        "{refusal}"
+    );
+    session.disconnect(stranger);
+    session.advance(Micros::from_secs(3_600));
+    assert_eq!(session.server.world().players().len(), 0);
+
+    let returned = session.join_from([203, 0, 113, 7], "Another name");
+    let other = session.join_from([203, 0, 113, 8], "Ann");
+    // The snapshots take time.
+    session.advance(Micros::from_secs(1));
+    assert_eq!(declare(&mut session, returned, "More"), Some(refusal));
+    assert_eq!(session.server.world().nodes().len(), limit);
+    let exists = Rejection::NodeExists(node("0"));
+    assert_eq!(declare(&mut session, returned, "0"), Some(exists));
+    assert_eq!(
+        declare(&mut session, returned, "Main/Bell/SyncedNode"),
+        None
+    );
+    assert_eq!(declare(&mut session, other, "More"), None);
+    assert_eq!(session.server.world().nodes().len(), limit + 2);
 }
 
 #[test]

@@ -149,7 +149,9 @@ impl TransactionExecutor<'_> {
             self.tree.spawn_counts().get(spawner, account) + promised.count()
         };
         let limit_of = |account| match account {
-            Account::Player(PlayerId::VISITOR) | Account::Site(NetworkHash::UNKNOWN) => usize::MAX,
+            Account::Player(PlayerId::VISITOR)
+            | Account::Site(NetworkHash::UNKNOWN)
+            | Account::Declarer(_) => usize::MAX,
             Account::Player(_) => limit,
             // A new player id costs nothing, so the scenes that an address leaves behind count too.
             Account::Site(site) => {

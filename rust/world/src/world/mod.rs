@@ -40,6 +40,7 @@ use crate::{
     permissions::{Levels, Proposer, is_protected},
     player::Player,
     shares::Amount,
+    spawn_counts::Account,
     transaction::{self, TransactionExecutor},
     tree::{Effort, Savepoint, Tree},
 };
@@ -101,6 +102,13 @@ impl World {
     /// The part of [`Self::amount`] that each site has spawned. Only servers know these values.
     pub fn amounts_by_site(&self) -> impl Iterator<Item = (NetworkHash, Amount)> {
         self.tree.shares().iter()
+    }
+
+    /// The number of existing nodes that a network's site has declared. Only servers know it.
+    #[must_use]
+    pub fn count_declared_by(&self, network: NetworkHash) -> usize {
+        let account = Account::Declarer(network.site());
+        self.tree.spawn_counts().get(NodeId::ROOT, account)
     }
 
     /// What the changes to this copy have cost so far.

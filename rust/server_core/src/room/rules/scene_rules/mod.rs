@@ -19,11 +19,12 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
     limits::MAX_TRANSACTION_STEPS,
     log_throttle::LogThrottle,
+    message::NetworkHash,
     mutation::{Limit, Mutation, Origin, ParentRef, Rejection, Spawn, Transaction},
     time::Micros,
     value::Value,
 };
-use synced_world::{ExportedNodes, World};
+use synced_world::{ExportedNodes, Player, World};
 
 use self::correction::{Corrector, default_policy};
 pub(super) use self::{balances::Balances, update::log_proposed};
@@ -39,6 +40,10 @@ pub use self::{
 /// The maximum number of scene nodes that are compared for one transaction. A scene spawns at most
 /// [`MAX_TRANSACTION_STEPS`] nodes, and its scripts may have freed some.
 const COMPARISONS_MAX: usize = 2 * MAX_TRANSACTION_STEPS;
+
+/// The number of nodes that an address may declare in a room, beyond as many as the exported scenes
+/// have. Scripts create such nodes, and they outlast the player who has declared them.
+pub const UNKNOWN_NODES_MAX: usize = 4_096;
 
 /// The rules of a game's scenes, indexed by node id.
 #[derive(Debug, Default)]
@@ -415,6 +420,29 @@ impl SceneRules {
         scenes.get(usize::from(scene))?.as_deref()
     }
 
+    /// The limit applies to an address, because a new player id costs nothing.
+    fn check_unknown_limit(
+        &self,
+        world: &World,
+        player: PlayerId,
+        node: NodeId,
+    ) -> Result<(), Rejection> {
+        let guest = world.player(player).filter(|known| !known.hosts());
+        let network = guest.map_or(NetworkHash::UNKNOWN, Player::network);
+        // Every game declares its nodes, and expects to hear that they exist or were despawned.
+        if network == NetworkHash::UNKNOWN
+            || world.count_declared_by(network) < self.node_count() + UNKNOWN_NODES_MAX
+            || world.node(node).is_some()
+            || world.is_despawned(node)
+        {
+            return Ok(());
+        }
+        Err(Rejection::against_rules(&format!(
+            "an address may add {UNKNOWN_NODES_MAX} nodes that the scene rules lack: spawn them, \
+             or export their scene"
+        )))
+    }
+
     fn correct_declared(
         &mut self,
         now: Micros,
@@ -428,6 +456,7 @@ impl SceneRules {
             balances: &self.balances,
         };
         let Some(known) = self.declared.get(&spawn.node) else {
+            self.check_unknown_limit(world, player, spawn.node)?;
             let policy = default_policy(spawn);
             if spawn.policy != policy && self.unknown.allows(now) {
                 tracing::warn!(
