@@ -15,7 +15,9 @@ use synced_protocol::id::ServerId;
 use synced_server_core::{Server, ServerConfig};
 use synced_transport::{
     CERTIFICATE_FILE, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
-    cluster::{AUTHORITY_FILE, CertificateAuthority, ClusterId, Credentials, IssuedCertificate},
+    cluster::{
+        AUTHORITY_FILE, CertificateAuthority, ClusterId, Credentials, IssuedCertificate, Subject,
+    },
     reachable_ip,
 };
 
@@ -44,12 +46,13 @@ pub(super) struct Standalone {
 impl Standalone {
     pub(super) fn new(settings: &Settings) -> Result<Self, Failure> {
         let authority = CertificateAuthority::new(&ClusterId::random()?)?;
+        let server = authority.issue_without_expiry(Subject::Server(ServerId(1)))?;
         Ok(Self {
             data_dir: settings.data_dir.0.clone(),
             world_dir: settings.world_dir.clone().map(|folder| folder.0),
             public_host: settings.public_host.clone().map(|host| host.0),
-            credentials: Credentials::issued(&authority.server(ServerId(1), &[])?)?,
-            operator: authority.operator()?,
+            credentials: Credentials::issued(&server)?,
+            operator: authority.issue_without_expiry(Subject::Operator)?,
         })
     }
 }

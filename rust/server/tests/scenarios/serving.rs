@@ -9,6 +9,7 @@ use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Game, Refusal},
 };
+use synced_transport::cluster::{CertificateFiles, Credentials};
 use synced_transport::{CERTIFICATE_FILE, ClientEndpointConfig, KEY_FILE, ServerIdentity, Trust};
 
 use crate::support::{
@@ -192,4 +193,24 @@ fn a_renewed_certificate_is_presented_without_a_restart() {
         Ok(EndReason::Closed(stopping)),
         "the player stayed"
     );
+}
+
+#[test]
+fn the_certificate_for_commands_outlasts_any_correction_of_the_clock() {
+    let folder = folder("lasting_operator");
+    let server = serve(&folder, &["--data-dir", "data"]);
+    let files = CertificateFiles {
+        certificate: "operator",
+        key: "operator",
+    };
+    let operator = Credentials::load(&folder.join("data"), files).unwrap();
+    let in_a_century =
+        std::time::SystemTime::now() + std::time::Duration::from_secs(100 * 365 * 86_400);
+    assert!(
+        operator
+            .identity()
+            .expiry()
+            .is_none_or(|at| at > in_a_century)
+    );
+    stop(server);
 }

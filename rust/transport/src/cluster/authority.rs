@@ -197,6 +197,18 @@ impl CertificateAuthority {
         )
     }
 
+    /// Issues a certificate that never expires, for an authority that ends with its process. A
+    /// period of validity would depend on a clock that may not be set yet.
+    ///
+    /// # Errors
+    /// Returns [`TransportError::System`] if key generation fails.
+    pub fn issue_without_expiry(
+        &self,
+        subject: Subject,
+    ) -> Result<IssuedCertificate, TransportError> {
+        self.issue(subject, &[], SystemTime::UNIX_EPOCH + NEVER)
+    }
+
     /// Issues a certificate that expires at `until`.
     ///
     /// # Errors
