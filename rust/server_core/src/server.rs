@@ -268,9 +268,9 @@ impl Server {
         rooms.game_server_demands(&io)
     }
 
-    /// Sets the warnings of expiring certificates that this server's status lists.
-    pub fn report_certificate_warnings(&mut self, warnings: Vec<String>) {
-        self.admin.set_certificate_warnings(warnings);
+    /// Sets the warnings about certificates and mods that this server's status lists.
+    pub fn report_warnings(&mut self, warnings: Vec<String>) {
+        self.admin.set_warnings(warnings);
     }
 
     /// Sets the game servers that this server's status lists.

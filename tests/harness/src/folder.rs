@@ -108,3 +108,17 @@ pub fn copy_changed(from: &Path, to: &Path) -> io::Result<()> {
     }
     Ok(())
 }
+
+/// Replaces a file at once, and always gives it the same modification time. A second replacement of
+/// the same size is as invisible to a watcher as the end of a read error.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub fn replace_with_fixed_time(path: &Path, content: &[u8]) -> Outcome {
+    let draft = path.with_extension("draft");
+    fs::write(&draft, content)
+        .and_then(|()| fs::File::options().write(true).open(&draft))
+        .and_then(|file| file.set_modified(std::time::UNIX_EPOCH))
+        .and_then(|()| fs::rename(&draft, path))
+        .map_err(Failure::of(path.display()))
+}

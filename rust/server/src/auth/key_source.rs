@@ -70,6 +70,8 @@ pub(super) struct KeySource {
     /// Receives the result of the reload in progress.
     reading: Option<Receiver<Result<Vec<PublicKey>, String>>>,
     read_at: Instant,
+    /// Whether the last reload has failed, so that the keys may include revoked ones.
+    has_failed: bool,
 }
 
 impl KeySource {
@@ -83,6 +85,7 @@ impl KeySource {
             keys: Vec::new(),
             reading: None,
             read_at: Instant::now(),
+            has_failed: false,
             location,
         };
         match &source.location {
@@ -104,7 +107,7 @@ impl KeySource {
         &self.keys
     }
 
-    /// Applies a finished reload, and starts a new reload if the keys are old.
+    /// Applies a finished reload, and starts a new reload if the keys are old or it has failed.
     pub(super) fn update(&mut self) {
         match self.reading.as_ref().map(Receiver::try_recv) {
             None | Some(Err(TryRecvError::Empty)) => {}
@@ -115,6 +118,7 @@ impl KeySource {
                     self.location
                 );
                 self.keys = keys;
+                self.has_failed = false;
                 self.reading = None;
             }
             Some(Ok(Err(error))) => self.keep_keys(&error),
@@ -122,6 +126,8 @@ impl KeySource {
         }
         if self.read_at.elapsed() > KEYS_AGE_MAX {
             self.start_reading();
+        } else if self.has_failed {
+            self.read_again();
         }
     }
 
@@ -139,6 +145,7 @@ impl KeySource {
     }
 
     fn keep_keys(&mut self, error: &str) {
+        self.has_failed = true;
         let kept = self.keys.len();
         tracing::warn!(
             kept,

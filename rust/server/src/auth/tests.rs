@@ -205,6 +205,24 @@ fn replaced_keys_are_reloaded_in_the_background() {
 }
 
 #[test]
+fn a_failed_reload_is_repeated_so_that_a_revoked_key_ends() {
+    let (issuer, next) = (Issuer::new(), Issuer::new());
+    let mut verifier = issuer.verifier(None);
+    let [old, new] = [&issuer, &next].map(|issuer| issuer.token(600, json!({})));
+    fs::write(&issuer.file, "").unwrap();
+    verifier.forget_last_reading();
+    while matches!(verifier.verify(&new), TokenVerdict::Undecided) {
+        std::thread::yield_now();
+    }
+    fs::copy(&next.file, &issuer.file).unwrap();
+    verifier.forget_last_reading();
+    assert!((0..6_000).any(|_| {
+        std::thread::sleep(Duration::from_millis(10));
+        !matches!(verifier.verify(&old), TokenVerdict::Valid(_))
+    }));
+}
+
+#[test]
 fn unusable_key_files_are_rejected_with_advice() {
     let issuer = Issuer::new();
     let private = keys::parse(&issuer.keys.serialize_pem()).unwrap_err();

@@ -9,7 +9,7 @@ use super::cluster::folder::ClusterFolder;
 use crate::{exit::Failure, runtime::certificates::expiry::CertificateKind};
 
 pub(super) fn of_server(server: ServerId, status: &ServerStatus) {
-    for warning in &status.certificate_warnings {
+    for warning in &status.warnings {
         eprintln!("warning: {server}: {warning}");
     }
 }

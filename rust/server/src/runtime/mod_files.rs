@@ -6,7 +6,7 @@ use synced_mods::Mod;
 use synced_protocol::message::Game;
 use synced_server_core::{ModRules, RuleFactory, Server, copies_of};
 
-use super::watched_file::WatchedFile;
+use super::watched_file::{Reload, WatchedFile};
 use crate::{
     auth::mod_keys::{ModKeys, signature_file},
     config::{rooms::GameSettings, values::FilePath},
@@ -20,6 +20,7 @@ pub(crate) struct ModFiles {
     files: Vec<ModFile>,
     /// Mods signed with one of these keys are JIT-compiled.
     keys: Option<ModKeys>,
+    reload: Reload,
 }
 
 #[derive(Debug)]
@@ -47,8 +48,10 @@ impl ModFiles {
             game: settings.game(),
             files: files.collect(),
             keys: keys.transpose()?,
+            reload: Reload::default(),
         };
-        if let Some(rules) = files.reload()? {
+        if files.have_changed() {
+            let rules = load(&files.files, files.keys.as_ref())?;
             server.set_rules(&files.game, rules);
         }
         Ok(files)
@@ -58,25 +61,39 @@ impl ModFiles {
         &self.game
     }
 
-    /// Reloads all mods if any of their files has changed.
-    ///
-    /// # Errors
-    /// Fails once per file change if a mod cannot be loaded.
-    pub(crate) fn reload(&mut self) -> Result<Option<RuleFactory>, Failure> {
+    /// Reloads all mods if any of their files has changed, or if the last attempt has failed.
+    pub(crate) fn reload(&mut self) -> Option<RuleFactory> {
+        let has_changed = self.have_changed();
+        self.reload
+            .attempt(has_changed, "mod", || load(&self.files, self.keys.as_ref()))
+    }
+
+    /// Returns why the server runs other mods than those in the files, if it does.
+    pub(crate) fn warning(&self) -> Option<String> {
+        self.reload.warning()
+    }
+
+    fn have_changed(&mut self) -> bool {
         let mut has_changed = false;
         for file in &mut self.files {
             has_changed |= file.program.has_changed();
             has_changed |= self.keys.is_some() && file.signature.has_changed_or_gone();
         }
-        if !has_changed {
-            return Ok(None);
-        }
-        let mods = self.files.iter().map(|file| self.load(file));
-        Ok(Some(copies_of(mods.collect::<Result<_, _>>()?)))
+        has_changed
     }
+}
 
-    fn load(&self, file: &ModFile) -> Result<ModRules, Failure> {
-        let path = file.program.path();
+/// Reads all files first, so that a failing attempt compiles and logs nothing.
+fn load(files: &[ModFile], keys: Option<&ModKeys>) -> Result<RuleFactory, Failure> {
+    let read: Vec<_> = files.iter().map(ModFile::read).collect::<Result<_, _>>()?;
+    let mods = files.iter().zip(read);
+    let mods = mods.map(|(file, (program, game_mod))| file.prepare(&program, game_mod, keys));
+    Ok(copies_of(mods.collect()))
+}
+
+impl ModFile {
+    fn read(&self) -> Result<(Vec<u8>, Mod), Failure> {
+        let path = self.program.path();
         let failure = |error| {
             Failure::configuration(format_args!(
                 "cannot load the mod {}: {error}",
@@ -85,9 +102,13 @@ impl ModFiles {
         };
         let program = fs::read(path).map_err(failure)?;
         let game_mod = Mod::load(&program).map_err(io::Error::other);
-        let mut game_mod = game_mod.map_err(failure)?;
-        let trusted = match &self.keys {
-            Some(keys) => keys.check(path, &program),
+        Ok((program, game_mod.map_err(failure)?))
+    }
+
+    fn prepare(&self, program: &[u8], mut game_mod: Mod, keys: Option<&ModKeys>) -> ModRules {
+        let path = self.program.path();
+        let trusted = match keys {
+            Some(keys) => keys.check(path, program),
             None => Err("--mod-key is not set".to_owned()),
         };
         match trusted.map(|()| jit_compile(&mut game_mod)) {
@@ -103,7 +124,7 @@ impl ModFiles {
             Err(reason) => tracing::info!("the mod {} is interpreted: {reason}", path.display()),
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        Ok(ModRules::new(name.into_owned(), game_mod))
+        ModRules::new(name.into_owned(), game_mod)
     }
 }
 

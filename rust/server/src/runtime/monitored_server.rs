@@ -44,7 +44,7 @@ pub(crate) struct ServerControl {
     stop_requested: Arc<AtomicBool>,
     new_rules: Arc<Mutex<Vec<(Game, RuleFactory)>>>,
     has_new_rules: Arc<AtomicBool>,
-    certificate_warnings: Arc<Mutex<Vec<String>>>,
+    warnings: Arc<Mutex<Vec<String>>>,
     game_servers: Arc<Mutex<(Vec<GameServerDemand>, Vec<GameServerStatus>)>>,
 }
 
@@ -87,14 +87,12 @@ impl ServerControl {
     }
 
     /// Sets the warnings that the server's status lists from its next report on.
-    pub(crate) fn set_certificate_warnings(&self, warnings: Vec<String>) {
-        *self.certificate_warnings() = warnings;
+    pub(crate) fn set_warnings(&self, warnings: Vec<String>) {
+        *self.warnings() = warnings;
     }
 
-    fn certificate_warnings(&self) -> MutexGuard<'_, Vec<String>> {
-        self.certificate_warnings
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    fn warnings(&self) -> MutexGuard<'_, Vec<String>> {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn new_rules(&self) -> MutexGuard<'_, Vec<(Game, RuleFactory)>> {
@@ -172,8 +170,8 @@ impl MonitoredServer {
         };
         self.monitor.publish(sample, || self.server.has_caught_up());
         self.control.set_report(report);
-        let warnings = self.control.certificate_warnings().clone();
-        self.server.report_certificate_warnings(warnings);
+        let warnings = self.control.warnings().clone();
+        self.server.report_warnings(warnings);
     }
 
     /// Detects steps of the wall clock. If the process paused between the two readings, the check

@@ -99,19 +99,18 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Reloads changed mods. If loading fails, the previous mods stay active.
-    fn reload_mods(&mut self) {
+    /// Reloads changed mods and certificates. If loading fails, the previous ones stay active.
+    fn reload_files(&mut self) {
+        let mut warnings = self.files.certificates.update();
         for mods in &mut self.files.mods {
-            match mods.reload() {
-                Ok(Some(rules)) => {
-                    self.control.replace_rules(mods.game().clone(), rules);
-                    self.waker.wake();
-                    tracing::info!("the mod was replaced");
-                }
-                Err(failure) => tracing::warn!("{failure}; keeping the previous mod"),
-                Ok(None) => {}
+            if let Some(rules) = mods.reload() {
+                self.control.replace_rules(mods.game().clone(), rules);
+                self.waker.wake();
+                tracing::info!("the mod was replaced");
             }
+            warnings.extend(mods.warning());
         }
+        self.control.set_warnings(warnings);
     }
 
     async fn supervise(&mut self, mut stops: StopRequests) {
@@ -127,9 +126,7 @@ impl Supervisor {
             }
             logging::report_suppressed_lines();
             self.files.disk.update();
-            self.reload_mods();
-            self.control
-                .set_certificate_warnings(self.files.certificates.update());
+            self.reload_files();
             let report = self.control.read();
             let status = report.server.cluster.as_ref();
             if let Some(advice) = status.and_then(|status| leaderless.check(status)) {

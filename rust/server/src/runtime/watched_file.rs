@@ -1,18 +1,21 @@
 //! Detects when a file is replaced while the server runs.
 
 use std::{
-    fs::{self, Metadata},
+    fs::{self, File},
     io, mem,
     path::{Path, PathBuf},
     time::SystemTime,
 };
 
+use crate::exit::Failure;
+
 /// A file that an operator may replace.
 #[derive(Debug)]
 pub(crate) struct WatchedFile {
     path: PathBuf,
-    /// The last seen modification time and size.
-    seen: Option<(SystemTime, u64)>,
+    /// The last seen modification time and size, and whether the file could be opened. A change of
+    /// permissions affects only the latter.
+    seen: Option<(SystemTime, u64, bool)>,
 }
 
 impl WatchedFile {
@@ -40,8 +43,45 @@ impl WatchedFile {
         mem::replace(&mut self.seen, mark) != mark
     }
 
-    fn mark(&self) -> io::Result<(SystemTime, u64)> {
-        let mark = |file: Metadata| Ok((file.modified()?, file.len()));
-        fs::metadata(&self.path).and_then(mark)
+    fn mark(&self) -> io::Result<(SystemTime, u64, bool)> {
+        let file = fs::metadata(&self.path)?;
+        // Opening a pipe would block.
+        let is_readable = file.is_file() && File::open(&self.path).is_ok();
+        Ok((file.modified()?, file.len(), is_readable))
+    }
+}
+
+/// The outcome of the last attempt to load changed files. A failed attempt is repeated, because its
+/// cause may pass while the files stay the same.
+#[derive(Debug, Default)]
+pub(super) struct Reload {
+    warning: Option<String>,
+}
+
+impl Reload {
+    /// Calls `load` if that is due, and logs a failure once. `what` names the files' content.
+    pub(super) fn attempt<T>(
+        &mut self,
+        has_changed: bool,
+        what: &str,
+        load: impl FnOnce() -> Result<T, Failure>,
+    ) -> Option<T> {
+        if !has_changed && self.warning.is_none() {
+            return None;
+        }
+        let previous = self.warning.take().filter(|_| !has_changed);
+        let note = |failure| {
+            let warning = format!("{failure}; keeping the previous {what}, and trying again");
+            if previous.as_ref() != Some(&warning) {
+                tracing::warn!("{warning}");
+            }
+            self.warning = Some(warning);
+        };
+        load().map_err(note).ok()
+    }
+
+    /// The text for `synced status`, while the last attempt has failed.
+    pub(super) fn warning(&self) -> Option<String> {
+        self.warning.clone()
     }
 }

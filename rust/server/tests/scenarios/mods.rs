@@ -2,6 +2,8 @@
 
 use std::{fs, path::Path, thread, time::Duration};
 
+use synced_harness::folder::replace_with_fixed_time;
+
 use crate::support::{
     error_text, folder,
     joining::{ann, join},
@@ -120,4 +122,26 @@ fn signing_needs_a_compiled_mod_and_verifying_needs_a_public_key() {
         let text = error_text(&output);
         assert!(text.contains(key) && text.contains(reason), "{text}");
     }
+}
+
+#[test]
+fn a_mod_that_has_failed_to_load_is_reported_and_tried_again() {
+    const WARNING: &str = "keeping the previous mod";
+    let folder = folder("retried_mod");
+    let (file, program) = (folder.join("rules.elf"), prints(TEXT));
+    fs::write(&file, &program).unwrap();
+    let mut command = synced(
+        &folder,
+        &["serve", "--game", "cups", "--listen", "127.0.0.1:0"],
+    );
+    let server = serve_by(command.args(["--mod", "rules.elf"]));
+    for (content, is_broken) in [(vec![0; program.len()], true), (program, false)] {
+        replace_with_fixed_time(&file, &content).unwrap();
+        while error_text(&run(&mut synced(&folder, &["status"]))).contains(WARNING) != is_broken {
+            thread::sleep(Duration::from_millis(100));
+        }
+    }
+    wait_for_log(&folder, &["the mod was replaced"], 1);
+    stop(server);
+    assert_eq!(log(&folder).matches(WARNING).count(), 1);
 }

@@ -59,7 +59,7 @@ pub(crate) struct Admin {
     /// The key of the last request for a room that the directory has refused.
     refused: Option<JoinKeyHash>,
     game_servers: Vec<GameServerStatus>,
-    certificate_warnings: Vec<String>,
+    warnings: Vec<String>,
 }
 
 impl Admin {
@@ -80,8 +80,8 @@ impl Admin {
         &mut self.cuts
     }
 
-    pub(crate) fn set_certificate_warnings(&mut self, warnings: Vec<String>) {
-        self.certificate_warnings = warnings;
+    pub(crate) fn set_warnings(&mut self, warnings: Vec<String>) {
+        self.warnings = warnings;
     }
 
     pub(crate) fn set_game_servers(&mut self, statuses: Vec<GameServerStatus>) {
@@ -233,7 +233,7 @@ impl Admin {
     fn status(&mut self, held: &Rooms, lobby: &Lobby, io: &ServerIo<'_>) -> ServerStatus {
         ServerStatus {
             recent: Some(self.recent.summarize(io.now, held.latencies())),
-            certificate_warnings: self.certificate_warnings.clone(),
+            warnings: self.warnings.clone(),
             ..status::status(held, lobby, &self.game_servers, io)
         }
     }

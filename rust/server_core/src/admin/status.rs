@@ -63,7 +63,7 @@ pub(super) fn status(
         durability: durability.to_owned(),
         game_servers: game_servers.to_vec(),
         bans: bans.collect(),
-        certificate_warnings: Vec::new(),
+        warnings: Vec::new(),
         recent: None,
     }
 }

@@ -38,9 +38,10 @@ pub struct ServerStatus {
     pub game_servers: Vec<GameServerStatus>,
     /// The bans that have not expired.
     pub bans: Vec<ActiveBan>,
-    /// A text for each certificate of this server that expires soon or has expired.
+    /// A text for each certificate of this server that expires soon or has expired, and for each
+    /// changed certificate or mod that it cannot load.
     #[serde(default)]
-    pub certificate_warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// Null in the first response.
     // A `ClusterStatus` leaves the field out.
     #[serde(default, deserialize_with = "present")]

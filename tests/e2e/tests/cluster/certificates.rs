@@ -42,7 +42,7 @@ fn complaints(cluster: &SyncedCluster) -> String {
 
 fn until_warnings(cluster: &mut SyncedCluster, count: usize) -> Outcome {
     cluster.until("the warnings change", |status| {
-        let warnings = &status.servers[0].answer.as_ref()?.certificate_warnings;
+        let warnings = &status.servers[0].answer.as_ref()?.warnings;
         (warnings.len() == count).then_some(())
     })
 }
@@ -69,10 +69,26 @@ fn a_running_server_warns_until_its_own_authority_renews_its_certificate() -> Ou
         fs::write(cluster.folder(1).join(name), text).unwrap();
     }
     until_logged(&mut cluster, "is from another authority")?;
+    until_warnings(&mut cluster, 2)?;
 
     cluster.run_command(&["cluster", "renew"])?;
     until_warnings(&mut cluster, 0)?;
     assert!(!complaints(&cluster).contains(ADVICE));
+    cluster.end()
+}
+
+#[test]
+fn a_renewal_that_has_failed_to_load_is_reported_and_tried_again() -> Outcome {
+    let mut cluster = expiring("certificates-retried", SystemTime::now() + 100 * DAY)?;
+    cluster.run(1)?;
+    let path = cluster.folder(1).join(SERVER_FILES.key);
+    let key = fs::read(&path).unwrap();
+    folder::replace_with_fixed_time(&path, &vec![b' '; key.len()])?;
+    until_warnings(&mut cluster, 1)?;
+    assert!(complaints(&cluster).contains("keeping the previous certificate"));
+    folder::replace_with_fixed_time(&path, &key)?;
+    until_logged(&mut cluster, "certificate was replaced")?;
+    until_warnings(&mut cluster, 0)?;
     cluster.end()
 }
 

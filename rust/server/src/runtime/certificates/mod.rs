@@ -12,7 +12,7 @@ use synced_api::Monitor;
 use synced_transport::ServerIdentity;
 
 use self::expiry::{CertificateKind, DAY};
-use super::watched_file::WatchedFile;
+use super::watched_file::{Reload, WatchedFile};
 use crate::exit::Failure;
 
 /// The certificates of a server that can expire.
@@ -44,7 +44,13 @@ impl Certificates {
                 .set(seconds.cast_signed());
             certificate.warn(expiry)
         };
-        self.watched.iter_mut().filter_map(update).collect()
+        let mut warnings: Vec<_> = self.watched.iter_mut().filter_map(update).collect();
+        warnings.extend(
+            self.watched
+                .iter()
+                .filter_map(|certificate| certificate.reload.warning()),
+        );
+        warnings
     }
 }
 
@@ -52,6 +58,7 @@ impl Certificates {
 pub(super) struct WatchedCertificate {
     kind: CertificateKind,
     files: [WatchedFile; 2],
+    reload: Reload,
     served: ServerIdentity,
     load: Box<dyn Fn() -> Result<ServerIdentity, Failure>>,
     logged_at: Option<Instant>,
@@ -72,6 +79,7 @@ impl WatchedCertificate {
         Self {
             kind,
             files: files.map(watch),
+            reload: Reload::default(),
             served,
             load: Box::new(load),
             logged_at: None,
@@ -89,18 +97,12 @@ impl WatchedCertificate {
         self.served.clone()
     }
 
-    /// Unusable files are reported once per change, as when only one of the two is replaced yet.
     fn reload(&mut self) {
         let [chain, key] = &mut self.files;
-        if !(chain.has_changed() | key.has_changed()) {
-            return;
-        }
-        match (self.load)() {
-            Ok(renewed) => {
-                self.served.replace(&renewed);
-                tracing::info!("the {} certificate was replaced", self.kind.name());
-            }
-            Err(failure) => tracing::warn!("{failure}; keeping the previous certificate"),
+        let has_changed = chain.has_changed() | key.has_changed();
+        if let Some(renewed) = self.reload.attempt(has_changed, "certificate", &self.load) {
+            self.served.replace(&renewed);
+            tracing::info!("the {} certificate was replaced", self.kind.name());
         }
     }
 
