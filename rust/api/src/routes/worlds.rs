@@ -4,16 +4,17 @@ use axum::{
     Json,
     extract::{Path, State},
 };
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use synced_server_core::{
     BackupFile,
     requests::{
-        Backup, BackupParts, Despawn, Empty, GetBackupParts, InRoom, NodeCount, Respawn,
+        Backup, BackupParts, Despawn, Empty, GetBackupParts, InRoom, NodeCount, Repair, Respawn,
         RestorePart, RoomRef,
     },
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use super::stored_data::edit_key;
 use crate::{
     body::JsonBody,
     cluster,
@@ -48,7 +49,8 @@ async fn respawn_nodes(
     Path(room): Path<String>,
     JsonBody(body): JsonBody<Respawn>,
 ) -> Result<Json<NodeCount>, ApiError> {
-    let request = InRoom::new(room, body);
+    let (room, key) = (room.into(), edit_key(&HeaderMap::new())?);
+    let request = Repair { room, key, body };
     cluster::ask_leader(&state, request).await.map(Json)
 }
 
@@ -70,7 +72,8 @@ async fn despawn_nodes(
     Path(room): Path<String>,
     JsonBody(body): JsonBody<Despawn>,
 ) -> Result<Json<NodeCount>, ApiError> {
-    let request = InRoom::new(room, body);
+    let (room, key) = (room.into(), edit_key(&HeaderMap::new())?);
+    let request = Repair { room, key, body };
     cluster::ask_leader(&state, request).await.map(Json)
 }
 

@@ -30,8 +30,8 @@ use crate::{
     game_server::GameServerStatus,
     lobby::Lobby,
     requests::{
-        BackupParts, CloseRoom, Empty, GetBackupParts, InRoom, Kick, Operation, Player, Request,
-        RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
+        BackupParts, CloseRoom, Empty, GetBackupParts, InRoom, Kick, Operation, Player, Repair,
+        Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
     },
     room::{Room, io::RoomIo},
     room_table::{Availability, Rooms, io::ServerIo, referral::referral},
@@ -194,14 +194,14 @@ impl Admin {
                     stored_data::erase(&request, room, io)
                 })
             }),
-            Request::Respawn(request) => answer(request, |InRoom { room, body }| {
+            Request::Respawn(request) => answer(request, |Repair { room, key, body }| {
                 as_leader(&room, Lease::Required, held, io, |room, io| {
-                    Ok(repair::respawn(body.below.as_deref(), room, io)?)
+                    repair::respawn(key, body.below.as_deref(), room, io)
                 })
             }),
-            Request::Despawn(request) => answer(request, |InRoom { room, body }| {
+            Request::Despawn(request) => answer(request, |Repair { room, key, body }| {
                 as_leader(&room, Lease::Required, held, io, |room, io| {
-                    Ok(repair::despawn(&body.who, room, io)?)
+                    repair::despawn(key, &body.who, room, io)
                 })
             }),
             Request::Service(request) => answer(request, |_| backup::describe_service(io)),

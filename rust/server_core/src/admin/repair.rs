@@ -1,36 +1,52 @@
 //! Repairs a vandalized world: restores despawned scene nodes, and removes a player's spawns.
 //! Errors are messages for the operator.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, num::NonZeroU64};
 
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::{ClientSeq, NodeId, PlayerId},
     message::NetworkHash,
-    mutation::{Mutation, Origin},
+    mutation::Origin,
 };
 use synced_world::Node;
 
-use super::players;
-use crate::{
-    requests::{NodeCount, Who},
-    room::{Room, io::RoomIo},
+use super::{
+    players,
+    stored_data::{NOT_COMMITTED, rejected},
 };
-
-/// The number of nodes per log entry, which keeps an entry below its size limit.
-const NODES_PER_ENTRY: usize = 2_048;
+use crate::{
+    requests::{NodeCount, RequestError, Who},
+    room::{Room, io::RoomIo, log::receipts::EditReceipt},
+    stored_data::{NODES_PER_ENTRY, OperatorEdit},
+};
 
 /// Removes the tombstones of scene nodes: all, or those at and below a path.
 pub(super) fn respawn(
+    key: NonZeroU64,
     below: Option<&str>,
     room: &mut Room,
     io: &mut RoomIo<'_>,
-) -> Result<NodeCount, String> {
+) -> Result<NodeCount, RequestError> {
+    end_nodes(key, |room, _| find_despawned(below, room), room, io)
+}
+
+/// Despawns the nodes that certain players have spawned. The players may have left.
+pub(super) fn despawn(
+    key: NonZeroU64,
+    target: &Who,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<NodeCount, RequestError> {
+    end_nodes(key, |room, io| find_spawned(target, room, io), room, io)
+}
+
+fn find_despawned(below: Option<&str>, room: &Room) -> Result<Vec<NodeId>, String> {
     let despawned = match below {
         None => room.world().despawned().collect(),
         Some(path) => despawned_below(path, room),
     };
     if !despawned.is_empty() {
-        return Ok(end_nodes(&despawned, room, io));
+        return Ok(despawned);
     }
     let Some(path) = below else {
         return Err("no scene node is despawned".to_owned());
@@ -49,12 +65,7 @@ pub(super) fn respawn(
     })
 }
 
-/// Despawns the nodes that certain players have spawned. The players may have left.
-pub(super) fn despawn(
-    target: &Who,
-    room: &mut Room,
-    io: &mut RoomIo<'_>,
-) -> Result<NodeCount, String> {
+fn find_spawned(target: &Who, room: &Room, io: &RoomIo<'_>) -> Result<Vec<NodeId>, String> {
     let players: BTreeSet<_> = match target {
         Who::Player(number) => [PlayerId(*number)].into(),
         _ => players::find(target, room.recent_players(), io.gateway.port())?
@@ -86,7 +97,7 @@ pub(super) fn despawn(
     if spawned.is_empty() {
         return Err(format!("the world has no node that {target} has spawned"));
     }
-    Ok(end_nodes(&spawned, room, io))
+    Ok(spawned)
 }
 
 fn despawned_below(path: &str, room: &Room) -> Vec<NodeId> {
@@ -109,11 +120,31 @@ fn despawned_below(path: &str, room: &Room) -> Vec<NodeId> {
         .collect()
 }
 
-fn end_nodes(nodes: &[NodeId], room: &mut Room, io: &mut RoomIo<'_>) -> NodeCount {
-    tracing::info!(nodes = nodes.len(), "the operator repairs the world");
-    let chunks = nodes.chunks(NODES_PER_ENTRY).map(<[_]>::to_vec);
-    room.append_as_server(chunks.map(|nodes| Mutation::EndScene { nodes }.into()), io);
-    NodeCount {
-        nodes: nodes.len() as u64,
+/// Returns a temporary error until all entries are committed. `find` fails if it finds no node.
+fn end_nodes(
+    key: NonZeroU64,
+    find: impl FnOnce(&Room, &RoomIo<'_>) -> Result<Vec<NodeId>, String>,
+    room: &mut Room,
+    io: &mut RoomIo<'_>,
+) -> Result<NodeCount, RequestError> {
+    let key = ClientSeq(key.get());
+    let ended = room.count_ended_by(key);
+    let done = || {
+        tracing::info!(nodes = ended, "the operator has repaired the world");
+        Ok(NodeCount {
+            nodes: ended as u64,
+        })
+    };
+    match room.edit_receipt(key) {
+        Some(EditReceipt::Rejected(reason)) => return Err(rejected(reason)),
+        Some(EditReceipt::Pending) => {}
+        // Only the last entry is not full. A player who continues must not delay the answer.
+        _ if !ended.is_multiple_of(NODES_PER_ENTRY) => return done(),
+        _ => match find(room, io) {
+            Ok(nodes) => room.submit_edit(key, OperatorEdit::End(nodes), io),
+            Err(_) if ended > 0 => return done(),
+            Err(message) => return Err(message.into()),
+        },
     }
+    Err(RequestError::temporary(NOT_COMMITTED))
 }

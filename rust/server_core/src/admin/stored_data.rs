@@ -23,8 +23,8 @@ use crate::{
     stored_data::{OperatorEdit, identity},
 };
 
-const NOT_COMMITTED: &str = "the change is not committed yet, or a transaction between rooms has \
-    locked its node: check `synced status`";
+pub(super) const NOT_COMMITTED: &str = "the change is not committed yet, or a transaction between \
+    rooms has locked its node: check `synced status`";
 
 pub(super) fn set(
     request: &SetValue,
@@ -103,6 +103,6 @@ pub(super) fn admit_load(room: &RoomRef, io: &mut ServerIo<'_>) -> Result<(), Re
     admitted.map_err(|resource| RequestError::temporary(&resource.to_string()))
 }
 
-fn rejected(reason: Rejection) -> RequestError {
+pub(super) fn rejected(reason: Rejection) -> RequestError {
     format!("the world has rejected the change: {reason}").into()
 }

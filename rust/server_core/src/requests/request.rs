@@ -23,7 +23,7 @@ use super::{
     servers::{AddServers, Drain, ListMembers, Member, RemoveServers, ServerIds},
     status::{GetStatus, ServerStatus, Versions},
     stored_data::{Assigned, EraseIdentity, FindIdentity, IdentityData, SetValue},
-    worlds::{BackupParts, Despawn, GetBackupParts, NodeCount, Respawn, RestorePart},
+    worlds::{BackupParts, Despawn, GetBackupParts, NodeCount, Repair, Respawn, RestorePart},
 };
 
 /// A request that one server executes.
@@ -83,8 +83,8 @@ requests! {
     CurrentRooms(ListCurrentRooms) -> RoomPage,
     FindIdentity(FindIdentity) -> IdentityData,
     EraseIdentity(EraseIdentity) -> Empty,
-    Respawn(InRoom<Respawn>) -> NodeCount,
-    Despawn(InRoom<Despawn>) -> NodeCount,
+    Respawn(Repair<Respawn>) -> NodeCount,
+    Despawn(Repair<Despawn>) -> NodeCount,
     Backup(GetBackupParts) -> BackupParts,
     Restore(RestorePart) -> Empty,
     Service(GetService) -> Service,
@@ -162,8 +162,8 @@ mod tests {
                 "ban": {"who": "Ann", "target": {"Network": 7}, "until": 9, "reason": ""}}"#,
             r#"{"do": "unban",
                 "ban": {"who": "Ann", "target": {"Network": 7}, "until": 9, "reason": ""}}"#,
-            r#"{"do": "respawn", "room": "default", "below": "Main"}"#,
-            r#"{"do": "despawn", "room": null, "who": {"address": "192.0.2.1"}}"#,
+            r#"{"do": "respawn", "room": "default", "key": 1, "below": "Main"}"#,
+            r#"{"do": "despawn", "room": null, "key": 1, "who": {"address": "192.0.2.1"}}"#,
             r#"{"do": "backup", "room": null, "from": 8}"#,
             r#"{"do": "restore", "room": null, "from": 0, "part": "", "last": true, "game": ""}"#,
             r#"{"do": "rooms", "from": 0}"#,

@@ -1,5 +1,7 @@
 //! Requests that repair, back up and restore the world of a room.
 
+use std::num::NonZeroU64;
+
 use serde::{Deserialize, Serialize};
 
 use super::{players::Who, room_ref::RoomRef, rooms::Room};
@@ -20,6 +22,19 @@ pub struct Respawn {
 pub struct Despawn {
     /// The players may have left.
     pub who: Who,
+}
+
+/// A [`Respawn`] or a [`Despawn`], which succeeds when it is repeated after the commit.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Repair<T> {
+    /// The room, which need not be loaded.
+    pub room: RoomRef,
+    /// Identifies the request when it is repeated.
+    pub key: NonZeroU64,
+    /// The other fields of the request.
+    #[serde(flatten)]
+    pub body: T,
 }
 
 /// The result of a repair.

@@ -292,7 +292,7 @@ impl Room {
             (Ok(ApplyOutcome::Applied), Some((PlayerId::SERVER, key @ ClientSeq(1..)))) => {
                 self.log
                     .receipts()
-                    .set(key, EditReceipt::Applied(commit.log_index));
+                    .set_applied(key, commit.log_index, &commit.entry.change);
                 self.on_applied(commit, edits, io);
             }
             (Err(reason), Some((PlayerId::SERVER, key @ ClientSeq(1..)))) => {

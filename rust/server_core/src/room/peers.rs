@@ -2,7 +2,6 @@
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
-    mutation::Transaction,
     replica::{LeaderReply, LeaderRequest, ReplicaError},
 };
 
@@ -91,17 +90,6 @@ impl Room {
         }
     }
 
-    /// Appends transactions of the operator, if this server is the leader.
-    pub(crate) fn append_as_server(
-        &mut self,
-        transactions: impl IntoIterator<Item = Transaction>,
-        io: &mut RoomIo<'_>,
-    ) {
-        self.as_leader(io, |leader, context| {
-            leader.append_as_server(transactions, context)
-        });
-    }
-
     /// Submits an operator's edit, if this server is the leader. The caller repeats this until the
     /// edit has a [receipt](Self::edit_receipt).
     pub(crate) fn submit_edit(&mut self, key: ClientSeq, edit: OperatorEdit, io: &mut RoomIo<'_>) {
@@ -114,12 +102,19 @@ impl Room {
         self.log.receipts().get(key)
     }
 
+    /// Returns the number of nodes that the committed entries of an edit have ended.
+    pub(crate) fn count_ended_by(&mut self, key: ClientSeq) -> usize {
+        self.log.receipts().count_ended(key)
+    }
+
     /// On the leader, updates a saved world to the scene rules. Must run before any request is
     /// handled, so that joining players see the result.
     pub(super) fn update_world(&mut self, io: &mut RoomIo<'_>) {
         if self.leader.is_some() {
             let transactions = self.rules.update_world(self.log.latest_world(&self.world));
-            self.append_as_server(transactions, io);
+            self.as_leader(io, |leader, context| {
+                leader.append_as_server(transactions, context)
+            });
         }
     }
 

@@ -89,10 +89,12 @@ fn repairs_reach_every_server_and_every_player() {
     net.run(Micros::from_millis(100));
     let follower = net.alive().into_iter().find(|id| *id != leader).unwrap();
     for request in [
-        r#"{"do":"respawn","below":null}"#,
-        r#"{"do":"despawn","who":{"name":"Ann"}}"#,
+        r#"{"do":"respawn","key":1,"below":null}"#,
+        r#"{"do":"despawn","key":2,"who":{"name":"Ann"}}"#,
     ] {
         assert_eq!(net.request(follower, request)["leader"], leader.0);
+        assert!(net.request(leader, request)["error"].is_string());
+        net.run(Micros::from_millis(100));
         let answer = net.request(leader, request);
         assert_eq!(answer, json!({"ok": {"nodes": 1}}));
     }
@@ -103,6 +105,31 @@ fn repairs_reach_every_server_and_every_player() {
     net.run(Micros::from_millis(100));
     assert_eq!(net.core(follower).stats().nodes, 1);
     net.assert_same_world();
+}
+
+#[test]
+fn a_repair_succeeds_only_after_its_commit_even_if_the_leader_fails() {
+    const REQUEST: &str = r#"{"do":"despawn","key":1,"who":{"player":1}}"#;
+    for is_lost in [true, false] {
+        let mut net = Net::new(3);
+        let leader = net.wait_for_leader();
+        let ann = net.join("Ann");
+        net.spawn(ann, 1);
+        net.run(Micros::from_millis(100));
+        if is_lost {
+            net.partition(&[leader]);
+        }
+        let answer = net.request(leader, REQUEST);
+        assert!(answer.to_string().contains("not committed"), "{answer}");
+        net.run(Micros::from_millis(100));
+        net.stop(leader);
+        let next = net.wait_for_leader();
+        net.run(Micros::from_millis(100));
+        assert_eq!(net.request(next, REQUEST)["error"].is_string(), is_lost);
+        net.run(Micros::from_millis(100));
+        assert_eq!(net.request(next, REQUEST), json!({"ok": {"nodes": 1}}));
+        assert_eq!(net.core(next).stats().nodes, 0);
+    }
 }
 
 #[test]

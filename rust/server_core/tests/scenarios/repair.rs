@@ -31,12 +31,19 @@ fn ask(session: &mut TestSession, request: &Value) -> Value {
     serde_json::from_slice(&bytes).unwrap()
 }
 
+/// Sends a request with a new key, and repeats it after the commit.
+fn repair(session: &mut TestSession, mut request: Value) -> Value {
+    request["key"] = session.log_index().0.into();
+    assert!(ask(session, &request)["error"].is_string());
+    ask(session, &request)
+}
+
 fn respawn(session: &mut TestSession, below: Option<&str>) -> Value {
-    ask(session, &json!({"do": "respawn", "below": below}))
+    repair(session, json!({"do": "respawn", "below": below}))
 }
 
 fn despawn_of(session: &mut TestSession, who: Value) -> Value {
-    ask(session, &json!({"do": "despawn", "who": who}))
+    repair(session, json!({"do": "despawn", "who": who}))
 }
 
 fn declare(session: &mut TestSession, by: ConnectionId, path: &str) {
@@ -136,4 +143,19 @@ fn the_nodes_that_an_account_spawned_can_be_removed() {
     let own = despawn_of(&mut session, json!({"account": "gus"}));
     assert_eq!(own, json!({"ok": {"nodes": 1}}));
     assert_eq!(session.server.world().nodes().len(), 0);
+}
+
+#[test]
+fn a_repair_in_several_entries_reports_all_of_its_nodes() {
+    for count in [2_048, 2_100] {
+        let mut session = TestSession::new();
+        let ann = session.join("Ann");
+        for counter in 1..=count {
+            session.spawn(ann, counter);
+            session.advance(Micros::from_millis(2));
+        }
+        let answer = despawn_of(&mut session, json!({"name": "Ann"}));
+        assert_eq!(answer, json!({"ok": {"nodes": count}}));
+        assert_eq!(session.server.world().nodes().len(), 0);
+    }
 }

@@ -244,7 +244,7 @@ impl LeaderState {
 
 // Requests that may have to wait.
 impl LeaderState {
-    /// Appends the transactions of the operator or of an update, each once its nodes are free.
+    /// Appends the transactions of an update, each once its nodes are free.
     pub(in crate::room) fn append_as_server(
         &mut self,
         transactions: impl IntoIterator<Item = Transaction>,

@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 
 use synced_protocol::{
     id::{ClientSeq, LogIndex},
-    mutation::Rejection,
+    message::Change,
+    mutation::{Mutation, Rejection},
 };
 
 /// The number of edits that are remembered. It exceeds the API's burst of requests.
@@ -18,25 +19,64 @@ pub(crate) enum EditReceipt {
     Rejected(Rejection),
 }
 
+#[derive(Debug)]
+struct Edit {
+    key: ClientSeq,
+    receipt: Option<EditReceipt>,
+    /// The number of nodes that the committed entries have ended.
+    ended: usize,
+}
+
 #[derive(Debug, Default)]
-pub(crate) struct EditReceipts(VecDeque<(ClientSeq, EditReceipt)>);
+pub(crate) struct EditReceipts(VecDeque<Edit>);
 
 impl EditReceipts {
     pub(crate) fn get(&self, key: ClientSeq) -> Option<EditReceipt> {
-        self.0
-            .iter()
-            .find(|(own, _)| *own == key)
-            .map(|(_, receipt)| *receipt)
+        self.find(key)?.receipt
+    }
+
+    pub(crate) fn count_ended(&self, key: ClientSeq) -> usize {
+        self.find(key).map_or(0, |edit| edit.ended)
     }
 
     pub(crate) fn set(&mut self, key: ClientSeq, receipt: EditReceipt) {
-        self.0.retain(|(own, _)| *own != key);
-        self.0.truncate(RECEIPTS_MAX - 1);
-        self.0.push_front((key, receipt));
+        self.record(key, receipt, 0);
+    }
+
+    pub(crate) fn set_applied(&mut self, key: ClientSeq, index: LogIndex, change: &Change) {
+        let ended = if let Change::Transaction { transaction, .. } = change
+            && let [Mutation::EndScene { nodes }] = transaction.steps.as_slice()
+        {
+            nodes.len()
+        } else {
+            0
+        };
+        self.record(key, EditReceipt::Applied(index), ended);
     }
 
     pub(super) fn forget_pending(&mut self) {
-        self.0
-            .retain(|(_, receipt)| *receipt != EditReceipt::Pending);
+        for edit in &mut self.0 {
+            edit.receipt
+                .take_if(|receipt| *receipt == EditReceipt::Pending);
+        }
+    }
+
+    fn find(&self, key: ClientSeq) -> Option<&Edit> {
+        self.0.iter().find(|edit| edit.key == key)
+    }
+
+    fn record(&mut self, key: ClientSeq, receipt: EditReceipt, ended: usize) {
+        // The later entries of an edit must not hide that one has failed.
+        if matches!(self.get(key), Some(EditReceipt::Rejected(_))) {
+            return;
+        }
+        let (receipt, ended) = (Some(receipt), self.count_ended(key) + ended);
+        self.0.retain(|edit| edit.key != key);
+        self.0.truncate(RECEIPTS_MAX - 1);
+        self.0.push_front(Edit {
+            key,
+            receipt,
+            ended,
+        });
     }
 }
