@@ -4,7 +4,7 @@ use axum::{
     Json,
     extract::{Query, State},
 };
-use http::HeaderMap;
+use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use synced_server_core::requests::{
     ActiveBan, AddBan, DEFAULT_ROOM, Empty, FindBans, GetStatus, Kick, LiftBan, LiftRoomBan,
@@ -125,7 +125,8 @@ async fn kick_players(
         }
         None if removed.is_empty() => {
             let unknown = || ApiError::not_found(kick.no_match());
-            return Err(responses.rejection().unwrap_or_else(unknown));
+            let error = responses.rejection().unwrap_or_else(unknown);
+            return Err(unless_uncertain(error, &responses.failures()));
         }
         None => (false, responses.failures()),
     };
@@ -134,6 +135,20 @@ async fn kick_players(
         banned,
         failures,
     }))
+}
+
+/// A player whom no answer names may still be on a server that has not answered.
+fn unless_uncertain(error: ApiError, failures: &[ServerFailure]) -> ApiError {
+    match failures.first() {
+        Some(silent) if error.status() == StatusCode::NOT_FOUND => {
+            ApiError::unavailable(format_args!(
+                "{error}, unless on server {}, which does not respond: check `synced status` and \
+                 try again, or ban the account or the address",
+                silent.server
+            ))
+        }
+        _ => error,
+    }
 }
 
 impl Endpoint for Kick {

@@ -43,16 +43,19 @@ impl fmt::Debug for HttpConnection {
 }
 
 /// Allows concurrent requests, which share the receive window, and hands the connection over.
+/// Returns `false` if the channel is full.
 pub(crate) fn hand_over(
     sender: &HttpSender,
     connection: Connection,
     client: IpAddr,
     certificate: Option<Subject>,
-) {
+) -> bool {
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(limits::HTTP_REQUESTS_MAX));
-    let _ = sender.try_send(HttpConnection::Quic {
-        connection,
-        client,
-        certificate,
-    });
+    sender
+        .try_send(HttpConnection::Quic {
+            connection,
+            client,
+            certificate,
+        })
+        .is_ok()
 }

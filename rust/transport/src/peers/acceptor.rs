@@ -122,7 +122,11 @@ impl HttpHandler for PeerAcceptor {
             &self.http,
         ) {
             (Ok(subject), Some(http)) => {
-                handover::hand_over(http, connection, client, Some(subject))
+                if handover::hand_over(http, connection.clone(), client, Some(subject))
+                    && let Subject::Server(server) = subject
+                {
+                    tokio::spawn(close_on_removal(connection, server, self.known.clone()));
+                }
             }
             (Ok(_), None) => {}
             (Err(reason), _) => connection.close(
@@ -144,6 +148,22 @@ impl HttpHandler for PeerAcceptor {
         };
         if let Some(refusal) = refusal {
             self.refusal_log.record(failure.remote, &refusal);
+        }
+    }
+}
+
+/// A certificate is checked only in the handshake, but its rights must end with the membership.
+async fn close_on_removal(
+    connection: Connection,
+    server: ServerId,
+    mut known: watch::Receiver<BTreeSet<ServerId>>,
+) {
+    tokio::select! {
+        biased;
+        _ = connection.closed() => {}
+        Ok(_) = known.wait_for(|known| !known.contains(&server)) => {
+            let reason = format!("refused: {}", RefusalReason::UnknownServer);
+            connection.close(VarInt::from_u32(CloseCode::Refused.code()), reason.as_bytes());
         }
     }
 }

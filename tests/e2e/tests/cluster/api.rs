@@ -13,7 +13,7 @@ use synced_api::{
 use synced_harness::{Outcome, bot::Bot, cluster::SyncedCluster, folder};
 use synced_protocol::room::{Password, RoomRequest};
 use synced_transport::{
-    cluster::{Credentials, OPERATOR_FILES},
+    cluster::{Credentials, OPERATOR_FILES, SERVER_FILES},
     http::{connect, describe_close},
     limits::STREAM_WINDOW_BYTES,
 };
@@ -178,6 +178,47 @@ fn a_strangers_frame_is_limited_in_size_and_in_pieces() -> Outcome {
     }
     assert_eq!(api.call(1, "GET /v1/server", &json!({})).0, 200);
     cluster.end()
+}
+
+#[test]
+fn a_kick_denies_no_player_whose_server_is_unreachable() -> Outcome {
+    let (mut cluster, api) = Api::start("cluster-api-kick", 3)?;
+    let new = json!({"replicas": 1, "persistent": true});
+    let code = api.until(1, "POST /v1/rooms", &new, |_| true)["code"].take();
+    let request = format!("POST /v1/rooms/{}/move", code.as_str().unwrap());
+    api.until(1, &request, &json!({"to": [3]}), |answer| {
+        answer["servers"] == json!([3])
+    });
+    cluster.kill(3)?;
+    let kick = json!({"who": {"name": "Ann"}, "room": code});
+    let (status, message) = api.call(1, "POST /v1/kick", &kick);
+    assert_eq!(status, 503, "{message}");
+    assert!(
+        message.to_string().contains("does not respond"),
+        "{message}"
+    );
+    cluster.end()
+}
+
+#[test]
+fn a_removed_server_loses_its_open_connection_to_the_api() -> Outcome {
+    let (mut cluster, _) = Api::start("cluster-api-removed", 3)?;
+    cluster.leader()?;
+    let credentials = Credentials::load(&cluster.folder(3), SERVER_FILES).unwrap();
+    let address = cluster.peer_address(1)?.to_string();
+    // Its thread keeps the connection alive during the command.
+    let runtime = Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .unwrap();
+    let connection = runtime
+        .block_on(connect(&address, &credentials, CLUSTER_COMMAND_TIME))
+        .unwrap();
+    cluster.run_command(&["cluster", "remove", "--server", "2,3"])?;
+    let reason = cluster.until("the connection is closed", |_| describe_close(&connection))?;
+    assert!(reason.contains("not a member"), "{reason}");
+    Ok(())
 }
 
 #[test]
