@@ -955,3 +955,33 @@ fn an_addition_at_home_is_part_of_a_transaction_between_rooms() {
     assert_eq!(outcome, Outcome::Aborted(Abort { part, reason }));
     assert_eq!(net.coins([from, to]), [40, 160]);
 }
+
+#[test]
+fn a_host_has_no_host_rights_as_a_visitor() {
+    let mut net = cluster(1, |net| net.config.host_rights = true);
+    let [a, b] = [(); 2].map(|()| net.bank(RoomOptions::default()));
+    // Both players are hosts, and have the same id in their rooms.
+    let safe = Spawn {
+        name: "Safe".to_owned(),
+        parent: builders::under(NodeId::ROOT),
+        policy: Policy {
+            write: Access::Server,
+            ..Policy::default()
+        },
+        ..instance(net.client(b.player).id(), 3)
+    };
+    let (node, reason) = (safe.node, Rejection::ServerOnly(safe.node));
+    net.propose(b.player, Mutation::Spawn(safe));
+    net.run(MOMENT);
+    let theft = across([part(b.code, [operation("Safe", Action::Despawn)])]);
+    assert_eq!(
+        net.transact(a.player, theft),
+        Outcome::Aborted(Abort {
+            part: Some(0),
+            reason
+        })
+    );
+    net.propose(b.player, builders::despawn(node));
+    net.run(MOMENT);
+    assert!(net.client(b.player).world().node(node).is_none());
+}

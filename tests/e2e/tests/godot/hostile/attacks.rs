@@ -2,12 +2,19 @@
 
 use synced_harness::{Outcome, print_uncaptured};
 use synced_protocol::{
+    attachment::HolderKind,
     id::{NodeId, PlayerId},
     mutation::{Mutation, ParentRef, Spawn, Transaction},
     value::Value,
+    whereabouts::{Destination, LevelText, Whereabouts},
 };
+use synced_testbed::builders::attach;
 
-use super::{PURSE, SPARK, Victim, call, property, scene_node, server::HostileServer, spawn};
+use super::{
+    PURSE, SPARK, Victim, call, property, scene_node,
+    server::{HostileServer, VICTIM},
+    spawn,
+};
 
 #[test]
 fn a_call_from_the_network_runs_only_marked_methods_and_only_for_their_authority() -> Outcome {
@@ -212,4 +219,98 @@ fn spawn_purses(server: &mut HostileServer, player: PlayerId, count: usize) -> O
     let guards = Vec::new();
     assert!(server.act(player, Transaction { guards, steps })?);
     Ok(())
+}
+
+#[test]
+fn a_false_socket_holds_nothing_and_a_node_without_a_live_position_stays() -> Outcome {
+    let mut victim = Victim::start("hostile-holders")?;
+    let mut server = victim.join()?;
+    let guest = server.add_player(false)?;
+    victim.player.run("purse('Second').position.x = 3")?;
+    for (path, kind) in [
+        ("/Door", HolderKind::Socket),
+        ("/First", HolderKind::Node),
+        ("/Crate", HolderKind::Node),
+    ] {
+        assert!(server.act(
+            guest,
+            attach(scene_node(path), scene_node("/Second"), kind, guest)
+        )?);
+    }
+    victim.player.until("thing('Crate').position.x > 2.9")?;
+    assert!(victim.player.get::<bool>(
+        "synced('Door').get_holder() == null and thing('Door').position.x == 0 \
+         and purse('First').position.x == 0"
+    )?);
+    victim.assert_unharmed()
+}
+
+#[test]
+fn a_partner_whose_hand_is_far_from_the_thing_is_removed() -> Outcome {
+    let mut victim = Victim::start("hostile-partner")?;
+    let mut server = victim.join()?;
+    let (guest, node, hand) = (
+        server.add_player(false)?,
+        scene_node("/Crate"),
+        scene_node("/Second"),
+    );
+    victim.player.run(
+        "purse('Second').position.x = 50\n\
+         var own: Node3D = spawner().spawn('res://things/hand.tscn')\n\
+         var grab := SyncedGrab.new()\ngrab.shareable = true\nthing('Crate').add_child(grab)\n\
+         grab.grab(own.synced)",
+    )?;
+    let mut await_single_holder = |server: &mut HostileServer| {
+        for _ in 0..500 {
+            victim.settle(server)?;
+            let held = server.world().node(node).unwrap().attachment();
+            if held.is_some_and(|held| held.mount.player == VICTIM && held.partner.is_none()) {
+                return Outcome::Ok(());
+            }
+        }
+        panic!("the victim does not hold the crate alone");
+    };
+    await_single_holder(&mut server)?;
+    let mut join = attach(node, hand, HolderKind::Hand, guest);
+    if let Mutation::Attach { beside, .. } = &mut join {
+        *beside = VICTIM;
+    }
+    assert!(server.act(
+        guest,
+        Mutation::TransferOwnership {
+            node: hand,
+            to: guest
+        }
+    )?);
+    assert!(server.act(guest, join)?);
+    await_single_holder(&mut server)
+}
+
+#[test]
+fn only_the_host_sends_a_game_to_a_level_and_only_to_a_listed_one() -> Outcome {
+    let mut victim = Victim::start("hostile-levels")?;
+    let mut server = victim.join()?;
+    for (number, hosts) in [(1, false), (2, true)] {
+        let player = server.add_player(hosts)?;
+        let file = LevelText::new("res://things/tower.tscn");
+        let destination = Destination {
+            number,
+            file,
+            ..Destination::default()
+        };
+        let order = Whereabouts {
+            destination,
+            ..Whereabouts::default()
+        };
+        assert!(server.act(player, Mutation::SetWhereabouts(Box::new(order)))?);
+        victim.settle(&mut server)?;
+        victim
+            .player
+            .run("for frame in 5: await player.get_tree().process_frame")?;
+        assert_eq!(
+            victim.player.get::<u32>("journal.count('level_failed')")?,
+            u32::from(hosts)
+        );
+    }
+    victim.assert_unharmed()
 }
