@@ -10,6 +10,7 @@ mod layers;
 mod layout;
 mod logic;
 mod modules;
+mod named_tests;
 mod ownership;
 mod quotes;
 mod style;
