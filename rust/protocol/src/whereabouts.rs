@@ -83,6 +83,10 @@ pub struct LevelEntry {
     pub round: u64,
     /// The player who stands in for the server there, or [`PlayerId::SERVER`] if none may.
     pub authority: PlayerId,
+    /// The player who decides contacts there, unless the room has a game server. It is the
+    /// authority, or the player who would be that with host rights. It is [`PlayerId::SERVER`] for
+    /// a nested scene and an empty level.
+    pub referee: PlayerId,
 }
 
 /// A scene that a player has open.

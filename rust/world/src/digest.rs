@@ -153,7 +153,12 @@ pub(crate) fn hash_host(host: PlayerId) -> u64 {
 
 pub(crate) fn hash_level(level: SceneKey, entry: LevelEntry) -> u64 {
     let mut hasher = Hasher::new(Domain::Level);
-    hasher.numbers([level.0, entry.round, entry.authority.0.into()]);
+    hasher.numbers([
+        level.0,
+        entry.round,
+        entry.authority.0.into(),
+        entry.referee.0.into(),
+    ]);
     hasher.0
 }
 

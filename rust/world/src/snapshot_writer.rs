@@ -263,7 +263,7 @@ impl SnapshotItem<'_> {
             }
             Self::Node(node) => frame_weight(node.bytes(), node.memory_bytes()),
             Self::Despawned(_) => 2 * NUMBER_BYTES,
-            Self::Level(_) => 3 * NUMBER_BYTES,
+            Self::Level(_) => 4 * NUMBER_BYTES,
         }
     }
 

@@ -128,7 +128,7 @@ pub(super) fn of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<Play
         .chain(striker.levels(scene).filter(|_| target.level.is_none()))
         .find(|level| target.is_in(scene, *level) && striker.is_in(scene, *level));
     let authority = match level {
-        Some(level) => authority_of(scene, level)?,
+        Some(level) => scene.level(level)?.referee,
         None if striker.named == PlayerId::SERVER => host.player,
         None if target.level_without(scene, host).is_none() => host.player,
         None => return None,
@@ -160,16 +160,6 @@ fn is_left_to_target(scene: &impl Jurisdiction, claim: &ContactClaim) -> bool {
     claim.striker.player != claim.target.player
         && weapon.is_some_and(|node| !node.is_in_every_view && node.confirms_contacts == Some(true))
         && target.is_some_and(|node| node.confirms_contacts == Some(false))
-}
-
-/// Without host rights, a level has no authority, and its first player decides.
-fn authority_of(scene: &impl Jurisdiction, level: SceneKey) -> Option<PlayerId> {
-    match scene.level(level)?.authority {
-        PlayerId::SERVER => scene
-            .players()
-            .find(|player| has_open(scene, *player, level)),
-        authority => Some(authority),
-    }
 }
 
 fn host(scene: &impl Jurisdiction) -> Option<&PlayerEntry> {

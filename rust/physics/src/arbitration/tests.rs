@@ -77,6 +77,7 @@ impl Jurisdiction for Room {
         Some(LevelEntry {
             round: 1,
             authority,
+            referee: authority,
         })
     }
 

@@ -186,9 +186,10 @@ fn each_view_change_matches_golden_bytes() {
                 Some(LevelEntry {
                     round: 2,
                     authority: PLAYER,
+                    referee: PlayerId(8),
                 }),
             ),
-            &["13 01 01 02 07"],
+            &["13 01 01 02 07 08"],
         ),
         (ViewChange::Round(NODE, ROUND), &["14 03 01 02"]),
         (ViewChange::Attachment(NODE, None), &["15 03 00"]),

@@ -324,9 +324,24 @@ impl World {
             let entry = LevelEntry {
                 round: self.current_round(level),
                 authority: authority.unwrap_or(PlayerId::SERVER),
+                referee: authority
+                    .or_else(|| self.referee_without_authority(level))
+                    .unwrap_or(PlayerId::SERVER),
             };
             self.set_level(level, Some(entry), effects);
         }
+    }
+
+    /// The previous referee stays, so that no guest gains the role by reporting a level.
+    fn referee_without_authority(&self, level: SceneKey) -> Option<PlayerId> {
+        if level.is_nested() {
+            return None;
+        }
+        [self.host]
+            .into_iter()
+            .chain(self.level(level).map(|entry| entry.referee))
+            .chain(self.players.keys().copied())
+            .find(|player| self.round_of(*player, level).is_some())
     }
 
     /// Replaces a level's authority, unless the level has changed since the leader decided that.
@@ -340,7 +355,15 @@ impl World {
             ![self.host, authority].contains(&entry.authority) && self.may_lead(authority, level)
         });
         entry.map_or(ApplyOutcome::Duplicate, |entry| {
-            self.set_level(level, Some(LevelEntry { authority, ..entry }), effects);
+            self.set_level(
+                level,
+                Some(LevelEntry {
+                    authority,
+                    referee: authority,
+                    ..entry
+                }),
+                effects,
+            );
             ApplyOutcome::Applied
         })
     }

@@ -256,3 +256,21 @@ fn one_entry_ends_a_level_of_ten_thousand_nodes() {
         (0, session.world.digest())
     );
 }
+
+#[test]
+fn a_report_does_not_displace_the_referee_of_a_level_without_an_authority() {
+    let mut session = Session::with_players();
+    assert!(session.leave(HOST).is_ok());
+    let [early, late] = [1, 2].map(|number| PlayerId(session.world.last_player().0 + number));
+    assert!(session.join(early, false).is_ok());
+    assert!(session.join(late, false).is_ok());
+    let mut referee_after = |player, paths: &[&str]| {
+        session.must(player, report(paths, 0));
+        let yard = session.world.level(SceneKey::of("Yard")).unwrap();
+        assert_eq!(yard.authority, PlayerId::SERVER);
+        yard.referee
+    };
+    assert_eq!(referee_after(late, &["Yard"]), late);
+    assert_eq!(referee_after(early, &["Yard"]), late);
+    assert_eq!(referee_after(late, &[]), early);
+}
