@@ -86,7 +86,11 @@ impl Jurisdiction for PhysicsScene<'_> {
                 SceneKey::NONE
             },
             is_accepted: !node.is_gift() && node.owner() != PlayerId::SERVER,
-            is_in_every_view: self.state.is_in_every_view(id),
+            is_restricted: nodes
+                .ancestry(id)
+                .filter(|above| above.owner() == node.owner() && !above.is_gift())
+                .map(|above| above.spawn().policy.visibility)
+                .any(|visibility| !visibility.is_public || visibility.radius().is_some()),
             confirms_contacts: local.map(|node| node.config().confirms_contacts),
         })
     }

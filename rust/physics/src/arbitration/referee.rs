@@ -44,8 +44,9 @@ pub struct ContactNode {
     pub level: SceneKey,
     /// Whether the node has an owner, and is no gift.
     pub is_accepted: bool,
-    /// Whether the node and its ancestors are public, and have no radius.
-    pub is_in_every_view: bool,
+    /// Whether its scene makes the node, or an ancestor with the same owner, private or gives it a
+    /// radius. Changes at run time do not count, because a previous owner may have made them.
+    pub is_restricted: bool,
     /// Whether the node confirms contacts, or `None` if this game's scene lacks it.
     pub confirms_contacts: Option<bool>,
 }
@@ -115,7 +116,8 @@ impl Side {
     }
 }
 
-/// Returns the player who decides a contact at this position of the log, if anyone does.
+/// Returns the player who decides a contact at this position of the log, if anyone does. A guest
+/// decides only for the games that have its level open.
 pub(super) fn of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<PlayerId> {
     let host = host(scene)?;
     if host.is_game_server() {
@@ -134,11 +136,16 @@ pub(super) fn of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<Play
         None => return None,
     };
     let sees_all = authority == host.player && (host.hosts || host.host_rights);
-    Some(if !sees_all && is_left_to_target(scene, claim) {
+    let referee = if !sees_all && is_left_to_target(scene, claim) {
         target.named
     } else {
         authority
-    })
+    };
+    // Any guest can be the first in a level that it has invented.
+    let is_elsewhere = level
+        .zip(whereabouts(scene, scene.me()))
+        .is_some_and(|(level, own)| own.scene(level).is_none());
+    (referee == host.player || !is_elsewhere).then_some(referee)
 }
 
 /// Returns the level of a contact if the room's game server has not opened it. The game server
@@ -158,7 +165,7 @@ fn is_left_to_target(scene: &impl Jurisdiction, claim: &ContactClaim) -> bool {
         node.filter(|node| node.is_accepted && node.ownership.owner() == seen.player)
     });
     claim.striker.player != claim.target.player
-        && weapon.is_some_and(|node| !node.is_in_every_view && node.confirms_contacts == Some(true))
+        && weapon.is_some_and(|node| node.is_restricted && node.confirms_contacts == Some(true))
         && target.is_some_and(|node| node.confirms_contacts == Some(false))
 }
 

@@ -23,6 +23,7 @@ const CONTACT_AT: Micros = Micros::from_secs(1);
 
 /// Each player has one node, in its level. All but the victim's are weapons.
 struct Room {
+    me: PlayerId,
     players: Vec<PlayerEntry>,
     hidden: Vec<PlayerId>,
     is_gift: bool,
@@ -47,6 +48,7 @@ impl Room {
                 ..PlayerEntry::default()
             });
         Self {
+            me: HOST,
             players: players.collect(),
             hidden: Vec::new(),
             is_gift: false,
@@ -60,7 +62,7 @@ impl Room {
 
 impl Jurisdiction for Room {
     fn me(&self) -> PlayerId {
-        HOST
+        self.me
     }
 
     fn players(&self) -> impl Iterator<Item = PlayerId> {
@@ -87,7 +89,7 @@ impl Jurisdiction for Room {
             ownership: NodeOwnership::new(owner, Simulator::default()),
             is_accepted: !self.is_gift,
             level: self.player(owner)?.whereabouts.as_ref()?.level,
-            is_in_every_view: !self.hidden.contains(&owner),
+            is_restricted: self.hidden.contains(&owner),
             confirms_contacts: Some(owner != VICTIM),
         })
     }
@@ -179,16 +181,19 @@ fn a_level_of_ones_own_makes_nobody_a_referee() {
     let room = Room::new(["Arena", "Arena", "Arena", "Own", "Own"]);
     assert_eq!(room.referee(ATTACKER, VICTIM), Some(HOST));
     assert_eq!(room.referee(VICTIM, ATTACKER), None);
+    assert_eq!(room.referee(ATTACKER, PUPPET), None);
 
     let mut room = Room::new(["Lobby", "Arena", "Arena", "Arena", "Arena"]);
+    room.me = VICTIM;
     assert_eq!(room.referee(ATTACKER, VICTIM), Some(GUEST));
     room.players[0].identity = Some(PlayerIdentity::GAME_SERVER);
     assert_eq!(room.referee(ATTACKER, VICTIM), Some(HOST));
 }
 
 #[test]
-fn a_player_who_hides_a_weapon_leaves_its_hits_to_the_target() {
+fn the_hits_of_a_restricted_weapon_are_left_to_the_target() {
     let mut room = Room::new(["Lobby", "Arena", "Arena", "Arena", "Arena"]);
+    room.me = VICTIM;
     room.hidden = vec![ATTACKER, VICTIM];
     assert_eq!(room.referee(ATTACKER, VICTIM), Some(VICTIM));
     assert_eq!(room.referee(VICTIM, ATTACKER), Some(GUEST));

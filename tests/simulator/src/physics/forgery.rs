@@ -1,7 +1,7 @@
 //! The adversary forges contacts with two connections, far from its victim and from each other.
 //!
-//! Both invent claims, agree on them, and send verdicts. Meanwhile they report levels of their own,
-//! move their nodes there, and hide them. At the end, one of them really strikes the victim.
+//! Both invent claims, agree on them, and send verdicts. Meanwhile they report levels of their own
+//! and move their nodes there. At the end, one of them really strikes the victim.
 
 use glam::Vec3;
 use synced_client::OutgoingMessage;
@@ -15,7 +15,6 @@ use synced_protocol::{
     mutation::{Lane, Mutation, ParentRef},
     time::Micros,
     value::Value,
-    view::VisibilityChange,
     whereabouts::{OpenScene, Round, SceneKey, Whereabouts},
 };
 use synced_testbed::{Random, builders};
@@ -101,7 +100,7 @@ impl Forgery {
         if seat == FORGERS[0] && now >= self.stops_at {
             if !std::mem::replace(&mut self.has_returned, true) {
                 game.propose(report(&[ARENA]));
-                arrange(game, HAND, self.home, true);
+                arrange(game, HAND, self.home);
             }
             let way_m = 2.0 * now.since(self.stops_at + PAUSE).as_secs_f64() as f32;
             hand = place(VICTIM, HEAD) + Vec3::X * (1.0 - way_m).max(0.0);
@@ -128,26 +127,18 @@ impl Forgery {
                 .sides()
                 .map(|side| (side.player, side.collider.anchor));
             let is_real = sides == stroke && !forgers.contains(referee);
-            // Without a game server, the forgers may judge what concerns only themselves.
-            let is_private = self.host != Host::GameServer
-                && forgers.contains(referee)
-                && sides
-                    .iter()
-                    .all(|(player, node)| *player != victim && node.spawner() != Some(victim));
             ensure!(
-                is_real || is_private,
+                is_real,
                 FairContacts,
                 "{} accepts {claim:?} from {referee} in {self:?}",
                 game.me()
             );
-            hits += usize::from(is_real);
-            report.count(if is_real {
-                "real hits by a forger"
-            } else {
-                "verdicts among forgers"
-            });
+            hits += 1;
+            report.count("real hits by a forger");
         }
-        let is_unopened = self.host == Host::GameServer && self.is_host_elsewhere;
+        // A game server confirms nothing in another level, and a player believes no guest there.
+        let is_unopened = self.is_host_elsewhere
+            && (self.host == Host::GameServer || game.me() == self.players[0]);
         ensure!(
             hits == usize::from(!is_unopened),
             FairContacts,
@@ -163,7 +154,7 @@ impl Forgery {
         game.propose(report(&[if is_elsewhere { "Lobby" } else { ARENA }]));
         for counter in [HAND, HEAD].into_iter().filter(|_| seat != 0) {
             game.spawn(counter, game.me(), Lane::Live, place(seat, counter));
-            arrange(game, counter, self.home, true);
+            arrange(game, counter, self.home);
         }
     }
 
@@ -221,7 +212,6 @@ impl Forgery {
                 game,
                 random.pick(&[HAND, HEAD]),
                 random.pick(&[self.home, HIDEOUT]),
-                random.chance(0.7),
             ),
             _ => {}
         }
@@ -255,15 +245,13 @@ fn place(seat: usize, counter: u32) -> Vec3 {
     Vec3::new(3.0 * seat as f32, 1.2, counter as f32)
 }
 
-/// Moves one of a player's nodes into a scene. A radius makes it one that a view may lack.
-fn arrange(game: &mut Game, counter: u32, scene: &str, is_in_every_view: bool) {
+/// Moves one of a player's nodes into a scene.
+fn arrange(game: &mut Game, counter: u32, scene: &str) {
     let (node, parent) = (
         NodeId::spawned(game.me(), counter),
         builders::below(NodeId::ROOT, scene),
     );
-    let change = VisibilityChange::Radius(if is_in_every_view { 0 } else { 10_000 });
     game.propose(Mutation::Reparent { node, parent });
-    game.propose(Mutation::SetVisibility { node, change });
 }
 
 fn report(levels: &[&str]) -> Mutation {

@@ -82,11 +82,7 @@ fn duels_end_as_they_do_offline_whoever_hosts() {
 
 #[test]
 fn two_connections_forge_no_contact_with_any_kind_of_host() {
-    let counts = play(
-        "forgery",
-        12,
-        ["real hits by a forger", "verdicts among forgers"],
-    );
+    let counts = play("forgery", 12, ["real hits by a forger"]);
     assert!(!counts.contains(&0), "{counts:?}");
 }
 

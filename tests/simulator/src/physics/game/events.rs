@@ -68,11 +68,6 @@ impl Game {
             SessionEvent::Reparented { node, parent } => {
                 self.scenes.insert(node, SceneKey::of(&parent.path));
             }
-            SessionEvent::AudienceChanged { node, audience } => {
-                self.ranged.remove(&node);
-                self.ranged
-                    .extend(audience.visibility.radius().map(|_| node));
-            }
             SessionEvent::PlayerLeft(player) => {
                 self.players.remove(&player);
                 self.activity.remove(player);

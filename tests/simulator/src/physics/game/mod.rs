@@ -6,7 +6,7 @@ mod events;
 mod holding;
 mod scene;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use glam::Vec3;
 use synced_client::{
@@ -48,9 +48,8 @@ pub(super) struct Game {
     me: PlayerId,
     players: BTreeMap<PlayerId, PlayerEntry>,
     levels: BTreeMap<SceneKey, LevelEntry>,
-    /// The scene around each node that was reparented, and the nodes with a radius.
+    /// The scene around each node that was reparented.
     scenes: BTreeMap<NodeId, SceneKey>,
-    ranged: BTreeSet<NodeId>,
     /// The log index at the join, and the present one.
     joined_at: Option<LogIndex>,
     log_index: LogIndex,
@@ -134,7 +133,6 @@ impl Game {
             players: BTreeMap::new(),
             levels: BTreeMap::new(),
             scenes: BTreeMap::new(),
-            ranged: BTreeSet::new(),
             joined_at: None,
             log_index: LogIndex::ZERO,
             clock_offset_us: 0,

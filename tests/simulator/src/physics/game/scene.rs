@@ -50,7 +50,7 @@ impl Jurisdiction for Game {
             ownership,
             level: self.scenes.get(&id).copied().unwrap_or_default(),
             is_accepted: ownership.owner() != PlayerId::SERVER,
-            is_in_every_view: !self.ranged.contains(&id),
+            is_restricted: false,
             confirms_contacts: Some(!is_head),
         })
     }
