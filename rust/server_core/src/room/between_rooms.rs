@@ -11,7 +11,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{Room, io::RoomIo, publish::edits::CommitEdits};
+use super::{Room, io::RoomIo, publish::edits::CommitEdits, tally};
 use crate::gateway::event::ConnectionState;
 
 impl Room {
@@ -42,6 +42,16 @@ impl Room {
         record: &Record,
         io: &mut RoomIo<'_>,
     ) {
+        if let Record::Resolve {
+            id,
+            outcome: Outcome::Aborted(_),
+        } = record
+            && self.leader.is_some()
+            && io.holds_player_data()
+            && let Some(intent) = self.world.intents().get(*id)
+        {
+            tally::refund_records(&intent.part, io);
+        }
         let proposer = match record {
             Record::Resolve { id, .. } => self
                 .world

@@ -195,6 +195,18 @@ pub(super) fn reserve_records(
     Ok(())
 }
 
+/// Takes back the new records of a data room's part that is aborted. Its space is free again at the
+/// next count.
+pub(super) fn refund_records(part: &LocalPart, io: &mut RoomIo<'_>) {
+    for step in &part.transaction.steps {
+        if let Mutation::Spawn(_) = step {
+            io.gateway
+                .ledger()
+                .refund_new_record(Requester::site_of(part.rights.network));
+        }
+    }
+}
+
 /// Adds to the count of a data room what its undecided writes have reserved. `latest` is the world
 /// with the uncommitted entries.
 pub(super) fn count_undecided_records(committed: &World, latest: &World, io: &mut RoomIo<'_>) {

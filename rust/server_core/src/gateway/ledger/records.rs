@@ -69,6 +69,14 @@ impl Ledger {
         self.hold(now, room, None, space);
         Ok(())
     }
+
+    /// Takes back the count of a new record whose transaction was aborted.
+    pub(crate) fn refund_new_record(&mut self, payer: Payer) {
+        let account = payer.and_then(|payer| self.accounts.get_mut(&payer));
+        if let Some(bucket) = account.and_then(|account| account.new_records.as_mut()) {
+            bucket.refund(DAY_S as usize);
+        }
+    }
 }
 
 #[cfg(test)]

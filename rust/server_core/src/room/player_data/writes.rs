@@ -127,6 +127,10 @@ pub(in crate::room) fn parts_for(
             scenes: Vec::new(),
             sections: Vec::new(),
         });
+        // A part names one network, which matters only for a record that does not exist yet.
+        if !is_all_stored {
+            part.rights.network = network;
+        }
         part.sections.push(SectionWrite {
             section,
             values: values.collect(),

@@ -12,7 +12,7 @@ use synced_protocol::{
     network::Resource,
     player_data::{MAX_SECTIONS, mirror_id},
     room::{RoomCode, RoomOptions, RoomRefusal, RoomRequest},
-    room_part::{RoomFault, RoomPart},
+    room_part::{Action, Operation, RoomFault, RoomPart},
     time::Micros,
     value::Value::{self, Int},
     view::VisibilityChange,
@@ -21,7 +21,7 @@ use synced_server_core::{
     GameServerMode, Rules, copies_of,
     scene_rules::{SceneRules, SceneRulesFile},
 };
-use synced_testbed::builders::give;
+use synced_testbed::builders::{give, steps};
 use synced_world::World;
 
 use super::{SECOND, by_code, cluster, create, game_servers, in_room};
@@ -388,6 +388,28 @@ fn thirty_new_players_of_one_address_save_at_once_and_the_daily_limit_stops_only
     );
     assert_eq!(net.router_records(), stored);
     assert_eq!(net.decide(class[0].0, add(class[0].1, 1)), Ok(()));
+}
+
+#[test]
+fn an_aborted_first_save_does_not_count_as_a_new_record() {
+    let mut net = cluster(1, |net| net.config.rooms.new_records_per_day = 1);
+    net.player_address = Some(ROUTER);
+    let (ann, node) = net.with_wallet(1, new_room());
+    let missing = RoomPart {
+        room: "default".to_owned(),
+        operations: vec![Operation {
+            path: "Missing".to_owned(),
+            action: Action::RequireExists,
+        }],
+        ..RoomPart::default()
+    };
+    let doomed = steps([add(node, 1), Mutation::InRoom(Box::new(missing))]);
+    assert_eq!(
+        net.decide(ann, doomed),
+        Err(Rejection::Room(RoomFault::PathMissing(0)))
+    );
+    net.run(SECOND);
+    assert_eq!(net.save_once(2, Int(1)), Ok(()));
 }
 
 #[test]
