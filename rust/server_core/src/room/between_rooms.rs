@@ -42,16 +42,7 @@ impl Room {
         record: &Record,
         io: &mut RoomIo<'_>,
     ) {
-        if let Record::Resolve {
-            id,
-            outcome: Outcome::Aborted(_),
-        } = record
-            && self.leader.is_some()
-            && io.holds_player_data()
-            && let Some(intent) = self.world.intents().get(*id)
-        {
-            tally::refund_records(&intent.part, io);
-        }
+        self.refund_if_aborted(record, io);
         let proposer = match record {
             Record::Resolve { id, .. } => self
                 .world
@@ -107,6 +98,19 @@ impl Room {
                     .count_outcome(matches!(outcome, Outcome::Committed { .. }));
             }
             self.send_outcome(player, io);
+        }
+    }
+
+    fn refund_if_aborted(&self, record: &Record, io: &mut RoomIo<'_>) {
+        if let Record::Resolve {
+            id,
+            outcome: Outcome::Aborted(_),
+        } = record
+            && self.leader.is_some()
+            && io.holds_player_data()
+            && let Some(intent) = self.world.intents().get(*id)
+        {
+            tally::refund_records(&intent.part, io);
         }
     }
 

@@ -62,6 +62,12 @@ struct Occupancy {
     has_transactions: bool,
 }
 
+impl Occupancy {
+    const fn is_in_use(self) -> bool {
+        self.players > 0 || self.has_local_players || self.has_transactions
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Upkeep {
     opened_at: Micros,
@@ -182,11 +188,7 @@ impl Upkeep {
         if !is_visit_listed {
             self.retry(io);
         }
-        if self.occupancy.players > 0
-            || self.occupancy.has_local_players
-            || self.occupancy.has_transactions
-            || room.is_restoring(io.now)
-        {
+        if self.occupancy.is_in_use() || room.is_restoring(io.now) {
             (self.empty_since, self.unload_at, self.was_visited) = (None, None, true);
             self.abandoned_since = None;
             if room.is_restoring(io.now) || self.occupancy.has_transactions {

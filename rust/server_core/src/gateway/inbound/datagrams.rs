@@ -4,6 +4,7 @@ use synced_protocol::{
     id::PlayerId,
     link::{CloseCode, ConnectionId},
     live::Datagram,
+    message::NetworkHash,
     messaging::{self, Packet},
     network::Resource,
     time::Micros,
@@ -34,17 +35,17 @@ impl Gateway<'_> {
         })
     }
 
-    fn read_datagram<'a>(
+    /// Charges for a datagram, and returns it with its network unless that has used up its time.
+    fn decode_datagram<'a>(
         &mut self,
         now: Micros,
         id: ConnectionId,
         bytes: &'a [u8],
-    ) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
-        let Some(client) = self.clients.connections.get_mut(&id) else {
+    ) -> Result<Option<(Datagram<'a>, NetworkHash)>, CloseCode> {
+        let Some((_, network)) = self.address(id) else {
             return Ok(None);
         };
         self.port.counters.count_datagram(bytes.len());
-        let network = client.network();
         if !self.port.ledger.charge_input(now, network, price::DATAGRAM) {
             self.log_exhausted(now, id, Resource::AddressWork);
             return Err(CloseCode::Flooding);
@@ -58,6 +59,21 @@ impl Gateway<'_> {
             self.log_audience(now, network);
             return Ok(None);
         }
+        Ok(Some((datagram, network)))
+    }
+
+    fn read_datagram<'a>(
+        &mut self,
+        now: Micros,
+        id: ConnectionId,
+        bytes: &'a [u8],
+    ) -> Result<Option<ClientDatagram<'a>>, CloseCode> {
+        let Some((datagram, network)) = self.decode_datagram(now, id, bytes)? else {
+            return Ok(None);
+        };
+        let Some(client) = self.clients.connections.get_mut(&id) else {
+            return Ok(None);
+        };
         if let (Datagram::Messages(packets), ConnectionState::Joined(player)) =
             (&datagram, client.state())
         {
