@@ -37,6 +37,9 @@ pub const SENDER_HANDSHAKE_PACKETS: RateLimit = RateLimit::new(2, 16);
 pub const SITE_HANDSHAKE_PACKETS: RateLimit = RateLimit::new(2_000, 256);
 /// The maximum number of senders, and of sites, whose handshake packets a port counts.
 pub const HANDSHAKE_SENDERS_MAX: usize = 4_096;
+/// The most CRYPTO frames of one handshake. QUIC sorts those that arrive with gaps again and again.
+/// A game sends fewer than ten, and a browser that scrambles its hello a few dozen.
+pub const HANDSHAKE_FRAMES_MAX: u64 = 128;
 /// The maximum number of concurrent handshakes per port. A further one displaces the oldest of the
 /// site that has the most.
 pub const HANDSHAKES_MAX: usize = 256;
@@ -65,7 +68,7 @@ pub const LONG_STEP_INTERVAL: Micros = Micros::from_secs(10);
 /// The most that one step is charged on systems without a thread's CPU time, where every stall
 /// counts.
 pub const CHARGED_CLOCK_TIME_MAX: Duration = Duration::from_millis(1);
-/// One site's share of the thread for TCP, and of that for public HTTP/3, in microseconds.
+/// One site's share of the thread for TCP, and of each one for HTTP/3, in microseconds.
 pub const SITE_PORT_WORK: RateLimit = RateLimit::new(500_000, 15_000);
 
 /// The flow control window of a player's stream, in bytes.

@@ -13,18 +13,21 @@ use quinn_proto::{Connection, ConnectionError, ConnectionHandle, Dir, Event, Str
 use synced_protocol::{
     limits::MAX_DATAGRAM_BYTES,
     link::{CloseCode, UNSENT_STEP_BYTES},
+    rate_limit::TokenBucket,
+    time::Micros,
 };
 
 use super::{
     event::{ConnectionEnd, ConnectionEvent, Failure, HandshakeEvent, ServedEvent},
     http_endpoint::{Hello, is_for_http},
-    packet_limits::{PacketAllowance, PacketLimits},
+    packet_limits::PacketLimits,
     policy::ConnectionPolicy,
     slots::ConnectionSlot,
     stream::{FrameStream, Stream},
 };
 use crate::{
     congestion::controller::PathCongestion,
+    limits::{CONNECTION_MIGRATIONS, HANDSHAKE_FRAMES_MAX},
     stats::{StatsSampler, TransportStats},
 };
 
@@ -72,7 +75,7 @@ pub(super) struct FramedConnection<I> {
     sampler: StatsSampler,
     /// Counts an incoming connection against the server's limit.
     slot: Option<ConnectionSlot>,
-    allowance: PacketAllowance,
+    migrations: TokenBucket,
 }
 
 // State.
@@ -105,7 +108,7 @@ impl<I: Copy> FramedConnection<I> {
             reported_unsent: 0,
             sampler: StatsSampler::new(now),
             slot,
-            allowance: PacketAllowance::new(),
+            migrations: TokenBucket::new(CONNECTION_MIGRATIONS, Micros::ZERO),
         }
     }
 
@@ -312,7 +315,8 @@ impl<I: Copy> FramedConnection<I> {
 
 // Progress.
 impl<I: Copy> FramedConnection<I> {
-    /// Only a completed handshake proves the address that `limits` charges.
+    /// Only a completed handshake proves the address that `limits` charges. Until then, the work is
+    /// bounded by a count.
     pub(super) fn on_packet(
         &mut self,
         now: Instant,
@@ -320,18 +324,18 @@ impl<I: Copy> FramedConnection<I> {
         limits: &mut PacketLimits,
     ) {
         match self.client() {
-            Some(client)
-                if self.policy.is_public
-                    && !self.quic.is_handshaking()
-                    && !self.quic.is_closed() =>
-            {
-                limits.deliver(
-                    now,
-                    (sender, packet),
-                    (&mut self.quic, &mut self.allowance),
-                    client,
-                )
+            Some(_) if self.quic.is_handshaking() => {
+                self.quic.handle_event(packet);
+                if self.quic.stats().frame_rx.crypto > HANDSHAKE_FRAMES_MAX {
+                    self.reject(now, "split its handshake into too many frames".to_owned());
+                }
             }
+            Some(client) if self.policy.is_public && !self.quic.is_closed() => limits.deliver(
+                now,
+                (sender, packet),
+                (&mut self.quic, &mut self.migrations),
+                client,
+            ),
             _ => self.quic.handle_event(packet),
         }
     }

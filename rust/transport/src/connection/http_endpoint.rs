@@ -17,7 +17,7 @@ use std::{
 use bytes::Bytes;
 use quinn::{
     AsyncUdpSocket, Connection, ConnectionError, ConnectionId, ConnectionIdGenerator, Endpoint,
-    EndpointConfig, Runtime, ServerConfig, TokioRuntime, UdpPoller, VarInt,
+    EndpointConfig, ServerConfig, TokioRuntime, UdpPoller, VarInt,
     udp::{RecvMeta, Transmit},
 };
 use quinn_proto::HashedConnectionIdGenerator;
@@ -102,36 +102,28 @@ pub(super) struct HttpEndpoint {
     id_key: u64,
     packets: mpsc::Sender<(RecvMeta, Bytes)>,
     _accepting: JoinSet<()>,
-    _thread: Option<PortThread>,
+    _thread: PortThread,
 }
 
 impl HttpEndpoint {
-    /// `id_key` is the key of the connection IDs in `config`. An endpoint with a `meter` serves
-    /// strangers, and gets its own thread. Must be called within a runtime.
+    /// `id_key` is the key of the connection IDs in `config`. The endpoint gets its own thread,
+    /// because a stranger can begin a handshake on every port.
     pub(super) fn start(
         socket: Arc<dyn Socket>,
         (config, id_key): (EndpointConfig, u64),
         server: ServerConfig,
         acceptor: Acceptor<AbortHandle>,
         handler: Arc<dyn HttpHandler>,
-        meter: Option<Arc<HttpMeter>>,
+        meter: Arc<HttpMeter>,
     ) -> io::Result<Self> {
-        let thread = meter
-            .is_some()
-            .then(|| PortThread::start("synced-http3"))
-            .transpose()?;
-        let within = thread.as_ref().map(PortThread::enter);
-        let runtime: Arc<dyn Runtime> = match &meter {
-            Some(meter) => meter.clone(),
-            None => Arc::new(TokioRuntime),
-        };
+        let thread = PortThread::start("synced-http3")?;
+        let within = thread.enter();
         let (packets, queue) = PacketQueue::new(limits::HTTP_PACKETS_MAX);
         let socket = Arc::new(QuinnSocket {
             socket,
-            queue: Some(queue),
-            meter,
+            queue: Some((queue, meter.clone())),
         });
-        let endpoint = Endpoint::new_with_abstract_socket(config, Some(server), socket, runtime)?;
+        let endpoint = Endpoint::new_with_abstract_socket(config, Some(server), socket, meter)?;
         let mut accepting = JoinSet::new();
         accepting.spawn(accept(endpoint.clone(), acceptor, handler));
         drop(within);
@@ -233,7 +225,6 @@ pub(crate) fn client_endpoint(
     let socket = Arc::new(QuinnSocket {
         socket,
         queue: None,
-        meter: None,
     });
     Endpoint::new_with_abstract_socket(config, None, socket, Arc::new(TokioRuntime))
 }
@@ -242,8 +233,7 @@ pub(crate) fn client_endpoint(
 #[derive(Debug)]
 struct QuinnSocket {
     socket: Arc<dyn Socket>,
-    queue: Option<PacketQueue>,
-    meter: Option<Arc<HttpMeter>>,
+    queue: Option<(PacketQueue, Arc<HttpMeter>)>,
 }
 
 /// A full send buffer loses packets, which QUIC sends again.
@@ -272,7 +262,7 @@ impl AsyncUdpSocket for QuinnSocket {
         buffers: &mut [IoSliceMut<'_>],
         metas: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
-        let Some(queue) = &self.queue else {
+        let Some((queue, meter)) = &self.queue else {
             return self.socket.poll_recv(cx, buffers, metas);
         };
         let count = queue.take(cx, buffers, metas);
@@ -280,11 +270,7 @@ impl AsyncUdpSocket for QuinnSocket {
             return Poll::Pending;
         }
         for meta in &mut metas[..count] {
-            if self
-                .meter
-                .as_ref()
-                .is_some_and(|meter| meter.is_in_debt(meta.addr))
-            {
+            if meter.is_in_debt(meta.addr) {
                 meta.len = 0;
             }
         }

@@ -1,4 +1,4 @@
-//! Charges each site for the time that QUIC spends on its connections for public HTTP/3.
+//! Charges each site for the time that QUIC spends on its connections for HTTP/3.
 
 use std::{
     future::poll_fn,
@@ -36,9 +36,11 @@ impl HttpMeter {
         Arc::new(Self { work, senders })
     }
 
+    /// The members of a cluster are never in debt.
     pub(super) fn is_in_debt(&self, sender: SocketAddr) -> bool {
-        let account = self.work.account(self.senders.client(sender));
-        account.in_debt_until().is_some()
+        let client = self.senders.client(sender);
+        self.work.account(client).in_debt_until().is_some()
+            && !self.senders.members.contains(client)
     }
 }
 
@@ -65,6 +67,7 @@ impl Runtime for HttpMeter {
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::id::ServerId;
     use tokio::task;
 
     use super::*;
@@ -84,5 +87,8 @@ mod tests {
             task::yield_now().await;
         }
         assert!(meter.is_in_debt(busy) && !meter.is_in_debt(other));
+        let members = &meter.senders.members;
+        members.set_listed(ServerId(1), vec![busy.ip()]);
+        assert!(!meter.is_in_debt(busy));
     }
 }

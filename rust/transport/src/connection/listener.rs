@@ -101,7 +101,7 @@ impl Listener {
                 config,
                 acceptor,
                 handler,
-                policy.is_public.then(|| HttpMeter::new(senders.clone())),
+                HttpMeter::new(senders.clone()),
             )
         });
         let acceptor = Acceptor::new(policy, connections_max, senders, stats.clone());

@@ -12,13 +12,12 @@ use quinn_proto::{Connection, ConnectionEvent};
 use synced_protocol::{
     network::Network,
     rate_limit::{Buckets, TokenBucket},
-    time::Micros,
 };
 
 use super::port_rate::{PortRate, site_of};
 use crate::{
     clock,
-    limits::{CONNECTION_MIGRATIONS, PORT_MIGRATIONS, SITE_MIGRATIONS, SITE_PACKET_WORK},
+    limits::{PORT_MIGRATIONS, SITE_MIGRATIONS, SITE_PACKET_WORK},
     work::meter::measure,
 };
 
@@ -32,26 +31,12 @@ const SAMPLE_TIME_MAX: Duration = Duration::from_millis(3);
 pub(super) struct PacketLimits {
     migrations: PortRate,
     work: Buckets<Network>,
+    /// The end of the longest debt. After it, a packet needs no lookup of its site.
+    debts_end_at: Option<Instant>,
     /// A sender who knew the samples would send only cheap packets in their place.
     random: RandomState,
     packet_count: u64,
     next_sample: u64,
-}
-
-/// The limits of one connection.
-#[derive(Debug)]
-pub(super) struct PacketAllowance {
-    migrations: TokenBucket,
-    paused_until: Option<Instant>,
-}
-
-impl PacketAllowance {
-    pub(super) const fn new() -> Self {
-        Self {
-            migrations: TokenBucket::new(CONNECTION_MIGRATIONS, Micros::ZERO),
-            paused_until: None,
-        }
-    }
 }
 
 impl PacketLimits {
@@ -59,6 +44,7 @@ impl PacketLimits {
         Self {
             migrations: PortRate::new(PORT_MIGRATIONS, SITE_MIGRATIONS),
             work: Buckets::new(),
+            debts_end_at: None,
             random: RandomState::new(),
             packet_count: 0,
             next_sample: 0,
@@ -70,34 +56,40 @@ impl PacketLimits {
         &mut self,
         now: Instant,
         (sender, packet): (SocketAddr, ConnectionEvent),
-        (quic, allowance): (&mut Connection, &mut PacketAllowance),
+        (quic, migrations): (&mut Connection, &mut TokenBucket),
         client: IpAddr,
     ) {
-        if allowance.paused_until.is_some_and(|until| now < until) {
+        if self.is_in_debt(now, client) {
             return;
         }
         if sender == quic.remote_address() {
-            allowance.paused_until = self.run(client, || quic.handle_event(packet));
+            self.run(client, || quic.handle_event(packet));
             return;
         }
         let now = clock::now();
-        if !allowance.migrations.has(now, 1) || !self.migrations.allows(now, client) {
+        if !migrations.has(now, 1) || !self.migrations.allows(now, client) {
             return;
         }
         let probes = quic.stats().frame_rx.path_challenge;
-        allowance.paused_until = self.run(client, || quic.handle_event(packet));
+        self.run(client, || quic.handle_event(packet));
         // Late packets on the old path, and those that fail to decrypt, earn no answer there.
         if sender == quic.remote_address() || quic.stats().frame_rx.path_challenge != probes {
-            allowance.migrations.take(now, 1);
+            migrations.take(now, 1);
             self.migrations.count(now, client);
         }
     }
 
-    /// Returns the end of the site's debt, if the work was measured and has left one.
-    fn run(&mut self, client: IpAddr, work: impl FnOnce()) -> Option<Instant> {
+    fn is_in_debt(&self, now: Instant, client: IpAddr) -> bool {
+        self.debts_end_at.is_some_and(|end| now < end)
+            && site_of(client)
+                .and_then(|site| self.work.get(&site))
+                .is_some_and(|bucket| !bucket.has(clock::now(), 0))
+    }
+
+    /// Runs `work`, and charges the site for it if it is a sample.
+    fn run(&mut self, client: IpAddr, work: impl FnOnce()) {
         let Some(site) = self.sampled_site(client) else {
-            work();
-            return None;
+            return work();
         };
         let spent = measure(work).1.min(SAMPLE_TIME_MAX) * PACKETS_PER_SAMPLE;
         let now = clock::now();
@@ -105,7 +97,8 @@ impl PacketLimits {
             .work
             .entry(now, site, || TokenBucket::new(SITE_PACKET_WORK, now));
         bucket.overdraw(now, spent.as_micros() as usize);
-        (!bucket.has(now, 0)).then(|| clock::instant(bucket.ready_at(0)).into_std())
+        let end = (!bucket.has(now, 0)).then(|| clock::instant(bucket.ready_at(0)).into_std());
+        self.debts_end_at = self.debts_end_at.max(end);
     }
 
     fn sampled_site(&mut self, client: IpAddr) -> Option<Network> {

@@ -136,6 +136,7 @@ pub(crate) const PUBLIC_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
 /// The policy for HTTP/3 on the peer port, on both sides.
 pub(crate) const PEER_HTTP_POLICY: ConnectionPolicy = ConnectionPolicy {
     idle_timeout: limits::PEER_HTTP_IDLE_TIMEOUT,
+    handshakes_unvalidated_max: PUBLIC_HTTP_POLICY.handshakes_unvalidated_max,
     uni_streams_max: limits::HTTP_CONTROL_STREAMS,
     keep_alive_interval: limits::KEEP_ALIVE_INTERVAL,
     ..PEER_POLICY

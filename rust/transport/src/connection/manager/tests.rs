@@ -12,7 +12,7 @@ use std::{
 
 use proptest::{collection::vec, prelude::*};
 use quinn::udp::{RecvMeta, Transmit};
-use quinn_proto::RandomConnectionIdGenerator;
+use quinn_proto::{ConnectionId, RandomConnectionIdGenerator};
 use synced_protocol::limits::MAX_UDP_PAYLOAD_BYTES;
 use tokio::{runtime::Builder, sync::mpsc, task, time};
 
@@ -352,6 +352,48 @@ fn a_first_packet_replayed_from_forged_addresses_begins_few_handshakes() {
     }
 }
 
+/// Returns an Initial packet with one-byte CRYPTO frames that leave gaps (RFC 9000 section 17.2.2).
+fn packet_with_gaps(number: u8, frames: u16) -> Packet {
+    let certificate = ServedCertificate::new(ServerIdentity::self_signed().unwrap(), None);
+    let config = quic_config::server_config(certificate, true, false).unwrap();
+    let id = ConnectionId::new(&[7; 8]);
+    let keys = config.own.crypto.initial_keys(1, &id).unwrap();
+    let length = 0x4000 | (MAX_UDP_PAYLOAD_BYTES as u16 - 18);
+    let start = [0xc0, 0, 0, 0, 1, 8];
+    let mut bytes = [&start, &id[..], &[0, 0], &length.to_be_bytes(), &[number]].concat();
+    let header_len = bytes.len();
+    for frame in 1..=frames {
+        let [high, low] = (0x4000 | (2 * frame)).to_be_bytes();
+        bytes.extend([6, high, low, 1, 0]);
+    }
+    bytes.resize(MAX_UDP_PAYLOAD_BYTES, 0);
+    let (packet_key, header_key) = (keys.packet.remote, keys.header.remote);
+    packet_key.encrypt(number.into(), &mut bytes, header_len);
+    header_key.encrypt(header_len - 1, &mut bytes);
+    Packet {
+        from: 1,
+        to: SERVER,
+        bytes,
+    }
+}
+
+#[test]
+fn a_handshake_in_too_many_frames_is_ended() {
+    for policy in [&PLAYER_POLICY, &PEER_POLICY] {
+        simulate(async {
+            let mut network = Network::new(policy, 1);
+            let half = limits::HANDSHAKE_FRAMES_MAX as u16 / 2;
+            let has_ended = [(0, half), (1, half), (2, 1)].map(|(number, frames)| {
+                network.deliver(packet_with_gaps(number, frames));
+                let server = &mut network.hosts[SERVER].manager;
+                server.receive(&Context::from_waker(Waker::noop()), clock::now());
+                server.next_event().is_some()
+            });
+            assert_eq!(has_ended, [false, false, true]);
+        });
+    }
+}
+
 #[test]
 fn a_newcomer_at_a_full_port_displaces_a_connection_of_the_largest_holder() {
     simulate(async {
@@ -411,9 +453,10 @@ fn forged_migrations_reflect_few_packets_and_a_real_one_still_succeeds() {
 #[tokio::test(start_paused = true)]
 async fn packets_without_data_use_up_only_the_time_of_their_own_site() {
     task::unconstrained(async {
-        let mut network = Network::new(&PLAYER_POLICY, 2);
-        network.hosts[1].ip = [192, 0, 2, 1].into();
-        network.hosts[2].ip = [192, 0, 2, 2].into();
+        let mut network = Network::new(&PLAYER_POLICY, 3);
+        for (host, site) in network.hosts[1..].iter_mut().zip([1, 2, 1]) {
+            host.ip = [192, 0, 2, site].into();
+        }
         network.run(30, 1).await;
         network.send(1, SERVER, 1, 1_000);
         network.turn(1);
@@ -429,9 +472,12 @@ async fn packets_without_data_use_up_only_the_time_of_their_own_site() {
             read(&network) == before
         });
         assert!(is_dropped);
+        network.hosts[SERVER].frames.clear();
         network.send(2, SERVER, 1, 1);
+        network.send(3, SERVER, 1, 1);
         network.run(2, 0).await;
-        assert_eq!(network.hosts[SERVER].frames.last().unwrap().0, 2);
+        let senders = network.hosts[SERVER].frames.iter().map(|(from, _)| *from);
+        assert_eq!(Vec::from_iter(senders), [2]);
     })
     .await;
 }
