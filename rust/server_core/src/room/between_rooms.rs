@@ -110,7 +110,8 @@ impl Room {
             && io.holds_player_data()
             && let Some(intent) = self.world.intents().get(*id)
         {
-            tally::refund_records(&intent.part, io);
+            let count = tally::count_new_records(&intent.part.transaction.steps);
+            tally::refund_records(intent.part.rights.network, count, io);
         }
     }
 

@@ -177,7 +177,7 @@ pub(super) fn reserve_records(
 ) -> Result<(), Rejection> {
     let (world, io) = (context.log.latest_world(context.world), &mut *context.io);
     let (room, new_per_day) = (io.cluster.id(), io.config.rooms.new_records_per_day);
-    for step in &transaction.steps {
+    for (index, step) in transaction.steps.iter().enumerate() {
         let (creator, bytes) = record_growth(step, world);
         if bytes > 0 {
             let payer = Requester::site_of(creator.unwrap_or(rights.network));
@@ -189,22 +189,26 @@ pub(super) fn reserve_records(
             io.gateway
                 .ledger()
                 .reserve_record(io.now, room, payer, growth, new_per_day)
+                .inspect_err(|_| {
+                    let count = count_new_records(&transaction.steps[..index]);
+                    refund_records(rights.network, count, io);
+                })
                 .map_err(Rejection::Exhausted)?;
         }
     }
     Ok(())
 }
 
-/// Takes back the new records of a data room's part that is aborted. Its space is free again at the
+pub(super) fn count_new_records(steps: &[Mutation]) -> usize {
+    let is_new = |step: &&Mutation| matches!(step, Mutation::Spawn(_));
+    steps.iter().filter(is_new).count()
+}
+
+/// Takes back new records that were reserved and are not stored. Their space is free again at the
 /// next count.
-pub(super) fn refund_records(part: &LocalPart, io: &mut RoomIo<'_>) {
-    for step in &part.transaction.steps {
-        if let Mutation::Spawn(_) = step {
-            io.gateway
-                .ledger()
-                .refund_new_record(Requester::site_of(part.rights.network));
-        }
-    }
+pub(super) fn refund_records(network: NetworkHash, count: usize, io: &mut RoomIo<'_>) {
+    let payer = Requester::site_of(network);
+    io.gateway.ledger().refund_new_records(payer, count);
 }
 
 /// Adds to the count of a data room what its undecided writes have reserved. `latest` is the world

@@ -70,11 +70,11 @@ impl Ledger {
         Ok(())
     }
 
-    /// Takes back the count of a new record whose transaction was aborted.
-    pub(crate) fn refund_new_record(&mut self, payer: Payer) {
+    /// Takes back the count of new records that were not stored.
+    pub(crate) fn refund_new_records(&mut self, payer: Payer, count: usize) {
         let account = payer.and_then(|payer| self.accounts.get_mut(&payer));
         if let Some(bucket) = account.and_then(|account| account.new_records.as_mut()) {
-            bucket.refund(DAY_S as usize);
+            bucket.refund(count * DAY_S as usize);
         }
     }
 }

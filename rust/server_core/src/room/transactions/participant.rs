@@ -25,7 +25,7 @@ use crate::{
         context::{LeaderContext, append_record},
         log::AppendError,
         player_data::{expiry, record},
-        tally::{reserve_part, reserve_records},
+        tally::{count_new_records, refund_records, reserve_part, reserve_records},
     },
 };
 
@@ -77,8 +77,10 @@ pub(in crate::room) fn prepare(
         price::room_part(paths.chain(parents)),
     );
     let intent = intent_for(request, contested, context)?;
+    let mut new_records = 0;
     if context.io.holds_player_data() {
         reserve_records(&intent.part, context)?;
+        new_records = count_new_records(&intent.part.transaction.steps);
         // A write of a few bytes copies the whole record.
         let work = price::proposal(intent.part.transaction.memory_bytes() / 8);
         context
@@ -92,6 +94,7 @@ pub(in crate::room) fn prepare(
     let index = context
         .log
         .append_intent(intent, context.world, context.io)
+        .inspect_err(|_| refund_records(network, new_records, context.io))
         .map_err(|error| match error {
             AppendError::Busy => Obstacle::Wait(None),
             AppendError::TooLarge => Obstacle::Refused(Rejection::TooLarge(Limit::MutationBytes)),

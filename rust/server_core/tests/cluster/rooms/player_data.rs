@@ -413,6 +413,24 @@ fn an_aborted_first_save_does_not_count_as_a_new_record() {
 }
 
 #[test]
+fn a_refused_payment_to_two_new_players_counts_neither_record() {
+    /// The records of these devices are in the same data room.
+    const NEIGHBORS: [u8; 2] = [32, 41];
+    let mut net = cluster(1, |net| {
+        net.config.game_servers = vec![(game(), GameServerMode::Supervised)];
+        net.config.rooms.new_records_per_day = 1;
+    });
+    let (first, game_server, _) = game_servers::open(&mut net, RoomOptions::default());
+    net.player_address = Some(ROUTER);
+    let [ann, ben] = NEIGHBORS.map(|device| net.with_wallet(device, by_code(net.code(first))).1);
+    assert_eq!(
+        net.decide(game_server, steps([add(ann, 1), add(ben, 1)])),
+        Err(Rejection::Exhausted(Resource::AddressNewRecords))
+    );
+    assert_eq!(net.decide(game_server, add(ben, 1)), Ok(()));
+}
+
+#[test]
 fn a_record_with_ten_numbers_counts_as_less_than_6000_bytes() {
     let mut net = cluster(1, |_| ());
     net.player_address = Some(ROUTER);
