@@ -1,5 +1,7 @@
 //! The `[rooms]` and `[[games]]` sections.
 
+use std::time::Duration;
+
 use serde::Deserialize;
 use synced_protocol::{limits::MAX_GAME_BYTES, message::Game, time::Micros};
 use synced_server_core::{RoomsConfig, config::NEW_RECORDS_PER_DAY_MAX};
@@ -23,14 +25,15 @@ pub(crate) struct RoomSettings {
     close_after_ms: Millis<100, WEEK_MS>,
     unload_after_ms: Millis<100, WEEK_MS>,
     expire_after: Option<HumanDuration<3_650>>,
-    expire_records_after: Option<HumanDuration<3_650>>,
+    /// `6m` for six months must not delete the data of all players.
+    expire_records_after: Option<HumanDuration<3_650, 1>>,
     new_records_per_day: BoundedInt<1, NEW_RECORDS_PER_DAY_MAX>,
     replace_after_ms: Millis<100, WEEK_MS>,
 }
 
 impl RoomSettings {
     pub(crate) fn config(&self) -> RoomsConfig {
-        let micros = |time: HumanDuration<3_650>| Micros::from_secs(time.0.as_secs());
+        let micros = |time: Duration| Micros::from_secs(time.as_secs());
         RoomsConfig {
             is_enabled: self.enabled,
             replicas: self.replicas.0,
@@ -39,8 +42,8 @@ impl RoomSettings {
             allows_anonymous_persistent: self.anonymous_persistent,
             close_after: self.close_after_ms.0,
             unload_after: self.unload_after_ms.0,
-            expire_after: self.expire_after.map(micros),
-            expire_records_after: self.expire_records_after.map(micros),
+            expire_after: self.expire_after.map(|time| micros(time.0)),
+            expire_records_after: self.expire_records_after.map(|time| micros(time.0)),
             new_records_per_day: self.new_records_per_day.0,
             replace_after: self.replace_after_ms.0,
             ..RoomsConfig::DEFAULT

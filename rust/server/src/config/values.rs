@@ -39,7 +39,7 @@ pub(crate) use deserialize_from_text;
 
 deserialize_from_text!(
     [const MAX: usize] Text<MAX>,
-    [const DAYS_MAX: u64] HumanDuration<DAYS_MAX>,
+    [const DAYS_MAX: u64, const DAYS_MIN: u64] HumanDuration<DAYS_MAX, DAYS_MIN>,
     [] ListenAddress,
     [] FilePath,
     [] LogFilter,
@@ -179,11 +179,14 @@ impl<const MIN: u32, const MAX: u32> From<BoundedInt<MIN, MAX>> for Millis<MIN, 
     }
 }
 
-/// A duration such as `90s`, `30m` or `1h30m`, of at most `DAYS_MAX` days.
+/// A duration such as `90s`, `30m` or `1h30m`, from `DAYS_MIN` to `DAYS_MAX` days.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct HumanDuration<const DAYS_MAX: u64 = 1>(pub(crate) Duration);
+pub(crate) struct HumanDuration<const DAYS_MAX: u64 = 1, const DAYS_MIN: u64 = 0>(
+    pub(crate) Duration,
+);
 
-impl<const DAYS_MAX: u64> HumanDuration<DAYS_MAX> {
+impl<const DAYS_MAX: u64, const DAYS_MIN: u64> HumanDuration<DAYS_MAX, DAYS_MIN> {
+    const MIN: Duration = Duration::from_secs(DAYS_MIN * 86_400);
     const MAX: Duration = Duration::from_secs(DAYS_MAX * 86_400);
     /// The units in descending order. Each may appear once.
     const UNITS: [(char, u64); 4] = [('d', 86_400), ('h', 3_600), ('m', 60), ('s', 1)];
@@ -201,14 +204,17 @@ impl<const DAYS_MAX: u64> HumanDuration<DAYS_MAX> {
     }
 }
 
-impl<const DAYS_MAX: u64> FromStr for HumanDuration<DAYS_MAX> {
+impl<const DAYS_MAX: u64, const DAYS_MIN: u64> FromStr for HumanDuration<DAYS_MAX, DAYS_MIN> {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
         let span = Self::seconds(text).map(Duration::from_secs);
-        let allowed = span.filter(|span| !span.is_zero() && *span <= Self::MAX);
+        let allowed = span.filter(|span| !span.is_zero() && (Self::MIN..=Self::MAX).contains(span));
         allowed.map(Self).ok_or_else(|| {
-            let allowed = format_args!("a duration of at most {DAYS_MAX}d, like 90s, 30m or 1h30m");
+            let allowed = match DAYS_MIN {
+                0 => format!("a duration of at most {DAYS_MAX}d, like 90s, 30m or 1h30m"),
+                _ => format!("a duration from {DAYS_MIN}d to {DAYS_MAX}d"),
+            };
             InvalidValue::new(text, allowed)
         })
     }
@@ -403,6 +409,8 @@ mod tests {
         ] {
             assert!(error_of::<HumanDuration>(wrong).contains("like 90s, 30m or 1h30m"));
         }
+        assert!(error_of::<HumanDuration<30, 1>>("6m").contains("from 1d to 30d"));
+        assert!("24h".parse::<HumanDuration<30, 1>>().is_ok());
         let days = "2d12h".parse::<HumanDuration<3>>();
         assert_eq!(days.map(|span| span.0.as_secs()), Ok(216_000));
     }
