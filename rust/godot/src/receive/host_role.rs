@@ -115,7 +115,11 @@ fn hand_over(session: &SessionHandle, returned: Option<PlayerId>) {
 fn update_authority(state: &mut SessionState, returned: Option<PlayerId>) -> Vec<NodeId> {
     let me = state.connection.me();
     let mut streamed = Vec::new();
-    for (id, replicated) in state.replicated.iter() {
+    // Another player can fill the session with nodes that the scene lacks.
+    for id in Vec::from_iter(state.scene.iter().map(|(id, _)| id)) {
+        let Some(replicated) = state.replicated.get(id) else {
+            continue;
+        };
         let now = state.stand_in(replicated.round().level, replicated.spawn().policy);
         let Some(node) = state.scene.get_mut(id) else {
             continue;
