@@ -91,7 +91,7 @@ fn signal_of_body(
             && own.collider.path.is_empty()
             && other.kind != ColliderKind::Ray
     })?;
-    let collider = contacts::find(state, &other.collider);
+    let collider = contacts::collider(state, other);
     if collider.as_ref().is_some_and(is_area) {
         return Some(("area_entry_confirmed", collider));
     }

@@ -37,9 +37,9 @@ pub(crate) fn describe(
 ) -> VarDictionary {
     let mut contact = VarDictionary::new();
     for (key, value) in [
-        ("collider", find(state, &own.collider).to_variant()),
+        ("collider", collider(state, own).to_variant()),
         ("player_id", i64::from(own.player.0).to_variant()),
-        ("other_collider", find(state, &other.collider).to_variant()),
+        ("other_collider", collider(state, other).to_variant()),
         ("other_player_id", i64::from(other.player.0).to_variant()),
         (
             "position",
@@ -50,6 +50,13 @@ pub(crate) fn describe(
         contact.set(key, &value);
     }
     contact
+}
+
+/// Returns the collider of a claim's side. The referee follows from the sides' anchors, so a path
+/// through another synced node leads nowhere.
+pub(crate) fn collider(state: &SessionState, side: &Sighting) -> Option<Gd<Node>> {
+    let name = &side.collider;
+    find(state, name).filter(|node| tree::parent_ref(state, node).path.len() >= name.path.len())
 }
 
 /// Returns a collider that another game has named, if this one has it.

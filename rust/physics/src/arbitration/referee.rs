@@ -152,9 +152,21 @@ pub(super) fn of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<Play
 /// then lacks the level's walls, even if it has both colliders.
 pub(super) fn unopened_level(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<SceneKey> {
     let game_server = host(scene).filter(|host| host.is_game_server())?;
-    [&claim.target, &claim.striker]
+    let sides = [&claim.target, &claim.striker];
+    let of_collider = sides
         .into_iter()
-        .find_map(|seen| Side::of(scene, seen).level_without(scene, game_server))
+        .find_map(|seen| Side::of(scene, seen).level_without(scene, game_server));
+    // The colliders may be in the scene around the levels, which the game server has open. One
+    // report does not suffice then, or an invented level would protect a target in that scene.
+    let [target, striker] = sides.map(|seen| {
+        let (own, open) = (
+            whereabouts(scene, seen.player)?,
+            game_server.whereabouts.as_deref()?,
+        );
+        let is_unopened = own.levels().all(|level| open.scene(level).is_none());
+        own.levels().next().filter(|_| is_unopened)
+    });
+    of_collider.or(striker.and(target))
 }
 
 /// Whether a weapon that the authority may not have in view meets another player's body or shield.

@@ -27,6 +27,8 @@ struct Room {
     players: Vec<PlayerEntry>,
     hidden: Vec<PlayerId>,
     is_gift: bool,
+    /// The scene around the levels, if all nodes are there.
+    around: Option<SceneKey>,
 }
 
 impl Room {
@@ -52,6 +54,7 @@ impl Room {
             players: players.collect(),
             hidden: Vec::new(),
             is_gift: false,
+            around: None,
         }
     }
 
@@ -88,7 +91,9 @@ impl Jurisdiction for Room {
         Some(ContactNode {
             ownership: NodeOwnership::new(owner, Simulator::default()),
             is_accepted: !self.is_gift,
-            level: self.player(owner)?.whereabouts.as_ref()?.level,
+            level: self
+                .around
+                .unwrap_or(self.player(owner)?.whereabouts.as_ref()?.level),
             is_restricted: self.hidden.contains(&owner),
             confirms_contacts: Some(owner != VICTIM),
         })
@@ -188,6 +193,28 @@ fn a_level_of_ones_own_makes_nobody_a_referee() {
     assert_eq!(room.referee(ATTACKER, VICTIM), Some(GUEST));
     room.players[0].identity = Some(PlayerIdentity::GAME_SERVER);
     assert_eq!(room.referee(ATTACKER, VICTIM), Some(HOST));
+}
+
+#[test]
+fn avatars_around_the_levels_meet_only_in_one_that_the_game_server_has_opened() {
+    let unopened = |game_server, victim, attacker| {
+        let mut room = Room::new([game_server, "Main", victim, attacker, "Main"]);
+        let level = SceneKey::of("Main");
+        room.players[0].identity = Some(PlayerIdentity::GAME_SERVER);
+        room.around = Some(level);
+        let reports = room.players.iter_mut().flat_map(|own| &mut own.whereabouts);
+        for report in reports.filter(|report| report.level != level) {
+            report.scenes.push(OpenScene {
+                round: Round { level, number: 1 },
+                ..OpenScene::default()
+            });
+            report.scenes.sort_by_key(|scene| scene.round.level);
+        }
+        referee::unopened_level(&room, &contact(ATTACKER, Ray, VICTIM))
+    };
+    assert_eq!(unopened("Main", "Cave", "Cave"), Some(SceneKey::of("Cave")));
+    assert_eq!(unopened("Cave", "Cave", "Cave"), None);
+    assert_eq!(unopened("Main", "Invented", "Main"), None);
 }
 
 #[test]

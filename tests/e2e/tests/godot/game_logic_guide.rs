@@ -65,6 +65,7 @@ fn begin(name: &str, opens_arena: bool) -> Outcome<(GameSession, [Player; 2])> {
             "SyncedSession.debug.set_network_conditions(\
              {{round_trip_msec = 80, loss_percent = 2}})\n\
              player.add_sibling(load({scene:?}).instantiate())\n\
+             player.get_tree().current_scene = {ARENA}\n\
              var duelist := Duelist.new()\nduelist.name = \"Duelist\"\n\
              duelist.is_target = {is_target}\n\
              {ARENA}.add_child(duelist)"

@@ -45,8 +45,8 @@ pub(super) fn report_unconfirmed(session: &SessionHandle) {
                 &ray,
                 "shoot: a predicted hit was not confirmed. The ray and its target must have the \
                  same pose in every game: aim with the whole weapon, or add the ray's transform \
-                 to the live properties. A hit can also be lost on a slow connection, or beyond \
-                 48 hits per second",
+                 to the live properties. A wall in the referee's game may be in the way. A hit \
+                 can also be lost on a slow connection, or beyond 48 hits per second",
             );
         }
     }

@@ -2,8 +2,11 @@
 
 use synced_harness::{Outcome, print_uncaptured};
 use synced_protocol::{
-    attachment::HolderKind,
+    attachment::{HolderKind, Offset},
+    contact::{ColliderKind, ContactClaim, Sighting, Verdict},
+    control,
     id::{NodeId, PlayerId},
+    message::Change,
     mutation::{Mutation, ParentRef, Spawn, Transaction},
     value::Value,
     whereabouts::{Destination, LevelText, Whereabouts},
@@ -12,7 +15,7 @@ use synced_testbed::builders::attach;
 
 use super::{
     PURSE, SPARK, Victim, call, property, scene_node,
-    server::{HostileServer, VICTIM},
+    server::{HostileServer, VICTIM, now},
     spawn,
 };
 
@@ -312,5 +315,47 @@ fn only_the_host_sends_a_game_to_a_level_and_only_to_a_listed_one() -> Outcome {
             u32::from(hosts)
         );
     }
+    victim.assert_unharmed()
+}
+
+#[test]
+fn a_verdict_names_no_collider_through_the_anchor_of_another_node() -> Outcome {
+    let mut victim = Victim::start("hostile-verdicts")?;
+    let mut server = victim.join()?;
+    let (referee, weapon) = (server.add_player(true)?, scene_node("/First"));
+    server.commit_unchecked(Change::HostChanged { player: referee })?;
+    victim.player.run(
+        "purse('First').set_meta('hit', [])\n\
+         synced('First').contact_confirmed.connect(func(contact): \
+         purse('First').get_meta('hit').append(contact.other_collider == thing('Door')))",
+    )?;
+    let side = |anchor, path: &str, kind| Sighting {
+        collider: ParentRef {
+            anchor,
+            path: path.to_owned(),
+        },
+        kind,
+        player: referee,
+        at: now(),
+        pose: Offset {
+            position: [0.0; 3],
+            rotation: [0.0, 0.0, 0.0, 1.0],
+        },
+    };
+    for (anchor, path) in [("/Door", ""), ("", "Door")] {
+        let verdict = Verdict {
+            claim: ContactClaim {
+                striker: side(weapon, "", ColliderKind::Ray),
+                target: side(scene_node(anchor), path, ColliderKind::Body),
+                position: [0.0; 3],
+            },
+            is_repetition: false,
+        };
+        let bytes = Value::PackedByteArray(control::encode(&verdict).unwrap().to_vec());
+        assert!(server.act(referee, call(weapon, Verdict::METHOD, vec![bytes]))?);
+    }
+    victim.settle(&mut server)?;
+    let is_door: Vec<bool> = victim.player.get("purse('First').get_meta('hit')")?;
+    assert_eq!(is_door, [true, false]);
     victim.assert_unharmed()
 }
