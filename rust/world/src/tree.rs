@@ -479,6 +479,11 @@ impl Tree {
         self.exchange(node)
     }
 
+    /// Returns each attached node once for each of its holders.
+    pub(crate) fn held(&self) -> impl Iterator<Item = NodeId> {
+        self.held.iter().inspect(count_item).map(|(.., node)| *node)
+    }
+
     /// Returns the nodes whose holder has this anchor.
     pub(crate) fn held_by(&self, anchor: NodeId) -> impl Iterator<Item = NodeId> {
         let later = self.held.range((anchor, SceneKey::NONE, NodeId(0))..);

@@ -113,8 +113,8 @@ fn a_level_report_pays_for_its_visits_which_do_not_grow_with_the_depth() {
     let before = (visits(), charged(&session));
     session.propose(eve, level_report("B"));
     let (visited, paid) = (visits() - before.0, charged(&session) - before.1);
-    // The leader prepares the entry with one pass, and the world applies it with another.
-    assert_eq!(visited / u64::from(BODIES), 2);
+    // The world applies the entry with one pass. The leader's preparation skips bodies at rest.
+    assert_eq!(visited / u64::from(BODIES), 1);
     assert!(paid >= visited / 16, "{paid} for {visited}");
 }
 

@@ -134,6 +134,11 @@ impl World {
         self.tree.nodes()
     }
 
+    /// The nodes with an attachment, in no particular order. A node with two holders comes twice.
+    pub fn attached_nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.tree.held()
+    }
+
     /// The [mirrors](synced_protocol::player_data) of a player's data.
     pub fn mirrors_of(&self, player: PlayerId) -> impl Iterator<Item = &Node> {
         let first = NodeId::spawned(player, NodeId::FIRST_MIRROR_COUNTER);

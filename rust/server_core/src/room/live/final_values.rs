@@ -3,6 +3,8 @@
 //! Live values are not in the log, so clients that missed a datagram disagree on them. The leader
 //! therefore commits its own copy of the values before the stream gets another sender.
 
+use std::collections::BTreeSet;
+
 use synced_protocol::{
     id::PropertyId,
     id::{LogIndex, PlayerId},
@@ -64,7 +66,10 @@ pub(super) fn owned_by(
         [node.owner(), node.simulator().player].contains(&player)
             && !has_others(levels.of_body(world, node))
     };
-    let nodes = world.nodes().filter(|node| is_wanted(node) && ends(node));
+    // Most nodes of a large level rest, and have no value to commit.
+    let moving = BTreeSet::from_iter(values.nodes().chain(world.attached_nodes()));
+    let nodes = moving.into_iter().filter_map(|id| world.node(id));
+    let nodes = nodes.filter(|node| is_wanted(node) && ends(node));
     let entries = nodes.flat_map(|node| {
         let streamed = values.of_node(node.id()).map(|entry| FinalValue {
             node: entry.node,

@@ -186,6 +186,12 @@ impl LiveValues {
         slots.filter_map(|(key, slot)| slot.entry(*key))
     }
 
+    /// Returns the node of each value that is newer than its committed one.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> + '_ {
+        let streamed = self.slots.iter().filter(|(_, slot)| slot.value.is_some());
+        streamed.map(|(&(node, _), _)| node)
+    }
+
     fn latest_stamp(&self, node: NodeId, property: PropertyId) -> Micros {
         let slot = self.slots.get(&(node, property));
         slot.map_or(Micros::ZERO, |slot| slot.stamp)
