@@ -7,9 +7,10 @@ use std::{
     cell::RefCell,
     collections::{BTreeMap, HashSet},
     hash::{DefaultHasher, Hash, Hasher},
+    sync::LazyLock,
 };
 
-use godot::prelude::*;
+use godot::{classes::Os, prelude::*};
 
 /// The maximum number of remembered texts, and of keys. Beyond it, messages may be repeated.
 const TEXTS_MAX: usize = 1_024;
@@ -24,6 +25,13 @@ const REMOTE_ERRORS_MAX: usize = 64;
 
 thread_local! {
     static LOG: RefCell<ErrorLog> = RefCell::default();
+}
+
+/// Whether the editor or a debug export runs the game. Only these spend time on searching for a
+/// script's mistakes, because nobody reads the warnings of a released game.
+pub(crate) fn is_debug_build() -> bool {
+    static IS_DEBUG_BUILD: LazyLock<bool> = LazyLock::new(|| Os::singleton().is_debug_build());
+    *IS_DEBUG_BUILD
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -12,6 +12,7 @@ use synced_transport::clock;
 use super::{owner_only, unseen};
 use crate::{
     engine::{
+        error_log,
         property::{PropertyTarget, PropertyWrite},
         raw::{self, EngineValue},
         variant,
@@ -56,7 +57,8 @@ pub(crate) fn confirm(
     signal: &StringName,
 ) -> ConfirmedProperty {
     let node = state.scene.get(at.node);
-    let expected = node.and_then(|node| {
+    let checked = node.filter(|_| error_log::is_debug_build());
+    let expected = checked.and_then(|node| {
         node.binding()?
             .properties()
             .get(usize::from(at.property.0))?

@@ -1,5 +1,6 @@
 //! Finds writes without permission to properties that their authority keeps changing. Change
-//! detection misses those, because the next value replaces them.
+//! detection misses those, because the next value replaces them. The search runs only in debug
+//! builds.
 
 use synced_protocol::time::Micros;
 use synced_transport::clock;
@@ -10,7 +11,7 @@ use super::{
 };
 use crate::{
     engine::{
-        difference, hierarchy,
+        difference, error_log, hierarchy,
         property::{PropertyTarget, PropertyWrite},
         raw::EngineValue,
     },
@@ -69,6 +70,9 @@ pub(crate) struct StreamProbe {
 impl StreamProbe {
     /// Runs after the playout. May run scripts.
     pub(crate) fn before_scripts(&mut self, session: &SessionHandle) {
+        if !error_log::is_debug_build() {
+            return;
+        }
         self.frames = self.frames.wrapping_add(1);
         let at = match &self.observed {
             Some((at, ..)) => Some(*at),
