@@ -189,6 +189,9 @@ suites_run_slow() {
   local options=(--profile slow --run-ignored only)
   suites_need "the baseline (scripts/setup baseline)" \
     "$END_TO_END and test(/^baseline::|^drills::an_upgrade/)" scripts/setup baseline
+  local games='binary_id(synced-bench::program) and test(/^report::whole_games/)'
+  suites_need "a release template (scripts/setup template)" "$games" scripts/setup template
+  suites_need "a sound server (scripts/setup audio)" "$games" scripts/setup audio
   cargo nextest run --locked --package synced-server-core --release "${options[@]}"
   suites_run "$SLOW and not package(synced-server-core)" "${options[@]}" --no-tests warn
 }

@@ -12,6 +12,7 @@
 //! | [`rooms`], [`transactions`] | many rooms on one cluster; transactions between rooms |
 //! | [`anti_entropy`], [`push`] | returns to a changed room; ways of sending live values |
 //! | [`vr_crowd`], [`voice`], [`apply`] | crowds in VR; speech; the main thread's time |
+//! | [`frame`] | what networking adds to the frames of whole games |
 //! | [`synchronizer`], [`hands`], [`physics`], [`rpc`] | comparisons with Godot's own classes |
 //! | [`rally`] | table tennis and catch, beside an offline game and Godot's own classes |
 //! | [`mocap`] | the posture of humanoid avatars, compared with motion capture |
@@ -28,6 +29,7 @@ mod consistency;
 mod crowd;
 mod etcd;
 mod failover;
+mod frame;
 mod godots;
 mod hand_motion;
 mod hands;

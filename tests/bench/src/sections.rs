@@ -1,13 +1,13 @@
 //! The sections of the report, in the order in which they are measured and shown.
 
 use crate::{
-    anti_entropy, apply, crowd, etcd, failover, godots, hands, headless, physics, push, rally,
-    report::section::Section, rooms, rpc, single, soak, synchronizer, transactions, voice,
+    anti_entropy, apply, crowd, etcd, failover, frame, godots, hands, headless, physics, push,
+    rally, report::section::Section, rooms, rpc, single, soak, synchronizer, transactions, voice,
     vr_crowd,
 };
 
 /// All sections.
-pub(crate) const ALL: [Section; 20] = [
+pub(crate) const ALL: [Section; 21] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -25,6 +25,7 @@ pub(crate) const ALL: [Section; 20] = [
     rpc::SECTION,
     headless::SECTION,
     apply::SECTION,
+    frame::SECTION,
     vr_crowd::SECTION,
     voice::SECTION,
     soak::SECTION,

@@ -14,7 +14,7 @@ use crate::{Failure, Outcome, folder, process::Process};
 /// The environment variable that holds the path of the Godot executable.
 pub const LAUNCHER_VARIABLE: &str = "GODOT4_BIN";
 /// The path of the built extension in the repository.
-const EXTENSION: &str = "addons/synced_node/bin/linux.x86_64/libsynced_node.so";
+pub const EXTENSION: &str = "addons/synced_node/bin/linux.x86_64/libsynced_node.so";
 /// The timeout for importing a project. The first import also fills Godot's caches.
 const IMPORT_TIME_MAX: Duration = Duration::from_secs(180);
 

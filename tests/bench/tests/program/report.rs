@@ -37,3 +37,21 @@ fn every_section_runs_its_measurement_and_writes_its_chapter() {
     fs::remove_file(out.join("report.md")).unwrap();
     assert_eq!(write_report(&["--again"]), report);
 }
+
+#[test]
+#[ignore = "exports two games, and plays them for a minute"]
+fn whole_games_are_measured_in_the_release_template() {
+    let out = folder("frame");
+    let flags = ["report", "--smoke", "--only=frame", "--out"];
+    succeeds(synced_bench(&out).args(flags).arg(&out));
+    let report = fs::read_to_string(out.join("report.md")).unwrap();
+    for row in [
+        "| game party | built-in guest |",
+        "| game busy party | guest |",
+        "| calls 10, nodes 10 | host |",
+        "| spawns 2, nodes 10 | control |",
+        "| level of sleeping bodies 10 | guest |",
+    ] {
+        assert!(report.contains(row), "no {row} in\n{report}");
+    }
+}

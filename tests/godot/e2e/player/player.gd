@@ -8,11 +8,14 @@ var _test := StreamPeerTCP.new()
 var _received := PackedByteArray()
 var _scripts: Dictionary[String, GDScript] = {}
 var _is_busy := false
+## Null in a game without the addon, which a benchmark compares with.
+var _session := Engine.get_singleton(&"SyncedSession") if Engine.has_singleton(&"SyncedSession") else null
 
 
 func _ready() -> void:
 	var arguments := OS.get_cmdline_user_args()
-	SyncedSession.player_name = arguments[arguments.find("--name") + 1]
+	if _session:
+		_session.player_name = arguments[arguments.find("--name") + 1]
 	var control := arguments[arguments.find("--control") + 1]
 	var error := _test.connect_to_host(control.get_slice(":", 0), control.get_slice(":", 1).to_int())
 	if error != OK:
@@ -62,7 +65,8 @@ func _until(script: GDScript, msec: float) -> Dictionary:
 		if words.call("run") == true:
 			return {"value": true}
 		await get_tree().process_frame
-	return {"error": "not true after %d ms; the session's fault is '%s'" % [msec, SyncedSession.get_error_code()]}
+	var fault: String = _session.get_error_code() if _session else ""
+	return {"error": "not true after %d ms; the session's fault is '%s'" % [msec, fault]}
 
 
 func _words(script: GDScript) -> RefCounted:
