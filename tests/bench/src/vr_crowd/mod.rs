@@ -7,6 +7,7 @@ mod board;
 mod errors;
 mod generator;
 mod motion_sender;
+mod objects;
 mod options;
 mod people;
 mod player;
@@ -15,6 +16,7 @@ mod scenery;
 mod screen;
 mod section;
 mod stage;
+mod virtual_link;
 mod voice;
 
 use std::{mem, sync::Arc};
@@ -124,12 +126,12 @@ impl Scenario {
         };
         link.iter().for_each(|link| link.set(conditions));
         let mut stage: Box<dyn Stage> = if (options.virtual_time || servers > 1) && link.is_none() {
-            Box::new(VirtualStage::start(setup, size)?)
+            Box::new(VirtualStage::start(setup, size, options.link)?)
         } else {
             Box::new(RealStage::start(setup, size, link.clone())?)
         };
         let board = Arc::<Board>::default();
-        self.gather(setup, &mut *stage, &board, hands, options.viewers.into())?;
+        self.gather(setup, &mut *stage, &board, hands, options)?;
         board.begin(Phase::WarmUp);
         stage.run(WARM_UP);
         if let Some(link) = link {
@@ -141,7 +143,12 @@ impl Scenario {
         }
         board.begin(Phase::Measure);
         let measured = stage.measure(Micros::from_secs(options.seconds.into()), name)?;
-        let frames = mem::take(&mut *board.frames());
+        let mut frames = mem::take(&mut *board.frames());
+        if options.objects.is_some() {
+            for frame in &mut frames {
+                frame.poses.retain(|pose| pose.person == 0);
+            }
+        }
         await_players(&mut *stage, &board, 0)?;
         let records = board.records().clone();
         drop(stage);
@@ -214,10 +221,10 @@ impl Scenario {
         stage: &mut dyn Stage,
         board: &Arc<Board>,
         hands: &Clip,
-        viewers: usize,
+        options: &VrCrowdOptions,
     ) -> Outcome {
         // An odd step spreads the viewers over the places in a room.
-        let viewer_step = (self.rooms * self.players / viewers) | 1;
+        let viewer_step = (self.rooms * self.players / usize::from(options.viewers)) | 1;
         for room in 0..self.rooms {
             let people: Arc<[_]> = Person::crowd(
                 self.players,
@@ -252,9 +259,10 @@ impl Scenario {
                         ..RoomOptions::default()
                     }));
                 }
-                let role = match (self.has_slow_link, number) {
-                    (true, 0) => Role::Prober,
-                    (false, _) if number.is_multiple_of(viewer_step) => Role::Viewer,
+                let role = match (self.has_slow_link, number, options.objects) {
+                    (true, 0, _) => Role::Prober,
+                    (false, 0, Some(objects)) => Role::Mover(objects.into()),
+                    (false, ..) if number.is_multiple_of(viewer_step) => Role::Viewer,
                     _ => Role::Counter,
                 };
                 let mut player = VrPlayer::new(config, board, &people, person, role);

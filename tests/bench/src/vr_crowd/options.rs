@@ -1,6 +1,8 @@
 //! The options of `synced-bench vr-crowd`.
 
 use clap::{Args, ValueEnum, value_parser};
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 use crate::hand_motion::HandMotion;
 
@@ -32,8 +34,31 @@ pub(crate) struct VrCrowdOptions {
     #[arg(long, value_name = "NUMBER", default_value_t = VIEWERS)]
     #[arg(value_parser = value_parser!(u16).range(1..))]
     pub(super) viewers: u16,
+    /// The first player also moves this many objects at 60 fps, and only its hands are measured
+    #[arg(long, value_name = "NUMBER")]
+    pub(super) objects: Option<u16>,
+    /// The link of every player, instead of loopback
+    #[arg(long, value_name = "NAME", requires = "virtual_time")]
+    pub(super) link: Option<VrLink>,
     #[command(flatten)]
     pub(super) motion: HandMotion,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(super) enum VrLink {
+    /// A steady round trip of 20 ms
+    Wired,
+    /// A round trip of 6 ms, with stalls of 20 to 40 ms in each direction
+    Wifi,
+}
+
+impl VrLink {
+    pub(super) fn conditions(self) -> NetworkConditions {
+        match self {
+            Self::Wired => NetworkConditions::default().with_round_trip(Micros::from_millis(20)),
+            Self::Wifi => NetworkConditions::wifi(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]

@@ -26,6 +26,7 @@ use synced_protocol::{
 use super::{
     board::{Board, Join, Phase, PlayerRecord, WireEstimate},
     motion_sender::MotionSender,
+    objects,
     people::{HEAD, Person, TRACKERS, node_of},
     scenery::Scenery,
     screen::{Screen, node_name},
@@ -39,6 +40,7 @@ const COUNTER_FRAME: Micros = Micros::from_millis(100);
 /// The players of a room begin to move one after another, as they would after joining.
 const START_STEP: Micros = Micros::from_millis(4);
 
+const MOVER_FRAME: Micros = Micros(16_667);
 const BUILDER_FRAME: Micros = Micros::from_millis(20);
 const PROBE_INTERVAL: Micros = Micros::from_millis(100);
 
@@ -49,6 +51,8 @@ pub(super) enum Role {
     Viewer,
     /// A viewer who also times the confirmation of calls.
     Prober,
+    /// A viewer who also moves this many objects.
+    Mover(usize),
     /// Has no trackers, but builds and changes the world.
     Builder(Scenery),
 }
@@ -111,7 +115,8 @@ impl VrPlayer {
             phase: Phase::Gather,
             people: people.clone(),
             person,
-            screen: matches!(role, Role::Viewer | Role::Prober).then(|| Screen::new(people.len())),
+            screen: matches!(role, Role::Viewer | Role::Prober | Role::Mover(_))
+                .then(|| Screen::new(people.len())),
             role,
             voice: None,
             probes: BTreeMap::new(),
@@ -146,6 +151,13 @@ impl VrPlayer {
     /// The payload of the sent datagrams.
     pub(super) const fn sent_bytes(&self) -> u64 {
         self.sent_bytes
+    }
+
+    const fn objects(&self) -> usize {
+        match self.role {
+            Role::Mover(objects) => objects,
+            _ => 0,
+        }
     }
 
     fn propose(&mut self, now: Micros, steps: Vec<Mutation>) {
@@ -185,6 +197,7 @@ impl VrPlayer {
             + match self.role {
                 Role::Counter => COUNTER_FRAME,
                 Role::Viewer | Role::Prober => VIEWER_FRAME,
+                Role::Mover(_) => MOVER_FRAME,
                 Role::Builder(_) => BUILDER_FRAME,
             };
         self.phase = self.board.phase();
@@ -231,6 +244,10 @@ impl VrPlayer {
                     .command(now, SessionCommand::Observe(Observers::new([position])));
             }
         }
+        for object in 0..self.objects() {
+            self.session
+                .command(now, objects::movement(id, object, now));
+        }
         let screen = self.screen.as_mut();
         let frame = screen.and_then(|screen| screen.show(&self.people, self.person, session_now));
         if self.phase != Phase::Measure {
@@ -273,6 +290,9 @@ impl VrPlayer {
                 };
                 if !matches!(self.role, Role::Builder(_)) {
                     self.propose(now, (0..TRACKERS).map(spawn).collect());
+                }
+                for object in 0..self.objects() {
+                    self.propose(now, vec![objects::spawn(id, object)]);
                 }
             }
             SessionEvent::CommitEnd(CommitEnd { own: Some(seq), .. }) => {

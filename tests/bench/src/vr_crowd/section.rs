@@ -113,6 +113,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         percent,
         seconds,
         viewers: VIEWERS,
+        objects: None,
+        link: None,
         motion: bench.hand_motion(),
     };
     bench.once(&RunSettings::new([("percent", percent)]), 1, || {

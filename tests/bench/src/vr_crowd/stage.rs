@@ -18,7 +18,7 @@ use synced_transport::{
     clock,
 };
 
-use super::{generator::Generator, player::VrPlayer};
+use super::{generator::Generator, options::VrLink, player::VrPlayer, virtual_link::LinkedPlayer};
 use crate::{
     report::samples::Sample,
     setup::{Setup, admitting},
@@ -175,10 +175,13 @@ impl Stage for RealStage {
     }
 }
 
-pub(super) struct VirtualStage(EventLoop<Server, VrPlayer>);
+pub(super) struct VirtualStage {
+    event_loop: EventLoop<Server, LinkedPlayer>,
+    link: Option<VrLink>,
+}
 
 impl VirtualStage {
-    pub(super) fn start(setup: &Setup, size: ServerSetup) -> Outcome<Self> {
+    pub(super) fn start(setup: &Setup, size: ServerSetup, link: Option<VrLink>) -> Outcome<Self> {
         let mut event_loop = EventLoop::new(
             1,
             NetworkConditions {
@@ -214,31 +217,38 @@ impl VirtualStage {
             event_loop.start_with(id, |_, _| server);
         }
         event_loop.run(ELECTION_TIME);
-        Ok(Self(event_loop))
+        Ok(Self { event_loop, link })
+    }
+
+    fn players(&self) -> impl Iterator<Item = &VrPlayer> {
+        self.event_loop.clients().map(LinkedPlayer::player)
     }
 }
 
 impl Stage for VirtualStage {
     fn session_time(&self) -> Micros {
-        self.0.now()
+        self.event_loop.now()
     }
 
     fn add(&mut self, player: VrPlayer) -> Outcome {
-        self.0.add_client(player, Ipv4Addr::LOCALHOST, Micros::ZERO);
+        let seed = self.event_loop.clients().len() as u64;
+        let player = LinkedPlayer::new(player, self.link.map(VrLink::conditions), seed);
+        self.event_loop
+            .add_client(player, Ipv4Addr::LOCALHOST, Micros::ZERO);
         Ok(())
     }
 
     fn run(&mut self, span: Micros) {
-        self.0.run(span);
+        self.event_loop.run(span);
     }
 
     fn measure(&mut self, span: Micros, subject: &str) -> Outcome<Measured> {
-        let before: Vec<_> = self.0.clients().map(VrPlayer::received_bytes).collect();
-        let sent = |stage: &Self| stage.0.clients().map(VrPlayer::sent_bytes).sum::<u64>();
+        let before: Vec<_> = self.players().map(VrPlayer::received_bytes).collect();
+        let sent = |stage: &Self| stage.players().map(VrPlayer::sent_bytes).sum::<u64>();
         let sent_before = sent(self);
         self.run(span);
         let sent_kb = (sent(self) - sent_before) as f64 / 1e3 / before.len() as f64;
-        let pairs = self.0.clients().zip(before);
+        let pairs = self.players().zip(before);
         let received = pairs
             .map(|(player, before)| (player.received_bytes() - before) as f64 / span.as_secs_f64());
         Ok(Measured {
