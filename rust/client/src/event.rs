@@ -19,7 +19,7 @@ use synced_protocol::{
 };
 use synced_world::Node;
 
-use crate::{inspection::Inspection, stats::ClientStats};
+use crate::{inspection::Inspection, playout::PlayoutDelays, stats::ClientStats};
 
 /// An event from the session to the game. Changes up to a [`SessionEvent::CommitEnd`] belong to one
 /// commit and are applied in one frame.
@@ -283,7 +283,7 @@ pub enum SessionEvent {
         /// The player whose data is delayed.
         player: PlayerId,
         /// How far in the past the data is shown from now on.
-        delay: Micros,
+        delay: PlayoutDelays,
     },
     /// A reliable message to or from this player was dropped, because a memory limit was exceeded.
     /// Later messages are delivered.

@@ -94,8 +94,9 @@ pub trait Scene: Jurisdiction {
     fn log_index(&self) -> LogIndex;
     /// Converts a local time.
     fn session_time(&self, local: Micros) -> Micros;
-    /// The session time that a player's streams show at a local time.
-    fn shown_at(&self, player: PlayerId, local: Micros) -> Micros;
+    /// The session time that a node shows at a local time, while `player` moves it. A hand and
+    /// what it holds or has just thrown may be ahead of that player's other nodes.
+    fn shown_at(&self, id: NodeId, player: PlayerId, local: Micros) -> Micros;
     /// Whether a [`Request::CatchUp`] is unanswered.
     fn is_behind(&self) -> bool;
 

@@ -57,7 +57,7 @@ pub(crate) struct Step<'a> {
     pub(crate) ownership: &'a NodeOwnership,
     pub(crate) contacts: Contacts<'a>,
     pub(crate) surroundings: &'a Surroundings,
-    /// The playout time of the player who moves the body, in session time.
+    /// The body's playout time if another player moves it, in session time.
     pub(crate) shown_at: Micros,
     pub(crate) outlook: Outlook,
 }

@@ -1,6 +1,7 @@
 //! Receives other players' live datagrams.
 
 mod bundles;
+mod carriers;
 mod continuity;
 mod heap_budget;
 mod loss_meter;
@@ -28,6 +29,7 @@ use synced_protocol::{
 use synced_world::{Effect, Node, World};
 
 use self::{
+    carriers::Carriers,
     heap_budget::HeapBudget,
     remote_player::RemotePlayer,
     tracker_streams::{SampleBatch, TrackerStreams},
@@ -65,9 +67,10 @@ pub(crate) struct Downstream {
     values: BTreeMap<Key, Micros>,
     heap: HeapBudget,
     link: ValueLink,
-    /// The greatest lateness of each player's values in the current datagram.
-    latenesses: Vec<(PlayerId, Micros)>,
+    /// One entry for each player with moving values in the current datagram.
+    latenesses: Vec<ValuesLateness>,
     trackers: TrackerStreams,
+    carriers: Carriers,
     remotes: BTreeMap<PlayerId, RemotePlayer>,
 }
 
@@ -98,6 +101,14 @@ struct DatagramArrival {
     sent_at: Micros,
     at: Micros,
     after_gap: bool,
+}
+
+/// The greatest lateness of a player's values, and whether any of them is tied to its trackers.
+#[derive(Debug, Clone, Copy)]
+struct ValuesLateness {
+    player: PlayerId,
+    lateness: Micros,
+    is_tied: bool,
 }
 
 /// Information collected from the blocks of a datagram.
@@ -210,6 +221,7 @@ impl Downstream {
             at,
         } = received;
         let (is_first, after_gap) = self.link.count(at, datagram.sequence, &mut meter.counters);
+        self.carriers.update(at, self.trackers.nodes(), world);
         let mut newest = None;
         let accept = |ValueUpdate {
                           name,
@@ -223,11 +235,12 @@ impl Downstream {
                 property,
                 player,
             } = name;
-            let may_stream = |node| player != own && world.may_stream_value(player, node, property);
-            if !world.node(node).is_some_and(may_stream) {
+            let may_stream =
+                |node: &&Node| player != own && world.may_stream_value(player, node, property);
+            let Some(streamed) = world.node(node).filter(may_stream) else {
                 meter.counters.live_foreign += 1;
                 return false;
-            }
+            };
             let key = (node, property);
             // A host or server may relay values that it should have rejected.
             if !world.accepts_live(node, property, &value) || !self.heap.admits(key, &value) {
@@ -244,7 +257,8 @@ impl Downstream {
                 let lateness = lateness(&value, before + Micros(uncovered), stamp, at);
                 // The first datagram of a connection is late because of the interruption.
                 if let Some(lateness) = lateness.filter(|_| !is_thinned && !is_first) {
-                    keep_greatest(&mut self.latenesses, player, lateness);
+                    let is_tied = self.carriers.is_tied(streamed, player);
+                    keep_greatest(&mut self.latenesses, player, lateness, is_tied);
                 }
                 newest = newest.max((!is_thinned).then_some(stamp));
                 if !emit(live_value(key, stamp, value)) {
@@ -265,10 +279,14 @@ impl Downstream {
 
     /// Adapts each sender's playout delay to the greatest lateness of its values in a datagram.
     fn adapt_delays(&mut self, at: Micros, mut emit: impl FnMut(SessionEvent) -> bool) {
-        for (player, lateness) in self.latenesses.drain(..) {
-            if let Some(delay) =
-                remote(&mut self.remotes, player, self.config).value_arrived(at, lateness)
-            {
+        for ValuesLateness {
+            player,
+            lateness,
+            is_tied,
+        } in self.latenesses.drain(..)
+        {
+            let remote = remote(&mut self.remotes, player, self.config);
+            if let Some(delay) = remote.value_arrived(at, lateness, is_tied) {
                 emit(SessionEvent::PlayoutDelay { player, delay });
             }
         }
@@ -338,7 +356,9 @@ impl Downstream {
         };
         emit(event);
         let remote = remote(&mut self.remotes, player, self.config);
-        if let Some(delay) = lateness.and_then(|lateness| remote.value_arrived(at, lateness)) {
+        // Nobody reacts to a recording, so its hands gain nothing from being ahead of the objects.
+        if let Some(delay) = lateness.and_then(|lateness| remote.value_arrived(at, lateness, true))
+        {
             emit(SessionEvent::PlayoutDelay { player, delay });
         }
     }
@@ -577,10 +597,22 @@ fn advance(stamps: &mut BTreeMap<Key, Micros>, key: Key, stamp: Micros) -> Optio
     }
 }
 
-fn keep_greatest(latenesses: &mut Vec<(PlayerId, Micros)>, player: PlayerId, lateness: Micros) {
-    match latenesses.iter_mut().rfind(|(other, _)| *other == player) {
-        Some((_, greatest)) => *greatest = lateness.max(*greatest),
-        None => latenesses.push((player, lateness)),
+fn keep_greatest(
+    latenesses: &mut Vec<ValuesLateness>,
+    player: PlayerId,
+    lateness: Micros,
+    is_tied: bool,
+) {
+    match latenesses.iter_mut().rfind(|kept| kept.player == player) {
+        Some(kept) => {
+            kept.lateness = kept.lateness.max(lateness);
+            kept.is_tied |= is_tied;
+        }
+        None => latenesses.push(ValuesLateness {
+            player,
+            lateness,
+            is_tied,
+        }),
     }
 }
 

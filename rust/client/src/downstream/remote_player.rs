@@ -6,7 +6,7 @@ use super::{loss_meter::LossMeter, sequence_window::SequenceWindow};
 use crate::{
     config::PlayoutConfig,
     inspection::Waits,
-    playout::{PlayoutDelay, WhenLate},
+    playout::{PlayoutDelay, PlayoutDelays, WhenLate},
     stats::Counters,
 };
 
@@ -14,6 +14,8 @@ use crate::{
 const NOTICE_LIFETIME: Micros = Micros::from_millis(800);
 /// The longest network delay that is assumed on the basis of one bundle.
 const GUESS_MAX: Micros = Micros::from_millis(100);
+/// How long trackers keep the delay of values after a tied value. A short stop changes nothing.
+pub(super) const TIE_LIFETIME: Micros = Micros::from_secs(1);
 /// The number of records over which waits are averaged.
 const AVERAGED_RECORDS: u64 = 24;
 
@@ -26,15 +28,19 @@ pub(super) struct RemotePlayer {
     /// interruption and does not reflect the network.
     is_first: bool,
     loss: LossMeter,
-    /// The delay that the network needs. The LOD of the player's trackers adds to it.
+    /// The delay that the network needs for all streams. The LOD of the trackers adds to it.
     delay: PlayoutDelay,
+    /// The same for the trackers alone.
+    tracker_delay: PlayoutDelay,
+    /// The last arrival of a value that must be shown at the same time as the trackers.
+    tied_at: Option<Micros>,
     lod: Lod,
     /// The LOD that is about to follow, and the time at which that notice expires.
     notice: (Lod, Micros),
     /// Replaces the network's delay until that has been measured.
     guess: Micros,
     delay_min: Micros,
-    reported: Option<Micros>,
+    reported: Option<PlayoutDelays>,
     waits: Option<Waits>,
 }
 
@@ -45,6 +51,8 @@ impl RemotePlayer {
             is_first: true,
             loss: LossMeter::default(),
             delay: PlayoutDelay::new(config.delay_max),
+            tracker_delay: PlayoutDelay::new(config.delay_max),
+            tied_at: None,
             lod: Lod::EXACT,
             notice: (Lod::EXACT, Micros::ZERO),
             guess: Micros::ZERO,
@@ -78,13 +86,14 @@ impl RemotePlayer {
         }
     }
 
-    /// Records the lateness of moving trackers, and returns the playout delay if it has changed.
-    pub(super) fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
+    /// Records the lateness of moving trackers, and returns the playout delays if they changed.
+    pub(super) fn arrived(&mut self, now: Micros, lateness: Micros) -> Option<PlayoutDelays> {
         if self.is_first {
             return None;
         }
-        self.delay
-            .arrived(now, lateness - self.lod.delay(), WhenLate::Continues);
+        for delay in [&mut self.delay, &mut self.tracker_delay] {
+            delay.arrived(now, lateness - self.lod.delay(), WhenLate::Continues);
+        }
         self.changed_delay(now)
     }
 
@@ -131,8 +140,8 @@ impl RemotePlayer {
         self.notice = (lod, now + NOTICE_LIFETIME);
     }
 
-    /// Returns the playout delay if it differs from the last one that was returned.
-    pub(super) fn changed_delay(&mut self, now: Micros) -> Option<Micros> {
+    /// Returns the playout delays if they differ from the last ones that were returned.
+    pub(super) fn changed_delay(&mut self, now: Micros) -> Option<PlayoutDelays> {
         let (next, until) = self.notice;
         let lod = if now < until {
             self.lod.max(next)
@@ -140,13 +149,33 @@ impl RemotePlayer {
             self.lod
         };
         let is_known = lod != Lod::EXACT || self.reported.is_some();
-        let delay = self.delay.delay().or(is_known.then_some(self.guess))? + lod.delay();
-        let delay = delay.max(self.delay_min);
+        let values = self.delay.delay().or(is_known.then_some(self.guess))?;
+        // Session time can step back after a failover.
+        self.tied_at
+            .take_if(|at| now.0.abs_diff(at.0) >= TIE_LIFETIME.0);
+        let own = self
+            .tracker_delay
+            .delay()
+            .filter(|_| self.tied_at.is_none());
+        let total = |delay: Micros| (delay + lod.delay()).max(self.delay_min);
+        let delay = PlayoutDelays {
+            trackers: total(own.map_or(values, |own| own.min(values))),
+            values: total(values),
+        };
         (self.reported.replace(delay) != Some(delay)).then_some(delay)
     }
 
-    /// Like [`Self::arrived`], for live values, which have datagrams of their own.
-    pub(super) fn value_arrived(&mut self, now: Micros, lateness: Micros) -> Option<Micros> {
+    /// Like [`Self::arrived`], for live values, which have datagrams of their own. If one of them
+    /// `is_tied` to the trackers, those get the delay of values.
+    pub(super) fn value_arrived(
+        &mut self,
+        now: Micros,
+        lateness: Micros,
+        is_tied: bool,
+    ) -> Option<PlayoutDelays> {
+        if is_tied {
+            self.tied_at = Some(now);
+        }
         self.delay
             .arrived(now, lateness - self.lod.delay(), WhenLate::Stops);
         self.changed_delay(now)
@@ -156,8 +185,9 @@ impl RemotePlayer {
         self.loss.loss(now)
     }
 
-    pub(super) const fn delay(&self) -> Option<Micros> {
-        self.reported
+    /// The longer of the playout delays.
+    pub(super) fn delay(&self) -> Option<Micros> {
+        self.reported.map(|delay| delay.values)
     }
 
     pub(super) const fn jitter(&self) -> Micros {

@@ -1,6 +1,7 @@
 //! Tests the events that a player's datagrams produce while the world changes.
 
 use synced_protocol::{
+    attachment::{Attachment, HolderKind, Mount},
     id::{ClientSeq, LogIndex},
     input::{InputFrame, Precision},
     live::{Datagram, LiveWriter, relay_header},
@@ -8,13 +9,16 @@ use synced_protocol::{
     mutation::{Access, Lane, Mutation, Policy, Spawn, Transfer},
     value::Value,
 };
-use synced_testbed::builders::{property, scene_instance, values_datagram};
+use synced_testbed::builders::{property, scene_instance, under, values_datagram};
 
-use super::*;
+use super::{remote_player::TIE_LIFETIME, *};
+use crate::playout::PlayoutDelays;
 
 const ANN: PlayerId = PlayerId(1);
 const BOB: PlayerId = PlayerId(2);
 const CUP: NodeId = NodeId::spawned(ANN, 1);
+const RIG: NodeId = NodeId::spawned(ANN, 2);
+const HAND: NodeId = NodeId::spawned(ANN, 3);
 const COLOUR: PropertyId = PropertyId(0);
 const POSE: PropertyId = PropertyId(1);
 const NOW: Micros = Micros::from_secs(100);
@@ -86,6 +90,15 @@ impl DownstreamTest {
             transaction: mutation.into(),
         };
         self.commit(at, change);
+    }
+
+    fn attach(&mut self, node: NodeId, mount: Mount) {
+        let attach = Mutation::Attach {
+            node,
+            attachment: Box::new(Attachment::new(mount)),
+            beside: PlayerId::SERVER,
+        };
+        self.propose(NOW, ANN, attach);
     }
 
     /// The events of one datagram.
@@ -289,10 +302,95 @@ fn delays(interval: Micros, value: &Value) -> Vec<Micros> {
         events.extend(test.values(ANN, test.now, &[(CUP, POSE, value.clone())]));
     }
     let delays = events.into_iter().filter_map(|event| match event {
-        SessionEvent::PlayoutDelay { player: ANN, delay } => Some(delay),
+        SessionEvent::PlayoutDelay { player: ANN, delay } => Some(delay.values),
         _ => None,
     });
     delays.collect()
+}
+
+/// The delays of Ann's hand and of her values in [`DownstreamTest::play`].
+const APART: [Micros; 2] = [Micros::from_millis(11), Micros::from_millis(41)];
+const TOGETHER: [Micros; 2] = [APART[1]; 2];
+
+impl DownstreamTest {
+    /// Adds a rig with a hand below `parent`.
+    fn with_hand(parent: NodeId) -> Self {
+        let mut test = Self::new();
+        for (node, parent) in [(RIG, parent), (HAND, RIG)] {
+            let spawn = Spawn {
+                node,
+                parent: under(parent),
+                name: node.to_string(),
+                ..cup()
+            };
+            test.propose(NOW, ANN, Mutation::Spawn(spawn));
+        }
+        test
+    }
+
+    /// Moves the hand every 10 ms and the `nodes` every 40 ms, for somewhat longer than a tie
+    /// lasts. Returns the last delays of trackers and values that were emitted.
+    fn play(&mut self, nodes: &[NodeId]) -> Option<[Micros; 2]> {
+        let pose = |node: &NodeId| (*node, POSE, Value::Vector3([0.0; 3]));
+        let poses: Vec<_> = nodes.iter().map(pose).collect();
+        let (end, mut events) = (
+            self.now + TIE_LIFETIME + Micros::from_millis(200),
+            Vec::new(),
+        );
+        while self.now < end {
+            self.now = self.now + Micros::from_millis(10);
+            let step = (self.now.0 / 10_000) as u32;
+            let frame = InputFrame {
+                sampled_at: self.now,
+                ..InputFrame::default()
+            };
+            events.extend(self.receive(ANN, step, |writer| {
+                let _ = writer.input(HAND, &[frame], Precision::Fine);
+            }));
+            if step.is_multiple_of(4) {
+                events.extend(self.values(ANN, self.now, &poses));
+            }
+        }
+        events.into_iter().rev().find_map(|event| match event {
+            SessionEvent::PlayoutDelay {
+                delay: PlayoutDelays { trackers, values },
+                ..
+            } => Some([trackers, values]),
+            _ => None,
+        })
+    }
+}
+
+#[test]
+fn trackers_wait_for_values_only_while_a_node_above_them_moves() {
+    let mut test = DownstreamTest::with_hand(NodeId::ROOT);
+    assert_eq!(test.play(&[CUP]), Some(APART));
+    assert_eq!(test.play(&[RIG, CUP]), Some(TOGETHER));
+    assert_eq!(test.play(&[CUP]), Some(APART));
+    assert_eq!(DownstreamTest::with_hand(CUP).play(&[CUP]), Some(TOGETHER));
+}
+
+#[test]
+fn trackers_wait_for_the_vehicle_that_their_rig_is_attached_to() {
+    let mut test = DownstreamTest::with_hand(NodeId::ROOT);
+    test.attach(RIG, Mount::new(under(CUP), HolderKind::Node, ANN));
+    assert_eq!(test.play(&[CUP]), Some(TOGETHER));
+}
+
+#[test]
+fn trackers_wait_for_a_held_node_only_if_it_keeps_its_own_stream() {
+    for (is_streamed, delays) in [(true, TOGETHER), (false, APART)] {
+        let mut test = DownstreamTest::with_hand(NodeId::ROOT);
+        let hand = Mount::new(under(HAND), HolderKind::Hand, ANN);
+        test.attach(
+            CUP,
+            Mount {
+                is_streamed,
+                ..hand
+            },
+        );
+        assert_eq!(test.play(&[CUP]), Some(delays));
+    }
 }
 
 #[test]

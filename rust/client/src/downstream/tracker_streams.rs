@@ -148,6 +148,11 @@ impl TrackerStreams {
         self.details.remove(&node);
     }
 
+    /// The nodes for which samples have arrived.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.samples.keys().copied()
+    }
+
     /// Keeps only the nodes that exist in `world`.
     pub(super) fn retain(&mut self, world: &World) {
         self.samples.retain(|node, _| world.node(*node).is_some());

@@ -57,7 +57,7 @@ pub struct PlayerLink {
     /// The loss on the whole way. It is known only for trackers at full detail, because servers
     /// pack all other live data into datagrams of their own.
     pub loss: Option<Loss>,
-    /// The playout delay, once it is measured.
+    /// The playout delay of the player's values, once it is measured.
     pub delay: Option<Micros>,
     /// The range within which the lateness usually varies.
     pub jitter: Micros,

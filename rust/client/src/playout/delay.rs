@@ -23,6 +23,15 @@ const BRIDGED_MAX: Micros = Micros::from_millis(20);
 /// Jitter up to this is always waited for. That costs little, and covers repeated samples.
 const AWAITED_MIN: Micros = Micros::from_millis(16);
 
+/// How far in the past one player's live data is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PlayoutDelays {
+    /// The delay of trackers, and of what is attached to them. It never exceeds that of values.
+    pub trackers: Micros,
+    /// The delay of live values, including bodies.
+    pub values: Micros,
+}
+
 /// What a stream shows while its next data is late.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WhenLate {
@@ -31,14 +40,14 @@ pub(crate) enum WhenLate {
     Stops,
 }
 
-/// Recommends a playout delay for one player's streams.
+/// Recommends a playout delay for some of a player's streams.
 ///
 /// The *lateness* of an arrival is the time from the previous newest timestamp to that arrival. The
 /// delay is the sum of two parts. The least lateness is that of the path, and is followed within
 /// two periods in both directions. The jitter above it counts if it recurs.
 ///
 /// On Wi-Fi, most arrivals are on time, and a few are late by a whole stall. Waiting for those
-/// would make every frame late, so while only trackers move, the delay covers a part of a stall.
+/// would make every frame late, so the delay covers a part of a stall if all streams continue.
 #[derive(Debug)]
 pub(crate) struct PlayoutDelay {
     max: Micros,

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! The game shows a session time slightly in the past, so that the samples on both sides of it have
-//! usually arrived. All streams of a player have the same delay, so that a hand and the object it
-//! holds stay together. For display, trackers are predicted from there toward the present.
+//! usually arrived. A player's trackers have one delay, and all of its values have another, which
+//! may be longer. For display, trackers are predicted from there toward the present.
 //!
 //! Once its buffers have grown, this module only allocates for values that own heap memory.
 
@@ -37,6 +37,7 @@ pub use curve::{
 pub(crate) use delay::{PlayoutDelay, WhenLate};
 pub(crate) use rotation::{angle_between, rotation_vector_between};
 
+pub use delay::PlayoutDelays;
 pub use delay_slew::DelaySlew;
 pub use interpolate::{distance, interpolate, is_spatial};
 pub use meaning::{EulerOrder, Meaning};

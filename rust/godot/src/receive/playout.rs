@@ -19,7 +19,9 @@ use crate::{
         math, physics_interpolation, pose, property::PropertyWrite, raw, rigid_body::RigidBody,
         space, variant,
     },
-    state::{NodeHandle, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody},
+    state::{
+        NodeHandle, ReplicatedNode, SceneNode, SceneNodes, SessionHandle, SessionState, SharedBody,
+    },
     tracker::{Tracker, openxr},
 };
 
@@ -99,7 +101,8 @@ impl PlayoutPass {
         let tick = Engine::singleton().get_physics_frames().saturating_sub(1);
         session.with(|state| {
             for stream in state.streams.platforms_mut() {
-                let shown_at = state.clock.shown_in_tick(stream.sender(), tick);
+                let times = state.clock.shown_in_tick(stream.sender(), tick);
+                let shown_at = state.clock.stream_time(stream.node(), times);
                 self.others
                     .extend(stream.play(shown_at).map(|value| PropertyWrite {
                         target: stream.target().clone(),
@@ -126,9 +129,22 @@ impl PlayoutPass {
             let is_captured = node.tracker().is_some_and(|tracker| tracker.is_capturing());
             if !node.is_held_by(me) && !is_captured {
                 let sender = node.ownership().map(NodeOwnership::sender);
-                let shown_at = state.clock.shown_at(sender.unwrap_or_default());
+                let times = state.clock.shown_at(sender.unwrap_or_default());
                 let predicted_at = state.clock.predicted_at(sender.unwrap_or_default());
-                self.sample_tracker(node, shown_at, predicted_at);
+                // A teleport of the rig moves the hand only when the rig's own value is shown.
+                let id = || {
+                    state
+                        .directory
+                        .id_of(node.handle().node().instance_id_unchecked())
+                };
+                let is_on_rig = times.trackers != times.values
+                    && id().is_some_and(|id| has_live_ancestor(state.replicated.ancestry(id)));
+                let jumped_at = if is_on_rig {
+                    times.values
+                } else {
+                    times.trackers
+                };
+                self.sample_tracker(node, [times.trackers, predicted_at], jumped_at);
             }
         });
         let is_displaced = space::root::is_displaced();
@@ -145,7 +161,8 @@ impl PlayoutPass {
                 }
                 stream.left_to_scene();
             }
-            if let Some(value) = stream.play(state.clock.shown_at(stream.sender())) {
+            let times = state.clock.shown_at(stream.sender());
+            if let Some(value) = stream.play(state.clock.stream_time(stream.node(), times)) {
                 if let Value::Body(sample) = value {
                     let body = state.scene.alive(stream.node()).and_then(SceneNode::body);
                     self.bodies
@@ -168,7 +185,13 @@ impl PlayoutPass {
         }
     }
 
-    fn sample_tracker(&mut self, node: &mut SceneNode, shown_at: Micros, predicted_at: Micros) {
+    /// Signals the tracker's jumps up to the session time `jumped_at`.
+    fn sample_tracker(
+        &mut self,
+        node: &mut SceneNode,
+        [shown_at, predicted_at]: [Micros; 2],
+        jumped_at: Micros,
+    ) {
         let Some((tracker, handle, root)) = node.tracked() else {
             return;
         };
@@ -179,11 +202,17 @@ impl PlayoutPass {
             && let Ok(root) = root.clone().try_cast::<Node3D>()
         {
             self.poses.push((root, frame));
-            if tracker.take_jump(shown_at, 0) {
+            if tracker.take_jump(jumped_at, 0) {
                 self.jumped.push(handle.clone());
             }
         }
     }
+}
+
+/// Whether any but the first of these nodes has a live property.
+fn has_live_ancestor<'a>(ancestry: impl Iterator<Item = &'a ReplicatedNode>) -> bool {
+    let mut properties = ancestry.skip(1).flat_map(|node| &node.spawn().properties);
+    properties.any(|property| property.lane.is_live())
 }
 
 /// Whether the local scene moves the node's body.

@@ -79,7 +79,7 @@ pub(crate) fn run(state: &mut SessionState) {
         let mut arrivals = std::mem::take(&mut state.arrivals);
         arrivals.tick(|id| {
             let node = state.scene.alive(id)?;
-            is_moved_by_other(state, node).then(|| state.shown_at(node))
+            is_moved_by_other(state, node).then(|| state.shown_at(id, node))
         });
         state.arrivals = arrivals;
     }

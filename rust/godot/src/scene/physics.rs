@@ -134,8 +134,9 @@ impl Scene for PhysicsScene<'_> {
         self.state.clock.session_time(local)
     }
 
-    fn shown_at(&self, player: PlayerId, local: Micros) -> Micros {
-        self.state.clock.shown_at_time(player, local)
+    fn shown_at(&self, id: NodeId, player: PlayerId, local: Micros) -> Micros {
+        let times = self.state.clock.shown_at_time(player, local);
+        self.state.playout_time(id, times)
     }
 
     fn is_behind(&self) -> bool {

@@ -51,6 +51,7 @@ pub(crate) use player_data::{DataBinding, Urgency};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
+pub(crate) use values::clock::PlayoutTimes;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use values::proposals::{
     DataLabel, OperationLabel, OptimisticChange, PartLabel, Proposal,

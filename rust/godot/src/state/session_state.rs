@@ -26,7 +26,7 @@ use synced_transport::clock as process_clock;
 use synced_world::Proposer;
 
 use super::{
-    AuthoredStage,
+    AuthoredStage, PlayoutTimes,
     diagnostics::{
         debug_log::DebugLog, former_paths::FormerPaths, frame_stats::FrameStats,
         link_meter::LinkMeter,
@@ -223,7 +223,7 @@ impl SessionState {
     }
 
     /// A node's playout time in this frame.
-    pub(crate) fn shown_at(&self, node: &SceneNode) -> Micros {
+    pub(crate) fn shown_at(&self, id: NodeId, node: &SceneNode) -> Micros {
         if let Some(lag) = node.body().and_then(|body| body.logic().lag()) {
             return self.clock.now() - lag;
         }
@@ -231,7 +231,32 @@ impl SessionState {
         let sender = node.sender();
         let followed = sender.filter(|sender| ![me, PlayerId::SERVER].contains(sender));
         let followed = followed.filter(|_| !node.is_held_by(me));
-        followed.map_or(self.clock.now(), |sender| self.clock.shown_at(sender))
+        followed.map_or(self.clock.now(), |sender| {
+            self.playout_time(id, self.clock.shown_at(sender))
+        })
+    }
+
+    /// The time that a node shows, given the `times` of the player who moves it.
+    pub(crate) fn playout_time(&self, id: NodeId, times: PlayoutTimes) -> Micros {
+        if times.trackers != times.values && self.follows_tracker(id) {
+            times.trackers
+        } else {
+            self.clock.stream_time(id, times)
+        }
+    }
+
+    /// Whether a node is a tracker, or moves with one as a descendant or an attachment.
+    fn follows_tracker(&self, id: NodeId) -> bool {
+        let holders = self.attachments.chain(id, &self.replicated);
+        let holders = holders.map(|(_, held)| held.mount.holder.anchor);
+        std::iter::once(id)
+            .chain(holders)
+            .flat_map(|link| self.replicated.ancestry(link))
+            .any(|node| {
+                self.scene
+                    .get(node.spawn().node)
+                    .is_some_and(|node| node.tracker().is_some())
+            })
     }
 
     /// The `SyncedNode` with this id, if it is in the local scene.

@@ -94,7 +94,7 @@ impl Anchors {
                 // A swing or a teleport does not last for both intervals.
                 drift: direction * before.dot(direction).min(last.length()).max(0.0),
                 delay_s: (node.player != tick.me)
-                    .then(|| tick.age_s(scene.shown_at(node.player, tick.now))),
+                    .then(|| tick.age_s(scene.shown_at(id, node.player, tick.now))),
             });
         }
     }

@@ -29,7 +29,9 @@ impl PhysicsPass {
             let shown_at = if meeting.leader == tick.me {
                 tick.session_time
             } else {
-                scene.shown_at(meeting.leader, tick.now).since(tick.length)
+                scene
+                    .shown_at(id, meeting.leader, tick.now)
+                    .since(tick.length)
             };
             (meeting, meeting.at.offset_from(shown_at) as f32 / 1e6)
         });
@@ -67,7 +69,8 @@ impl PhysicsPass {
             let delay = if player == tick.me {
                 Micros::ZERO
             } else {
-                tick.session_time.since(scene.shown_at(player, tick.now))
+                tick.session_time
+                    .since(scene.shown_at(sensed.id, player, tick.now))
             };
             let shared = scene.body(sensed.id)?;
             Some(Projectile {

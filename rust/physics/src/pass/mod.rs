@@ -68,8 +68,6 @@ pub struct PhysicsPass {
     ids: Vec<NodeId>,
     sensed: Vec<SensedBody>,
     contacts: Vec<Contact>,
-    /// The session time that this tick shows of each sender.
-    shown_times: Vec<(PlayerId, Micros)>,
     parties: Parties,
     anchors: Anchors,
     surroundings: Surroundings,
@@ -263,7 +261,6 @@ impl PhysicsPass {
         } = *tick;
         self.sensed.clear();
         self.contacts.clear();
-        self.shown_times.clear();
         self.surroundings.clear();
         let mut is_any_moving = false;
         for &id in &self.ids {
@@ -332,7 +329,7 @@ impl PhysicsPass {
     ) {
         let SensedBody { id, mover, .. } = self.sensed[index];
         let outlook = self.look_ahead(scene, tick, index);
-        let shown_at = self.shown_at(scene, mover.sender(), tick.now);
+        let shown_at = scene.shown_at(id, mover.sender(), tick.now);
         let Some(shared) = scene.body(id) else {
             return;
         };
@@ -391,19 +388,6 @@ impl PhysicsPass {
         if !is_behind {
             outbox.claims.extend(claim.map(|claim| (claim, id)));
         }
-    }
-
-    fn shown_at(&mut self, scene: &impl Scene, sender: PlayerId, now: Micros) -> Micros {
-        if let Some((_, time)) = self
-            .shown_times
-            .iter()
-            .find(|(player, _)| *player == sender)
-        {
-            return *time;
-        }
-        let time = scene.shown_at(sender, now);
-        self.shown_times.push((sender, time));
-        time
     }
 
     /// Proposes the claims, the equal ones together.

@@ -206,8 +206,8 @@ impl Scene {
                     {
                         mover
                             .slew
-                            .get_or_insert(DelaySlew::new(delay))
-                            .aim(now, delay);
+                            .get_or_insert(DelaySlew::new(delay.trackers))
+                            .aim(now, delay.trackers);
                     }
                     _ => {}
                 }

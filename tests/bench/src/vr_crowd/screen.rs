@@ -73,9 +73,10 @@ impl Screen {
                 }
             }
             SessionEvent::PlayoutDelay { player, delay } => {
-                let is_distant = *delay >= INITIAL_DELAY + FIRST_SLEW_MAX;
-                let first = DelaySlew::new(if is_distant { *delay } else { INITIAL_DELAY });
-                self.delays.entry(*player).or_insert(first).aim(now, *delay);
+                let delay = delay.trackers;
+                let is_distant = delay >= INITIAL_DELAY + FIRST_SLEW_MAX;
+                let first = DelaySlew::new(if is_distant { delay } else { INITIAL_DELAY });
+                self.delays.entry(*player).or_insert(first).aim(now, delay);
             }
             _ => {}
         }

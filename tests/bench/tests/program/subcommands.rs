@@ -46,6 +46,28 @@ fn a_small_vr_room_shows_every_tracker_near_its_present_pose() {
 }
 
 #[test]
+fn five_hundred_moving_objects_add_at_most_a_tenth_to_the_error_of_their_senders_hands() {
+    for link in ["wired", "wifi"] {
+        let [alone, beside] = [0, 500].map(|objects| {
+            let flags = "--only=room --virtual-time --percent=1";
+            measure(
+                "vr-crowd",
+                &format!("{flags} --link={link} --objects={objects}"),
+            )
+        });
+        let received = beside.value("room", "received max") - alone.value("room", "received max");
+        assert!(received > 200.0, "the objects take only {received} kB/s");
+        for figure in ["error mean", "error p99"] {
+            let [alone, beside] = [&alone, &beside].map(|printed| printed.value("room", figure));
+            assert!(
+                beside <= 1.1 * alone,
+                "{link}, {figure}: {alone} to {beside} mm"
+            );
+        }
+    }
+}
+
+#[test]
 fn players_who_only_generate_load_send_as_much_as_those_who_sample_at_1_khz() {
     let [cheap, full] = ["--viewers=1", "--viewers=8"].map(|viewers| {
         let mut bench = synced_bench(&folder("vr-load"));

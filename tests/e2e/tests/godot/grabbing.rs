@@ -69,10 +69,34 @@ fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -
 
 #[test]
 fn others_see_a_thrown_body_at_its_position_for_the_playout_time() -> Outcome {
+    assert_throw_is_on_its_course("grab-seen", |_, _| Ok(()))
+}
+
+#[test]
+fn a_body_is_held_and_thrown_at_the_time_of_its_hand_although_other_values_are_later() -> Outcome {
+    assert_throw_is_on_its_course("grab-seen-apart", |ann, ben| {
+        // A value that is sent this rarely needs a long delay.
+        ann.run(
+            "synced(\"Lantern\").request_ownership()
+var timer := Timer.new()
+timer.timeout.connect(thing(\"Lantern\").translate.bind(Vector3.UP * 0.01))
+player.add_child(timer)
+timer.start(0.06)",
+        )?;
+        let [hand, cup, lantern] = ["hand().synced", "synced(\"Cup\")", "synced(\"Lantern\")"]
+            .map(|node| format!("{node}.get_shown_time_usec()"));
+        ben.until(&format!("{hand} - {lantern} > 35_000 and {cup} == {hand}"))
+    })
+}
+
+/// Runs once the thrower holds the cup, with the thrower and the viewer.
+type BeforeThrow = fn(&mut Player, &mut Player) -> Outcome;
+
+fn assert_throw_is_on_its_course(name: &str, before: BeforeThrow) -> Outcome {
     // A busy machine draws only a few frames of each flight.
     let mut off = Vec::new();
     for _ in 0..THROWS_MAX {
-        off.extend(errors_of_a_throw()?);
+        off.extend(errors_of_a_throw(name, before)?);
         if off.len() >= POSITIONS_MIN {
             break;
         }
@@ -85,12 +109,13 @@ fn others_see_a_thrown_body_at_its_position_for_the_playout_time() -> Outcome {
 }
 
 /// Returns how far from its course another player sees a thrown cup in each frame, in meters.
-fn errors_of_a_throw() -> Outcome<Vec<f64>> {
-    let session = GameSession::begin("grab-seen")?;
+fn errors_of_a_throw(name: &str, before: BeforeThrow) -> Outcome<Vec<f64>> {
+    let session = GameSession::begin(name)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
     ann.run("grab(\"Cup\").grab(hand().synced)")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
+    before(&mut ann, &mut ben)?;
     for player in [&mut ann, &mut ben] {
         player.run("Flight.begin(player, thing(\"Cup\"))")?;
     }
@@ -115,6 +140,7 @@ player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
         })
     });
     let (flown, seen) = (flown?, seen?);
+    assert!(seen.is_sorted_by_key(|(usec, ..)| usec), "{seen:?}");
     session.end([ann, ben])?;
     Ok(seen
         .iter()

@@ -151,6 +151,28 @@ fn trackers_exist_only_while_their_player_is_present() -> Outcome {
 }
 
 #[test]
+fn an_avatars_hands_are_shown_at_the_time_of_its_root_while_that_moves() -> Outcome {
+    let session = GameSession::begin("xr-trackers-walking")?;
+    let ((mut ann, id), mut ben) = (join_tracked(&session)?, open(&session, "ben")?);
+    session.connect(&mut ben)?;
+    ben.until(&format!("{XR}.count({id}) == 5"))?;
+    // Steps this rare need a much longer delay than the hands.
+    ann.run(&format!(
+        "{XR}.are_hands_moving = true
+await seconds(1)
+var timer := Timer.new()
+timer.timeout.connect({XR}.get_node(\"Origin\").translate.bind(Vector3.RIGHT * 0.05))
+player.add_child(timer)
+timer.start(0.06)"
+    ))?;
+    let [root, hand] = ["synced", "left_hand.get_node(\"SyncedNode\")"]
+        .map(|node| format!("{AVATARS}.get_avatar({id}).{node}.get_shown_time_usec()"));
+    let delay = "Performance.get_custom_monitor(\"synced_node/playout_delay\")";
+    ben.until(&format!("{delay} > 0.06 and {hand} == {root}"))?;
+    session.end([ben, ann])
+}
+
+#[test]
 #[ignore = "measures bandwidth"]
 fn moving_fingers_add_at_most_four_kilobytes_per_second() -> Outcome {
     let session = GameSession::begin_dedicated("xr-trackers-bytes")?;

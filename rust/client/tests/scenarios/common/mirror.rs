@@ -31,6 +31,7 @@ pub struct Mirror {
     pub arrivals: Vec<(NodeId, InputFrame)>,
     pub aims: BTreeMap<NodeId, Vec<Pose>>,
     pub details: BTreeMap<(NodeId, DetailKind), Detail>,
+    /// The playout delay of each player's trackers.
     pub delays: BTreeMap<PlayerId, Micros>,
     pub joins: Vec<Joined>,
     pub decisions: BTreeMap<ClientSeq, Decision>,
@@ -147,7 +148,7 @@ impl Mirror {
             }
             SessionEvent::PlayoutDelay { player, delay } => {
                 assert!(self.players.contains_key(&player));
-                self.delays.insert(player, delay);
+                self.delays.insert(player, delay.trackers);
             }
             change => {
                 self.is_commit_open = true;

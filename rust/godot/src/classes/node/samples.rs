@@ -32,9 +32,9 @@ impl SyncedNode {
 
     /// Returns the session time at which the node is shown in this frame, in microseconds since the
     /// Unix epoch. Nodes streamed by another player are shown slightly in the past, by that
-    /// player's playout delay. Nodes that no other player streams are shown at the current time.
-    /// The value never decreases from one frame to the next. Without a session, returns the time of
-    /// this frame.
+    /// player's playout delay, which can be shorter for hands. Other nodes are shown at the current
+    /// time. The value never decreases from one frame to the next. Without a session, returns the
+    /// time of this frame.
     ///
     /// A flying body has a time of its own (see [member hide_latency]), which may step when the
     /// body is touched or stops.
@@ -43,7 +43,7 @@ impl SyncedNode {
     /// ahead of it by up to [member SyncedSession.max_prediction_msec].
     #[func]
     fn get_shown_time_usec(&self) -> i64 {
-        self.read_node(|state, node| Some(state.shown_at(node)))
+        self.read_node(|state, node| Some(state.shown_at(self.id()?, node)))
             .map_or(0, |at| at.0.cast_signed())
     }
 

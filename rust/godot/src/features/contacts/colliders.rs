@@ -100,7 +100,7 @@ impl Colliders {
             let at = if sender == me {
                 session_time
             } else {
-                state.clock.shown_at_time(sender, now)
+                state.playout_time(id, state.clock.shown_at_time(sender, now))
             };
             for collider in &mut watched.colliders {
                 collider.state = collider.read(kind, player, at);

@@ -94,7 +94,7 @@ fn players(state: &SessionState, inspection: &Inspection) -> VarArray {
         let percent = |loss: Loss| 100.0 * f64::from(loss.ratio());
         let loss = link.and_then(|link| link.loss).map_or(f64::NAN, percent);
         let delay = link.and_then(|link| link.delay).map_or(f64::NAN, |_| {
-            msec(state.clock.now() - state.clock.shown_at(entry.player))
+            msec(state.clock.now() - state.clock.shown_at(entry.player).trackers)
         });
         let jitter = link.map_or(f64::NAN, |link| msec(link.jitter));
         let age = link.and_then(|link| age(state, &link)).unwrap_or_default();
@@ -117,7 +117,7 @@ const LATE_MSEC_MIN: f64 = 20.0;
 /// Returns the age of a player's displayed trackers and its parts, in milliseconds.
 fn age(state: &SessionState, link: &PlayerLink) -> Option<VarDictionary> {
     let (clock, waits) = (&state.clock, link.waits?);
-    let shown_at = clock.shown_at(link.player);
+    let shown_at = clock.shown_at(link.player).trackers;
     let (delay, display) = (msec(clock.now() - shown_at), msec(clock.display_delay()));
     let mut trackers = state.scene.trackers();
     let prediction = if trackers.any(|(id, ..)| state.replicated.is_owned_by(id, link.player)) {

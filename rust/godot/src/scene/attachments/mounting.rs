@@ -74,7 +74,7 @@ fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
     let machine = state.attachments.get_mut(id)?;
     machine.rename(me);
     Some(machine.advance(me, is_flying, |player, at| {
-        !is_live || state.clock.shown_at_time(player, clock::now()) >= at
+        !is_live || state.clock.shown_at_time(player, clock::now()).trackers >= at
     }))
 }
 
@@ -286,6 +286,12 @@ fn mount(
 fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool) -> Option<Sequel> {
     let (me, was_suspended) = (state.connection.me(), old.role.is_suspended);
     let before = std::mem::take(&mut old.holders);
+    if let Some(hand) = before
+        .first()
+        .filter(|holder| holder.mount.is_hand() && !holder.is_own)
+    {
+        state.clock.released(id, hand.mount.player);
+    }
     // This player has kept the ownership only to wear the node.
     if !is_own
         && before

@@ -81,7 +81,7 @@ fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform
     if let Some((stream, Holder { mount, .. })) =
         mounted.received.as_mut().zip(mounted.holders.first_mut())
         && let Some(offset) = stream
-            .play(state.clock.shown_at(mount.player))
+            .play(state.clock.shown_at(mount.player).trackers)
             .as_ref()
             .and_then(variant::to_transform)
     {

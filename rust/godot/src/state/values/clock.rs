@@ -1,19 +1,24 @@
-//! The session's clock, and each player's playout time: session time minus the playout delay of
-//! that player's stream.
+//! The session's clock, and each player's playout times: session time minus the playout delays of
+//! that player's trackers and values.
 
 use std::collections::BTreeMap;
 
 use synced_client::{
     event::ClockEstimate,
-    playout::{DelaySlew, predicted_time},
+    playout::{DelaySlew, PlayoutDelays, predicted_time},
 };
 use synced_physics::SmoothTickClock;
-use synced_protocol::{id::PlayerId, time::Micros};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    time::Micros,
+};
 
 use crate::engine::tick_stamp::FrameTime;
 
 /// A player's first playout delay is adopted at once if it exceeds the initial one by this much.
 const FIRST_SLEW_MAX: Micros = Micros::from_millis(60);
+/// A released node falls back to the time of values by one part in this many of the elapsed time.
+const FALLBACK_ONE_IN: u64 = 10;
 
 /// If the session's clock steps back by more than this, playout times step back too. After a
 /// smaller step, playout pauses until the clock has caught up instead of running backwards.
@@ -35,6 +40,8 @@ pub(crate) struct SessionClock {
     /// The time from this frame's start until its display, or zero if that is unknown.
     display_delay: Micros,
     players: BTreeMap<PlayerId, PlayoutClock>,
+    /// The nodes that are still ahead of the time of values, because a hand has just released them.
+    releases: Vec<Release>,
     ticks: SmoothTickClock,
     /// Stamps the values that ticks change. `ticks` lags for a while after a hitch, and receivers
     /// would mistake that lag for network delay, so this clock jumps instead.
@@ -58,10 +65,52 @@ struct RecordedTime {
     ticks: (Micros, Micros),
 }
 
+/// The session times that are shown of one player. That of trackers is never the earlier one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct PlayoutTimes {
+    pub trackers: Micros,
+    pub values: Micros,
+}
+
+impl PlayoutTimes {
+    const fn both(at: Micros) -> Self {
+        Self {
+            trackers: at,
+            values: at,
+        }
+    }
+}
+
 #[derive(Debug)]
 struct PlayoutClock {
-    slew: DelaySlew,
-    shown_at: Micros,
+    trackers: DelaySlew,
+    values: DelaySlew,
+    shown_at: PlayoutTimes,
+}
+
+impl PlayoutClock {
+    fn at(&self, now: Micros) -> PlayoutTimes {
+        PlayoutTimes {
+            trackers: self.trackers.shown_at(now),
+            values: self.values.shown_at(now),
+        }
+    }
+}
+
+/// The moment at which a player's hand has let a node go, in the time of that hand.
+#[derive(Debug)]
+struct Release {
+    node: NodeId,
+    player: PlayerId,
+    at: Micros,
+}
+
+impl Release {
+    /// The node leaves the hand at the hand's time, so that it neither waits nor jumps back.
+    fn shown_at(&self, times: PlayoutTimes) -> Micros {
+        let lost = Micros(times.trackers.since(self.at).0 / FALLBACK_ONE_IN);
+        times.values.max(times.trackers - lost)
+    }
 }
 
 impl SessionClock {
@@ -70,6 +119,7 @@ impl SessionClock {
         self.now = Micros::ZERO;
         self.initial_delay = initial_delay;
         self.players.clear();
+        self.releases.clear();
         self.recorded = None;
     }
 
@@ -89,7 +139,7 @@ impl SessionClock {
 
     /// The session time for which a player's trackers are displayed in this frame.
     pub(crate) fn predicted_at(&self, player: PlayerId) -> Micros {
-        let shown_at = self.shown_at(player);
+        let shown_at = self.shown_at(player).trackers;
         match self.recorded {
             Some(_) => shown_at,
             None => predicted_time(shown_at, self.now + self.display_delay, self.prediction_max),
@@ -140,21 +190,29 @@ impl SessionClock {
         }
     }
 
-    /// Sets the playout delay that a player's stream needs.
-    pub(crate) fn set_playout_delay(&mut self, player: PlayerId, delay: Micros) {
-        let now = self.now;
+    /// Sets the playout delays that a player's streams need.
+    pub(crate) fn set_playout_delay(&mut self, player: PlayerId, delay: PlayoutDelays) {
+        let (now, initial) = (self.now, self.initial_delay);
         // A distant player needs so long a delay that slewing to it would stutter for seconds.
-        let is_distant = delay >= self.initial_delay + FIRST_SLEW_MAX;
+        let first = |delay| {
+            let is_distant = delay >= initial + FIRST_SLEW_MAX;
+            DelaySlew::new(if is_distant { delay } else { initial })
+        };
         let begun = PlayoutClock {
-            slew: DelaySlew::new(if is_distant {
-                delay
-            } else {
-                self.initial_delay
-            }),
-            shown_at: now - self.initial_delay,
+            trackers: first(delay.trackers),
+            values: first(delay.values),
+            shown_at: PlayoutTimes::both(now - initial),
         };
         let playout = self.players.entry(player).or_insert(begun);
-        playout.slew.aim(now, delay);
+        playout.trackers.aim(now, delay.trackers);
+        playout.values.aim(now, delay.values);
+    }
+
+    /// Records that this frame shows how another player's hand lets a node go.
+    pub(crate) fn released(&mut self, node: NodeId, player: PlayerId) {
+        let at = self.shown_at(player).trackers;
+        self.releases.retain(|release| release.node != node);
+        self.releases.push(Release { node, player, at });
     }
 
     /// Removes a player who has left the session.
@@ -165,9 +223,20 @@ impl SessionClock {
     /// Starts a frame at the local time `local`.
     pub(crate) fn begin_frame(&mut self, local: Micros) {
         self.now = monotonic(self.now, self.session_time(local));
-        for PlayoutClock { slew, shown_at } in self.players.values_mut() {
-            *shown_at = monotonic(*shown_at, slew.shown_at(self.now));
+        for playout in self.players.values_mut() {
+            let (before, now) = (playout.shown_at, playout.at(self.now));
+            playout.shown_at = PlayoutTimes {
+                trackers: monotonic(before.trackers, now.trackers),
+                values: monotonic(before.values, now.values),
+            };
         }
+        self.releases.retain(|release| {
+            let times = self
+                .players
+                .get(&release.player)
+                .map(|playout| playout.shown_at);
+            times.is_some_and(|times| release.shown_at(times) > times.values)
+        });
     }
 
     /// Records a frame's last physics tick, which was due at the local time `due_at`.
@@ -201,8 +270,8 @@ impl SessionClock {
         Some(at.shifted(((count * length.0 as f64 - since_tick.0 as f64) * speed) as i64))
     }
 
-    /// A player's playout time in the given physics tick.
-    pub(crate) fn shown_in_tick(&self, player: PlayerId, tick: u64) -> Micros {
+    /// A player's playout times in the given physics tick.
+    pub(crate) fn shown_in_tick(&self, player: PlayerId, tick: u64) -> PlayoutTimes {
         self.delayed(player, self.tick_time(tick).unwrap_or(self.now))
     }
 
@@ -211,27 +280,36 @@ impl SessionClock {
         self.now
     }
 
-    /// A player's playout time in this frame.
-    pub(crate) fn shown_at(&self, player: PlayerId) -> Micros {
+    /// A player's playout times in this frame.
+    pub(crate) fn shown_at(&self, player: PlayerId) -> PlayoutTimes {
         let known = self.players.get(&player);
-        known.map_or(self.now - self.initial_delay, |playout| playout.shown_at)
+        known.map_or(
+            PlayoutTimes::both(self.now - self.initial_delay),
+            |playout| playout.shown_at,
+        )
     }
 
-    /// A player's playout time at the local time `local`, which must be close to this frame.
-    pub(crate) fn shown_at_time(&self, player: PlayerId, local: Micros) -> Micros {
+    /// A player's playout times at the local time `local`, which must be close to this frame.
+    pub(crate) fn shown_at_time(&self, player: PlayerId, local: Micros) -> PlayoutTimes {
         self.delayed(player, self.session_time(local))
     }
 
-    fn delayed(&self, player: PlayerId, now: Micros) -> Micros {
+    /// The time at which a node's own streams are played, given the `times` of their sender.
+    pub(crate) fn stream_time(&self, node: NodeId, times: PlayoutTimes) -> Micros {
+        let release = self.releases.iter().find(|release| release.node == node);
+        release.map_or(times.values, |release| release.shown_at(times))
+    }
+
+    fn delayed(&self, player: PlayerId, now: Micros) -> PlayoutTimes {
         let known = self.players.get(&player);
-        known.map_or(now - self.initial_delay, |playout| {
-            playout.slew.shown_at(now)
+        known.map_or(PlayoutTimes::both(now - self.initial_delay), |playout| {
+            playout.at(now)
         })
     }
 
     /// The longest playout delay of any player, or zero if there are none.
     pub(crate) fn delay_max(&self) -> Micros {
-        let shown = self.players.values().map(|playout| playout.shown_at);
+        let shown = self.players.values().map(|playout| playout.shown_at.values);
         shown.map(|at| self.now - at).max().unwrap_or_default()
     }
 }
@@ -253,6 +331,13 @@ mod tests {
     const ANN: PlayerId = PlayerId(1);
     const BEN: PlayerId = PlayerId(2);
 
+    const fn delays(trackers_ms: u64, values_ms: u64) -> PlayoutDelays {
+        PlayoutDelays {
+            trackers: Micros::from_millis(trackers_ms),
+            values: Micros::from_millis(values_ms),
+        }
+    }
+
     fn begun() -> SessionClock {
         let mut clock = SessionClock::default();
         clock.begin(Micros::from_millis(50));
@@ -263,13 +348,13 @@ mod tests {
     #[test]
     fn each_player_is_shown_with_the_delay_of_their_own_stream() {
         let mut clock = begun();
-        clock.set_playout_delay(ANN, Micros::from_millis(20));
-        clock.set_playout_delay(BEN, Micros::from_millis(100));
+        clock.set_playout_delay(ANN, delays(20, 20));
+        clock.set_playout_delay(BEN, delays(30, 100));
         assert_eq!(clock.shown_at(ANN), clock.shown_at(BEN), "neither leaps");
         for frame in 1..=200 {
             clock.begin_frame(START + Micros::from_millis(10 * frame));
         }
-        let delay = |player| clock.now() - clock.shown_at(player);
+        let delay = |player| clock.now() - clock.shown_at(player).values;
         assert_eq!(delay(ANN), Micros::from_millis(20));
         assert_eq!(delay(BEN), Micros::from_millis(100));
         assert_eq!(
@@ -277,19 +362,40 @@ mod tests {
             Micros::from_millis(50),
             "not measured yet"
         );
+        let hands_delay = clock.now() - clock.shown_at(BEN).trackers;
+        assert_eq!(hands_delay, Micros::from_millis(30));
         assert_eq!(clock.delay_max(), Micros::from_millis(100));
+    }
+
+    #[test]
+    fn a_released_node_leaves_at_the_time_of_the_hand_and_falls_back_without_a_pause() {
+        let (mut clock, [ball, door]) = (begun(), [NodeId(1), NodeId(2)]);
+        clock.set_playout_delay(ANN, delays(20, 50));
+        clock.begin_frame(START + Micros::from_secs(1));
+        clock.released(ball, ANN);
+        for frame in 0..40 {
+            let times = clock.shown_at(ANN);
+            let delay = |node| clock.now() - clock.stream_time(node, times);
+            assert_eq!(delay(ball), Micros::from_millis(50.min(20 + frame)));
+            assert_eq!(delay(door), Micros::from_millis(50));
+            clock.begin_frame(clock.now() + Micros::from_millis(10));
+        }
+        assert!(clock.releases.is_empty());
     }
 
     #[test]
     fn playout_time_goes_back_only_after_a_large_clock_step() {
         let mut clock = begun();
-        clock.set_playout_delay(ANN, Micros::from_millis(50));
+        clock.set_playout_delay(ANN, delays(50, 50));
         clock.begin_frame(START);
         let shown = clock.shown_at(ANN);
         clock.begin_frame(START - Micros::from_millis(200));
         assert_eq!((clock.now(), clock.shown_at(ANN)), (START, shown));
         clock.begin_frame(START - Micros::from_secs(10));
-        assert_eq!(clock.shown_at(ANN), shown - Micros::from_secs(10));
+        assert_eq!(
+            clock.shown_at(ANN),
+            PlayoutTimes::both(shown.values - Micros::from_secs(10))
+        );
     }
 
     #[test]
@@ -304,7 +410,7 @@ mod tests {
         }
         assert_eq!(clock.display_delay(), DISPLAY_DELAY_MAX);
         clock.jump_to_recorded(START);
-        assert_eq!(clock.predicted_at(ANN), clock.shown_at(ANN));
+        assert_eq!(clock.predicted_at(ANN), clock.shown_at(ANN).trackers);
     }
 
     #[test]
@@ -327,7 +433,7 @@ mod tests {
     #[test]
     fn a_player_who_left_is_forgotten() {
         let mut clock = begun();
-        clock.set_playout_delay(ANN, Micros::from_millis(200));
+        clock.set_playout_delay(ANN, delays(200, 200));
         clock.begin_frame(START + Micros::from_secs(10));
         clock.remove_player(ANN);
         assert_eq!(clock.delay_max(), Micros::ZERO);

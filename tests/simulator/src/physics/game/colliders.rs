@@ -64,7 +64,7 @@ impl Game {
             let at = if player == self.me {
                 now
             } else {
-                self.shown_at(player, self.now)
+                self.shown_at(id, player, self.now)
             };
             self.arbiter.observe(
                 now,

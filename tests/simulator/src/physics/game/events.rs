@@ -73,7 +73,8 @@ impl Game {
                 self.activity.remove(player);
             }
             SessionEvent::PlayoutDelay { player, delay } => {
-                let now = self.session_time(self.now);
+                // The paddles are live values, and no trackers.
+                let (now, delay) = (self.session_time(self.now), delay.values);
                 self.delays
                     .entry(player)
                     .or_insert(DelaySlew::new(delay))

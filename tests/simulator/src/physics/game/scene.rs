@@ -73,7 +73,7 @@ impl Scene for Game {
         local.shifted(self.clock_offset_us)
     }
 
-    fn shown_at(&self, player: PlayerId, local: Micros) -> Micros {
+    fn shown_at(&self, _: NodeId, player: PlayerId, local: Micros) -> Micros {
         shown_at(&self.delays, player, self.session_time(local))
     }
 
