@@ -3,7 +3,7 @@
 //!
 //! Create a [`Posture`] from a model's [`Proportions`], and pass it the [`Tracking`] of each frame.
 //! The [`Solution`] has the rotations of the torso, and a target and a pole for each limb, which
-//! the engine's two-bone IK solves.
+//! two-bone IK solves.
 //!
 //! A body faces -Z, with +Y up and its left side at -X. Pairs are `[left, right]`.
 //!

@@ -116,7 +116,6 @@ var _stand: Node3D
 ## The extension's [code]SyncedPoser[/code].
 var _poser: SkeletonModifier3D
 var _first_person: _FirstPerson
-var _hands: Array[XRHandModifier3D] = []
 var _faces: Array[XRFaceModifier3D] = []
 ## The weights that the author gave each mesh's blend shapes.
 var _neutral: Dictionary[MeshInstance3D, Array] = {}
@@ -130,6 +129,8 @@ func _init() -> void:
 	_paint.roughness = 0.8
 	_paint.vertex_color_use_as_albedo = true
 	_paint.vertex_color_is_srgb = true
+	XRServer.tracker_added.connect(_on_tracker_added)
+	XRServer.tracker_updated.connect(_on_tracker_added)
 	XRServer.tracker_removed.connect(_on_tracker_removed)
 	var timer := Timer.new()
 	timer.process_callback = Timer.TIMER_PROCESS_PHYSICS
@@ -191,7 +192,7 @@ func _build() -> void:
 	_stand.add_child(root)
 	add_child(_stand)
 	secondary_motion.start()
-	if not _add_modifiers() and scene != _DEFAULT_MODEL:
+	if not _add_poser() and scene != _DEFAULT_MODEL:
 		push_warning("SyncedAvatar at %s: The model \"%s\" does not stand upright, so the default avatar is shown. Export it in a T or an A pose." % [get_path(), scene.resource_path])
 		scene.set_meta(&"_retargeting", [null])
 		_build()
@@ -205,21 +206,16 @@ func _build() -> void:
 
 
 ## Returns false if the skeleton cannot be posed.
-func _add_modifiers() -> bool:
+func _add_poser() -> bool:
 	skeleton.modifier_callback_mode_process = Skeleton3D.MODIFIER_CALLBACK_MODE_PROCESS_MANUAL
 	_poser = SyncedSpawner._create_poser()
 	# Trackers also move while the game is paused.
 	_poser.process_mode = PROCESS_MODE_ALWAYS
-	_hands = [XRHandModifier3D.new(), XRHandModifier3D.new()]
-	for hand in _hands:
-		hand.bone_update = XRHandModifier3D.BONE_UPDATE_ROTATION_ONLY
-	var limbs := TwoBoneIK3D.new()
+	skeleton.add_child(_poser, true)
 	# Before the model's own modifiers, such as those for its hair.
-	for modifier: Node in [_hands[1], _hands[0], limbs, _poser]:
-		skeleton.add_child(modifier, true)
-		skeleton.move_child(modifier, 0)
+	skeleton.move_child(_poser, 0)
 	_poser.open_mouth(mouth_opening)
-	return _poser.attach(self, _stand, limbs)
+	return _poser.attach(self, _stand)
 
 
 func _dress(root: Node) -> void:
@@ -264,16 +260,29 @@ func _hide_head() -> void:
 
 func _name_trackers() -> void:
 	if _poser != null:
-		_hands[0].hand_tracker = tracker_prefix + "/left_hand"
-		_hands[1].hand_tracker = tracker_prefix + "/right_hand"
-		_poser.follow_face(tracker_prefix + "/face")
+		_find_trackers()
 		for face in _faces:
 			if is_instance_valid(face):
 				face.face_tracker = tracker_prefix + "/face"
 
 
-# XRFaceModifier3D would leave the last expression on the face.
+## The server still lists a tracker while it announces that it is [param removed].
+func _find_trackers(removed := &"") -> void:
+	var trackers: Array[XRTracker] = []
+	for part: String in ["/left_hand", "/right_hand", "/face"]:
+		trackers.append(XRServer.get_tracker(tracker_prefix + part) if tracker_prefix + part != removed else null)
+	_poser.follow_trackers(trackers[0], trackers[1], trackers[2])
+
+
+func _on_tracker_added(tracker: StringName, _type: int) -> void:
+	if _poser != null and tracker.begins_with(tracker_prefix + "/"):
+		_find_trackers()
+
+
 func _on_tracker_removed(tracker: StringName, _type: int) -> void:
+	if _poser != null and tracker.begins_with(tracker_prefix + "/"):
+		_find_trackers(tracker)
+	# XRFaceModifier3D would leave the last expression on the face.
 	if tracker == tracker_prefix + "/face":
 		for mesh: Variant in _neutral:
 			for index: int in _neutral[mesh].size() if is_instance_valid(mesh) else 0:

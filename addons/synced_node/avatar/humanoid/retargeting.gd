@@ -1,6 +1,6 @@
 extends RefCounted
-## Gives a model the bone names, hierarchy and bone axes of [SkeletonProfileHumanoid], which Godot's
-## XR modifiers require, without changing its look. The result faces +Z, and stands on the origin.
+## Gives a model the bone names, hierarchy and bone axes of [SkeletonProfileHumanoid], which XR
+## trackers also use, without changing its look. The result faces +Z, and stands on the origin.
 ## Absent bones are added, and move nothing. Computed once per model, and applied to each instance.
 
 const BoneFinder := preload("bone_finder.gd")
@@ -175,11 +175,15 @@ func _follow_profile(eyes: Vector3) -> void:
 ## profile's T pose. Returns the same for the last bone that was aimed.
 func _aim(chain: Array, turn: Basis) -> Basis:
 	for index in chain.size() - 1:
-		var role: String = chain[index]
-		var along := _at(chain[index + 1]) - _at(role)
-		if not along.is_zero_approx():
-			turn = Basis(Quaternion((turn * _reference[role].y).normalized(), along.normalized())) * turn
-		_rests[_roles[role]].basis = (turn * _reference[role]).orthonormalized()
+		turn = _aim_at(chain[index], _at(chain[index + 1]), turn)
+	return turn
+
+
+func _aim_at(role: String, point: Vector3, turn: Basis) -> Basis:
+	var along := point - _at(role)
+	if not along.is_zero_approx():
+		turn = Basis(Quaternion((turn * _reference[role].y).normalized(), along.normalized())) * turn
+	_rests[_roles[role]].basis = (turn * _reference[role]).orthonormalized()
 	return turn
 
 
@@ -193,13 +197,9 @@ func _aim_hand(side: String, turn: Basis) -> void:
 		if palm.is_normalized():
 			turn = Basis(along.cross(palm), along, palm) * _reference[hand].inverse()
 	_rests[_roles[hand]].basis = turn * _reference[hand]
-	# XRHandModifier3D warns of each joint without a bone.
-	_add(side + "Palm", hand, _at(hand).lerp(_at(side + "MiddleProximal"), 0.5))
 	for finger: String in BoneFinder.FINGER_NAMES:
 		var chain := BoneFinder.joints_of(finger).map(func(it: String) -> String: return side + it)
-		_add(side + finger + "Metacarpal", hand, _at(hand))
-		_add(side + finger + "Tip", chain[2], _find_tip(_roles[chain[1]], _roles[chain[2]]))
-		_aim(chain + [side + finger + "Tip"], turn)
+		_aim_at(chain[2], _find_tip(_roles[chain[1]], _roles[chain[2]]), _aim(chain, turn))
 
 
 func _find_tip(middle: int, last: int) -> Vector3:

@@ -2,8 +2,8 @@
 
 use godot::{
     classes::{
-        ISkeletonModifier3D, MeshInstance3D, SkeletonModifier3D, TwoBoneIk3d, XrServer,
-        xr_face_tracker::BlendShapeEntry,
+        ISkeletonModifier3D, MeshInstance3D, SkeletonModifier3D, XrFaceTracker, XrHandTracker,
+        XrTracker, xr_face_tracker::BlendShapeEntry,
     },
     prelude::*,
 };
@@ -28,7 +28,8 @@ pub(crate) struct SyncedPoser {
     sources: Sources,
     ground: Ground,
     schedule: Schedule,
-    face_tracker: StringName,
+    hand_trackers: [Option<Gd<XrHandTracker>>; 2],
+    face_tracker: Option<Gd<XrFaceTracker>>,
     mouth: f32,
     shows_hands: bool,
     /// Whether other players depend on this calibration, so that it also runs while hidden.
@@ -80,29 +81,31 @@ impl ISkeletonModifier3D for SyncedPoser {
         if let Some(tracking) = self.sources.read(play_area, origin, &points) {
             model.figure.pose(&tracking, delta as f32);
         }
-        let tracker = XrServer::singleton().get_tracker(&self.face_tracker);
-        let tracker = tracker.and_then(|tracker| tracker.try_cast().ok());
+        for (side, tracker) in self.hand_trackers.iter().enumerate() {
+            model.figure.pose_fingers(side, tracker.as_ref());
+        }
+        if !self.shows_hands {
+            model.figure.hide_hands();
+        }
+        let tracker = self.face_tracker.as_ref();
         model
             .face
-            .pose(tracker.as_ref(), points.gaze, self.mouth, delta as f32);
+            .pose(tracker, points.gaze, self.mouth, delta as f32);
     }
 }
 
 #[godot_api]
 impl SyncedPoser {
-    /// Takes over the parent skeleton, which `retargeting.gd` has converted. `ik` is the next
-    /// modifier. Returns `false` if no body has such proportions.
+    /// Takes over the parent skeleton, which `retargeting.gd` has converted. Returns `false` if no
+    /// body has such proportions.
     #[func]
-    fn attach(&mut self, play_area: Gd<Node3D>, stand: Gd<Node3D>, ik: Gd<TwoBoneIk3d>) -> bool {
-        ik.signals()
-            .modification_processed()
-            .connect_other(&self.to_gd(), Self::finish);
+    fn attach(&mut self, play_area: Gd<Node3D>, stand: Gd<Node3D>) -> bool {
         let skeleton = self.base().get_skeleton();
         self.model = skeleton.and_then(|skeleton| {
             Some(Model {
                 play_area,
                 face: Face::new(skeleton.clone()),
-                figure: Figure::new(skeleton, stand, ik)?,
+                figure: Figure::new(skeleton, stand)?,
             })
         });
         self.model.is_some()
@@ -159,8 +162,14 @@ impl SyncedPoser {
     }
 
     #[func]
-    fn follow_face(&mut self, tracker: StringName) {
-        self.face_tracker = tracker;
+    fn follow_trackers(
+        &mut self,
+        left_hand: Option<Gd<XrTracker>>,
+        right_hand: Option<Gd<XrTracker>>,
+        face: Option<Gd<XrTracker>>,
+    ) {
+        self.hand_trackers = [left_hand, right_hand].map(|hand| hand?.try_cast().ok());
+        self.face_tracker = face.and_then(|face| face.try_cast().ok());
     }
 
     #[func]
@@ -190,12 +199,6 @@ impl SyncedPoser {
     fn stand_on(&mut self, ground: Option<Gd<Node3D>>) {
         if let Some(play_area) = self.play_area() {
             self.ground.replace(ground, play_area);
-        }
-    }
-
-    fn finish(&mut self) {
-        if let Some(model) = &mut self.model {
-            model.figure.finish(self.shows_hands);
         }
     }
 

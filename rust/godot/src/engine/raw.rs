@@ -11,7 +11,7 @@ use std::{mem::ManuallyDrop, ops::Deref, sync::OnceLock};
 
 use godot::{
     builtin::{VariantOperator, VariantType},
-    classes::{ClassDb, Engine, Node, XrBodyTracker, XrHandTracker, class_db::ApiType},
+    classes::{ClassDb, Engine, Node, Skeleton3D, XrBodyTracker, XrHandTracker, class_db::ApiType},
     obj::{EngineEnum, InstanceId},
     prelude::*,
     sys,
@@ -29,6 +29,8 @@ const SET_TRANSFORM: i64 = 2_952_846_383;
 const SET_HAND_JOINT: i64 = 2_529_959_613;
 /// The signature hash of `XRBodyTracker.set_joint_transform`.
 const SET_BODY_JOINT: i64 = 2_635_424_328;
+/// The signature hash of `Skeleton3D.set_bone_pose_rotation`.
+const SET_BONE_ROTATION: i64 = 2_823_819_782;
 
 /// The layout of a `Transform3D`: the three rows of its basis, and its origin.
 type TransformRows = [[f32; 3]; 4];
@@ -323,6 +325,31 @@ fn set_joints(
         let object = (interface().object_get_instance_from_id)(tracker.to_i64().cast_unsigned());
         for (index, rows) in (first..).zip(joints) {
             let arguments = [(&raw const index).cast(), rows.as_ptr().cast()];
+            call(method.0, object, arguments.as_ptr(), std::ptr::null_mut());
+        }
+    }
+}
+
+/// Sets the local rotations of bones, if the skeleton is alive.
+pub(crate) fn set_bone_rotations(skeleton: &Gd<Skeleton3D>, rotations: &[(i32, Quaternion)]) {
+    static METHOD: OnceLock<sys::ClassMethodBind> = OnceLock::new();
+    let find = || find_method("Skeleton3D", "set_bone_pose_rotation", SET_BONE_ROTATION);
+    let method = METHOD.get_or_init(find);
+    let call = interface().object_method_bind_ptrcall;
+    let id = skeleton.instance_id_unchecked().to_i64().cast_unsigned();
+    // SAFETY: the method runs no script, so nothing is freed after the lookup. It takes an index,
+    // which it checks, and a quaternion.
+    unsafe {
+        let object = (interface().object_get_instance_from_id)(id);
+        if object.is_null() {
+            return;
+        }
+        for (bone, rotation) in rotations {
+            let bone = i64::from(*bone);
+            let arguments = [
+                (&raw const bone).cast(),
+                std::ptr::from_ref(rotation).cast(),
+            ];
             call(method.0, object, arguments.as_ptr(), std::ptr::null_mut());
         }
     }

@@ -296,6 +296,15 @@ fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outco
         "{OTHER}.left_hand.to_local({wrist}.global_position).distance_to(\
          Vector3(-0.03, 0.065, 0.0375)) < 0.01"
     ))?;
+    let finger = attach(&mut ann, OTHER, "LeftMiddleProximal")?;
+    for (grip, degrees) in [(1.0, 75), (0.0, 10)] {
+        ben.run(&format!(
+            "XRServer.get_tracker('left_hand').set_input('grip', {grip:?})"
+        ))?;
+        ann.until(&format!(
+            "absf(rad_to_deg({finger}.basis.y.angle_to({wrist}.basis.y)) - {degrees}) < 1"
+        ))?;
+    }
     session.end([ann, ben])
 }
 

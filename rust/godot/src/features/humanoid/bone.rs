@@ -52,8 +52,3 @@ impl Bone {
         skeleton.set_bone_pose_scale(self.index, Vector3::splat(HIDDEN_SCALE));
     }
 }
-
-/// Converts a point from the play area to a skeleton of the given scale.
-pub(super) fn to_skeleton(point: Vec3, scale: f32) -> Vector3 {
-    Vector3::new(-point.x / scale, point.y / scale, -point.z / scale)
-}

@@ -1,27 +1,25 @@
 //! Applies a solved posture to a skeleton.
 
 use godot::{
-    classes::{Skeleton3D, TwoBoneIk3d},
+    classes::{Skeleton3D, XrHandTracker},
     prelude::*,
 };
-use synced_posture::{Posture, Proportions, Solution, Tracking};
+use synced_posture::{Posture, Proportions, Tracking};
 
 use super::{
-    bone::{Bone, FACING, to_skeleton},
-    limb::Limb,
+    bone::{Bone, FACING},
+    fingers::Fingers,
+    limb::{Goal, Limb},
 };
+use crate::engine::math;
 
-/// A smaller change of the calibrated arm length is not applied. It amounts to about a millimeter.
-const ARM_SCALE_STEP: f32 = 0.002;
-
-/// A model's body. Its nodes are the skeleton's ancestor and children, and share its lifetime.
+/// A model's body. It shares the lifetime of its skeleton.
 #[derive(Debug)]
 pub(crate) struct Figure {
     posture: Posture,
     skeleton: Gd<Skeleton3D>,
     /// Gives the model its size.
     stand: Gd<Node3D>,
-    ik: Gd<TwoBoneIk3d>,
     hips: Bone,
     spine: [Bone; 3],
     neck: Bone,
@@ -30,26 +28,20 @@ pub(crate) struct Figure {
     toes: [Bone; 2],
     arms: [Limb; 2],
     legs: [Limb; 2],
+    fingers: [Fingers; 2],
     scale: f32,
-    arm_scale: f32,
 }
 
 impl Figure {
-    /// Adds four chains to `ik`. Returns `None` if the skeleton's proportions are degenerate.
-    pub(crate) fn new(
-        skeleton: Gd<Skeleton3D>,
-        stand: Gd<Node3D>,
-        mut ik: Gd<TwoBoneIk3d>,
-    ) -> Option<Self> {
-        // Otherwise the modifier measures the bones in every frame.
-        ik.set_mutable_bone_axes(false);
+    /// Returns `None` if the skeleton's proportions are degenerate.
+    pub(crate) fn new(skeleton: Gd<Skeleton3D>, stand: Gd<Node3D>) -> Option<Self> {
         let find = |name| Bone::find(&skeleton, name);
         let [hips, neck, head] = ["Hips", "Neck", "Head"].map(find);
         let spine = ["Spine", "Chest", "UpperChest"].map(find);
         let [eyes, shoulders, toes] =
             ["Eye", "Shoulder", "Toes"].map(|name| Bone::pair(&skeleton, name));
-        let arms = [0, 1].map(|side| Limb::arm(&skeleton, &mut ik, side));
-        let legs = [0, 1].map(|side| Limb::leg(&skeleton, &mut ik, side));
+        let arms = [0, 1].map(|side| Limb::arm(&skeleton, side));
+        let legs = [0, 1].map(|side| Limb::leg(&skeleton, side));
         let posture = Posture::new(&Proportions {
             eyes: eyes[0].position.midpoint(eyes[1].position),
             hips: hips.position,
@@ -63,9 +55,9 @@ impl Figure {
         })?;
         Some(Self {
             posture,
+            fingers: [0, 1].map(|side| Fingers::new(&skeleton, side)),
             skeleton,
             stand,
-            ik,
             hips,
             spine,
             neck,
@@ -75,7 +67,6 @@ impl Figure {
             arms,
             legs,
             scale: 1.0,
-            arm_scale: 1.0,
         })
     }
 
@@ -88,15 +79,24 @@ impl Figure {
         self.skeleton.advance(delta);
     }
 
-    /// Poses the torso, and sets the goals of the limbs.
+    /// Poses everything but the fingers and the face.
     pub(crate) fn pose(&mut self, tracking: &Tracking, delta: f32) {
-        if !self.ik.is_instance_valid() || !self.stand.is_instance_valid() {
+        if !self.stand.is_instance_valid() {
             return;
         }
         let solved = self.posture.solve(tracking, delta);
-        self.resize(&solved);
+        if solved.scale != self.scale {
+            self.scale = solved.scale;
+            self.stand.set_scale(Vector3::splat(self.scale));
+        }
+        let goal = |limb: &synced_posture::Limb, end, stretch| Goal {
+            target: limb.target.position / solved.scale,
+            pole: limb.pole / solved.scale,
+            end,
+            stretch,
+        };
         let skeleton = &mut self.skeleton;
-        let position = to_skeleton(solved.hips.position, self.scale);
+        let position = math::vector3(FACING * solved.hips.position / solved.scale);
         skeleton.set_bone_pose_position(self.hips.index, position);
         let hips = self.hips.turn(skeleton, FACING, solved.hips.rotation);
         let mut chest = hips;
@@ -108,38 +108,21 @@ impl Figure {
         for side in 0..2 {
             let (arm, leg) = (&solved.arms[side], &solved.legs[side]);
             let shoulder = self.shoulders[side].turn(skeleton, chest, solved.shoulders[side]);
-            self.arms[side].resize_pose(skeleton, self.arm_scale);
-            self.arms[side].aim(skeleton, shoulder, arm, arm.target.rotation, self.scale);
+            let hand = goal(arm, arm.target.rotation, solved.arm_scale);
+            self.arms[side].reach(skeleton, shoulder, &hand);
             let foot = leg.target.rotation * self.legs[side].end_bone().rotation;
-            self.legs[side].aim(skeleton, hips, leg, foot, self.scale);
+            self.legs[side].reach(skeleton, hips, &goal(leg, foot, 1.0));
             self.toes[side].turn(skeleton, foot, solved.toes[side]);
         }
     }
 
-    /// Completes the pose after the limbs have been bent.
-    pub(crate) fn finish(&mut self, shows_hands: bool) {
-        for limb in self.arms.iter().chain(&self.legs) {
-            limb.finish(&mut self.skeleton);
-        }
-        for arm in &self.arms {
-            arm.resize_mesh(&mut self.skeleton, self.arm_scale);
-            if !shows_hands {
-                arm.end_bone().hide(&mut self.skeleton);
-            }
-        }
+    pub(crate) fn pose_fingers(&mut self, side: usize, tracker: Option<&Gd<XrHandTracker>>) {
+        self.fingers[side].pose(&self.skeleton, tracker);
     }
 
-    fn resize(&mut self, solved: &Solution) {
-        if solved.scale != self.scale {
-            self.scale = solved.scale;
-            self.stand.set_scale(Vector3::splat(self.scale));
-        }
-        if (solved.arm_scale - self.arm_scale).abs() > ARM_SCALE_STEP {
-            self.arm_scale = solved.arm_scale;
-            for arm in &self.arms {
-                arm.resize_rests(&mut self.skeleton, self.arm_scale);
-            }
-            self.ik.reset();
+    pub(crate) fn hide_hands(&mut self) {
+        for arm in &self.arms {
+            arm.end_bone().hide(&mut self.skeleton);
         }
     }
 }

@@ -1,78 +1,59 @@
-//! An arm or a leg, which Godot's `TwoBoneIK3D` bends.
+//! An arm or a leg: two bones with a hinge between them, and a hand or a foot.
 
 use std::f32::consts::{FRAC_PI_2, PI};
 
-use glam::{Mat3, Quat, Vec3};
-use godot::{
-    classes::{Skeleton3D, TwoBoneIk3d},
-    prelude::*,
-};
+use glam::{Mat3, Quat, Vec2, Vec3};
+use godot::{classes::Skeleton3D, prelude::*};
 
-use super::bone::{Bone, FACING, SIDES, to_skeleton};
-use crate::engine::math::{self, quaternion, vec3};
+use super::bone::{Bone, FACING, SIDES};
+use crate::engine::math::vec3;
 
 /// The share of a small twist of the hand that the forearm follows, so that the wrist keeps its
 /// volume.
 const FOREARM_TWIST: f32 = 0.7;
 
+/// Each bone has its +Y axis toward the next one.
 #[derive(Debug)]
 pub(super) struct Limb {
     bones: [Bone; 3],
-    /// The local rests of the middle and the end bone.
-    rests: [Transform3D; 2],
+    lengths: [f32; 2],
     /// The middle bone's local rotation in a straight limb. It bends toward its +Z axis.
     straight: Quat,
     twist: f32,
-    target: Gd<Node3D>,
-    pole: Gd<Node3D>,
-    /// The end bone's rotation in the skeleton.
-    end: Quat,
+}
+
+/// What a limb reaches for, in the model's units and with the axes of the play area.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Goal {
+    pub target: Vec3,
+    /// The point toward which the elbow or the knee bends.
+    pub pole: Vec3,
+    /// The rotation of the hand or the foot.
+    pub end: Quat,
+    /// The factor on the lengths of both bones.
+    pub stretch: f32,
 }
 
 impl Limb {
-    pub(super) fn arm(skeleton: &Gd<Skeleton3D>, ik: &mut Gd<TwoBoneIk3d>, side: usize) -> Self {
+    pub(super) fn arm(skeleton: &Gd<Skeleton3D>, side: usize) -> Self {
         let names = ["UpperArm", "LowerArm", "Hand"];
         Self {
             twist: FOREARM_TWIST,
-            ..Self::new(skeleton, ik, side, names, [-FRAC_PI_2, FRAC_PI_2][side])
+            ..Self::new(skeleton, side, names, [-FRAC_PI_2, FRAC_PI_2][side])
         }
     }
 
-    pub(super) fn leg(skeleton: &Gd<Skeleton3D>, ik: &mut Gd<TwoBoneIk3d>, side: usize) -> Self {
-        Self::new(skeleton, ik, side, ["UpperLeg", "LowerLeg", "Foot"], PI)
+    pub(super) fn leg(skeleton: &Gd<Skeleton3D>, side: usize) -> Self {
+        Self::new(skeleton, side, ["UpperLeg", "LowerLeg", "Foot"], PI)
     }
 
-    fn new(
-        skeleton: &Gd<Skeleton3D>,
-        ik: &mut Gd<TwoBoneIk3d>,
-        side: usize,
-        names: [&str; 3],
-        roll: f32,
-    ) -> Self {
+    fn new(skeleton: &Gd<Skeleton3D>, side: usize, names: [&str; 3], roll: f32) -> Self {
         let bones = names.map(|name| Bone::find(skeleton, &format!("{}{name}", SIDES[side])));
-        let [(target, target_path), (pole, pole_path)] = [(); 2].map(|()| {
-            let mut marker = Node3D::new_alloc();
-            // With physics interpolation, the modifier would read a visible node a frame late.
-            marker.hide();
-            ik.add_child(&marker);
-            let path = ik.get_path_to(&marker);
-            (marker, path)
-        });
-        let chain = ik.get_setting_count();
-        ik.set_setting_count(chain + 1);
-        ik.set_root_bone(chain, bones[0].index);
-        ik.set_middle_bone(chain, bones[1].index);
-        ik.set_end_bone(chain, bones[2].index);
-        ik.set_target_node(chain, &target_path);
-        ik.set_pole_node(chain, &pole_path);
         Self {
             bones,
-            rests: [1, 2].map(|joint| skeleton.get_bone_rest(bones[joint].index)),
+            lengths: [0, 1].map(|bone| bones[bone].position.distance(bones[bone + 1].position)),
             straight: Quat::from_rotation_y(roll),
             twist: 0.0,
-            target,
-            pole,
-            end: Quat::IDENTITY,
         }
     }
 
@@ -84,70 +65,75 @@ impl Limb {
         &self.bones[2]
     }
 
-    /// Scales the rests, from which the modifier takes the lengths.
-    pub(super) fn resize_rests(&self, skeleton: &mut Gd<Skeleton3D>, factor: f32) {
-        for (bone, rest) in self.bones[1..].iter().zip(&self.rests) {
-            skeleton.set_bone_rest(
-                bone.index,
-                Transform3D::new(rest.basis, rest.origin * factor),
-            );
+    /// Poses the limb below a bone whose rotation in the play area is `parent`.
+    pub(super) fn reach(&self, skeleton: &mut Gd<Skeleton3D>, parent: Quat, goal: &Goal) {
+        let root = FACING * vec3(skeleton.get_bone_global_pose(self.bones[0].index).origin);
+        let lengths = self.lengths.map(|length| length * goal.stretch);
+        let [upper, lower] = bend(goal.target - root, goal.pole - root, lengths);
+        let upper = upper * self.straight.conjugate();
+        let wrist = lower.conjugate() * goal.end * self.straight;
+        // The sine of the twist, which unlike the angle does not jump at half a turn.
+        let lower = lower * Quat::from_rotation_y(self.twist * 2.0 * wrist.y * wrist.w);
+        self.bones[0].orient(skeleton, parent, upper);
+        self.bones[1].orient(skeleton, upper, lower);
+        self.bones[2].orient(skeleton, lower, goal.end);
+        // Unlike longer offsets, a scale also resizes the mesh. The end bone keeps its size.
+        if goal.stretch != 1.0 {
+            skeleton.set_bone_pose_scale(self.bones[0].index, Vector3::splat(goal.stretch));
+            skeleton.set_bone_pose_scale(self.bones[2].index, Vector3::splat(goal.stretch.recip()));
+        }
+    }
+}
+
+/// The rotations of two bones that lead from the origin toward `target`, with their joint toward
+/// `pole`. Both have the joint's axis as +X.
+fn bend(target: Vec3, pole: Vec3, [upper, lower]: [f32; 2]) -> [Quat; 2] {
+    let along = target.normalize_or(Vec3::NEG_Y);
+    let hinge = pole.cross(along).reject_from_normalized(along);
+    let hinge = (hinge.try_normalize()).unwrap_or_else(|| along.any_orthonormal_vector());
+    let plane = Quat::from_mat3(&Mat3::from_cols(hinge, along, hinge.cross(along)));
+    let distance = target.length().max(f32::EPSILON).min(upper + lower);
+    // The joint's position along the line to the target, and beside it.
+    let ahead = (distance * distance + upper * upper - lower * lower) / (2.0 * distance);
+    let ahead = ahead.clamp(-upper, upper);
+    let aside = (upper * upper - ahead * ahead).sqrt();
+    [Vec2::new(ahead, -aside), Vec2::new(distance - ahead, aside)]
+        .map(|bone| plane * Quat::from_rotation_x(bone.to_angle()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LENGTHS: [f32; 2] = [0.3, 0.25];
+
+    /// The positions of the joint and the end.
+    fn points(target: Vec3, pole: Vec3) -> [Vec3; 2] {
+        let [upper, lower] = bend(target, pole, LENGTHS);
+        assert!(upper.is_normalized() && lower.is_normalized());
+        assert!((upper * Vec3::X).abs_diff_eq(lower * Vec3::X, 1e-5));
+        let joint = upper * Vec3::Y * LENGTHS[0];
+        [joint, joint + lower * Vec3::Y * LENGTHS[1]]
+    }
+
+    #[test]
+    fn a_limb_reaches_its_target_with_the_joint_toward_the_pole() {
+        for distance in [0.06, 0.2, 0.4, 0.54] {
+            let target = Vec3::new(0.6, 0.0, -0.8) * distance;
+            let [joint, end] = points(target, Vec3::NEG_Y + target);
+            assert!(end.abs_diff_eq(target, 1e-4), "{distance}: {end}");
+            assert!(joint.y < 0.0, "{distance}: {joint}");
         }
     }
 
-    pub(super) fn resize_pose(&self, skeleton: &mut Gd<Skeleton3D>, factor: f32) {
-        for (bone, rest) in self.bones[1..].iter().zip(&self.rests) {
-            skeleton.set_bone_pose_position(bone.index, rest.origin * factor);
+    #[test]
+    fn a_limb_gets_as_near_as_it_can_to_any_target_with_any_pole() {
+        for (distance, reached) in [(0.0, 0.05), (0.01, 0.05), (0.3, 0.3), (9.0, 0.55)] {
+            let target = Vec3::NEG_Y * distance;
+            for pole in [Vec3::ZERO, target, Vec3::X] {
+                let [_, end] = points(target, pole);
+                assert!(end.abs_diff_eq(Vec3::NEG_Y * reached, 1e-3), "{end}");
+            }
         }
-    }
-
-    /// Replaces the longer offsets, which the modifier needs, with a scale, which also resizes the
-    /// mesh. Otherwise the joints would open. The end bone keeps its size.
-    pub(super) fn resize_mesh(&self, skeleton: &mut Gd<Skeleton3D>, factor: f32) {
-        self.resize_pose(skeleton, 1.0);
-        skeleton.set_bone_pose_scale(self.bones[0].index, Vector3::splat(factor));
-        skeleton.set_bone_pose_scale(self.bones[2].index, Vector3::splat(factor.recip()));
-    }
-
-    /// Points the straight limb at its target, with the elbow or knee toward the pole. The modifier
-    /// keeps that roll, so the joint bends like a hinge. All arguments are in the play area.
-    pub(super) fn aim(
-        &mut self,
-        skeleton: &mut Gd<Skeleton3D>,
-        parent: Quat,
-        goal: &synced_posture::Limb,
-        end: Quat,
-        scale: f32,
-    ) {
-        let target = to_skeleton(goal.target.position, scale);
-        let pole = to_skeleton(goal.pole, scale);
-        self.target.set_position(target);
-        self.pole.set_position(pole);
-        self.end = FACING * end;
-        let root = skeleton.get_bone_global_pose(self.bones[0].index).origin;
-        let along = vec3(target - root).normalize_or_zero();
-        if let Some(hinge) = along.cross(vec3(root - pole)).try_normalize() {
-            let middle = Quat::from_mat3(&Mat3::from_cols(hinge, along, hinge.cross(along)));
-            self.bones[0].orient(
-                skeleton,
-                FACING * parent,
-                middle * self.straight.conjugate(),
-            );
-            skeleton.set_bone_pose_rotation(self.bones[1].index, quaternion(self.straight));
-        }
-    }
-
-    /// Turns the hand or foot, after the modifier has placed it.
-    pub(super) fn finish(&self, skeleton: &mut Gd<Skeleton3D>) {
-        let index = self.bones[1].index;
-        let mut middle = math::rotation(skeleton.get_bone_global_pose(index).basis);
-        if self.twist > 0.0 {
-            let bend = middle.conjugate() * self.end * self.straight;
-            // The sine of the twist, which unlike the angle does not jump at half a turn.
-            let roll = Quat::from_rotation_y(self.twist * 2.0 * bend.y * bend.w);
-            let local = skeleton.get_bone_pose_rotation(index);
-            skeleton.set_bone_pose_rotation(index, local * quaternion(roll));
-            middle *= roll;
-        }
-        self.bones[2].orient(skeleton, middle, self.end);
     }
 }

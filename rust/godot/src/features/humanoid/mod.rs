@@ -3,6 +3,7 @@
 mod bone;
 mod face;
 mod figure;
+mod fingers;
 mod ground;
 mod limb;
 mod schedule;

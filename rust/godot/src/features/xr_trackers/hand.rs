@@ -2,7 +2,7 @@
 
 use godot::{
     classes::{
-        XrHandTracker,
+        XrHandTracker, XrPositionalTracker,
         xr_hand_tracker::{HandJoint, HandJointFlags, HandTrackingSource},
         xr_positional_tracker::TrackerHand,
     },
@@ -15,12 +15,17 @@ use synced_protocol::{
     input::Pose,
 };
 
-use super::output::{DEFAULT_POSE, Motion, Output};
+use super::{
+    output::{DEFAULT_POSE, Motion, Output},
+    shape,
+};
 use crate::{engine::raw, tracker::Tracker};
 
 #[derive(Debug)]
 pub(super) struct HandTracker {
     tracker: Gd<XrHandTracker>,
+    /// The same tracker, cast only once.
+    positional: Gd<XrPositionalTracker>,
     is_left: bool,
     hand: Hand,
     /// What `hand` was made from: a node, the revision of its details, the grip and the trigger.
@@ -45,6 +50,7 @@ impl HandTracker {
             | HandJointFlags::POSITION_TRACKED;
         all_joints().for_each(|joint| tracker.set_hand_joint_flags(joint, flags));
         Self {
+            positional: tracker.clone().upcast(),
             tracker,
             is_left,
             hand: Hand::holding(is_left, 0.0, 0.0),
@@ -81,6 +87,7 @@ impl HandTracker {
                     self.tracker.set_hand_joint_radius(joint, radius);
                 }
             }
+            shape::keep(self.tracker.instance_id(), &hand);
             (self.hand, self.made_from) = (hand, made_from);
         } else if root == self.root && !output.has_viewer_changed() {
             return;
@@ -93,10 +100,11 @@ impl HandTracker {
             linear_velocity: frame.linear_velocity / details.scale,
             angular_velocity: frame.angular_velocity,
         };
-        output.set_pose(&self.tracker, DEFAULT_POSE, Some(motion));
+        output.set_pose(self.positional.clone(), DEFAULT_POSE, Some(motion));
     }
 
     pub(super) fn remove(mut self, output: &mut Output) {
+        shape::forget(self.tracker.instance_id());
         self.tracker.set_has_tracking_data(false);
         output.remove(Some(self.tracker));
     }

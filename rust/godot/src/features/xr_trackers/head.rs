@@ -88,7 +88,7 @@ impl HeadTrackers {
                 });
             if std::mem::replace(shown, pose) != pose || is_new {
                 output.set_pose(
-                    tracker,
+                    tracker.clone(),
                     DEFAULT_POSE,
                     pose.map(|pose| Motion::still(pose, 1.0)),
                 );
@@ -158,7 +158,7 @@ impl BodyTracker {
         ));
         for (name, joint) in [0].into_iter().chain(HIPS_AND_FEET).enumerate() {
             let motion = body.joints[joint].map(|pose| Motion::still(pose, details.scale));
-            output.set_pose(&self.tracker, name, motion);
+            output.set_pose(self.tracker.clone().upcast(), name, motion);
         }
     }
 

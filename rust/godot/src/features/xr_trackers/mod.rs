@@ -3,11 +3,13 @@
 mod hand;
 mod head;
 mod output;
+mod shape;
 
 use std::collections::BTreeMap;
 
 use synced_protocol::id::{NodeId, PlayerId};
 
+pub(crate) use self::shape::hand_shape;
 use self::{hand::HandTracker, head::HeadTrackers, output::Output};
 use super::blocking::Blocks;
 use crate::{

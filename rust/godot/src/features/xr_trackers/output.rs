@@ -91,13 +91,13 @@ impl Output {
     }
 
     /// Sets one of [`POSES`], or marks it as not tracked.
-    pub(super) fn set_pose<T: Inherits<XrPositionalTracker>>(
+    pub(super) fn set_pose(
         &mut self,
-        tracker: &Gd<T>,
+        tracker: Gd<XrPositionalTracker>,
         name: usize,
         motion: Option<Motion>,
     ) {
-        self.poses.push((tracker.clone().upcast(), name, motion));
+        self.poses.push((tracker, name, motion));
     }
 
     pub(super) fn flush(&mut self) {
