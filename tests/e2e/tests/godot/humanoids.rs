@@ -146,6 +146,42 @@ XRServer.add_tracker(hand)"
     ))?;
     ann.run("XRServer.remove_tracker(XRServer.get_tracker('/puppet/face'))")?;
     ann.until(&format!("{smile} == 0 and {jaw} == 0.25"))?;
+    ann.run("XRServer.remove_tracker(XRServer.get_tracker('/puppet/right_hand'))")?;
+    ann.until(&format!(
+        "{LAST}.solved.RightHand.basis.y.angle_to({LAST}.solved.RightIndexProximal.basis.y) < 0.5"
+    ))?;
+    ann.quit()
+}
+
+#[test]
+fn the_copies_for_the_first_person_follow_the_look_and_the_eyes_in_the_same_frame() -> Outcome {
+    let session = GameSession::begin("humanoids-first-person")?;
+    let mut ann = session.open("ann", "nothing")?;
+    add(&mut ann, "null")?;
+    ann.run(&format!(
+        "var puppet = {LAST}
+puppet.first_person = true
+var body: MeshInstance3D = puppet.skeleton.get_node('Body')
+await puppet.skeleton.skeleton_updated
+var results := []
+for layers in [2, 4, 8]:
+\tawait player.get_tree().process_frame
+\tbody.layers = layers
+\tbody.material_overlay = StandardMaterial3D.new() if layers == 2 else null
+\tpuppet.head.position.x += 0.2
+\tawait puppet.skeleton.skeleton_updated
+\tfor copy in body.get_children(true):
+\t\tresults.append(copy.layers == layers and copy.material_overlay == body.material_overlay and \
+copy.to_global(copy.custom_aabb.get_center()).distance_to(puppet.head.global_position) < 0.02)
+for material in [StandardMaterial3D.new(), null]:
+\tawait player.get_tree().process_frame
+\tbody.set_surface_override_material(0, material)
+\tawait puppet.skeleton.skeleton_updated
+\tresults.append(body.get_child(0, true).get_surface_override_material(0) == material)
+world.set_meta('results', results)"
+    ))?;
+    let results: Vec<bool> = ann.get("world.get_meta('results')")?;
+    assert_eq!(results, [true; 8]);
     ann.quit()
 }
 
