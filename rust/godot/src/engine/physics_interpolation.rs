@@ -19,11 +19,12 @@ pub(crate) fn is_enabled() -> bool {
 /// Draws a node at its exact current transform. Unlike `reset_physics_interpolation()`, this does
 /// not affect its children. May run a script's `_notification`.
 pub(crate) fn skip<T: Inherits<Node>>(node: &Gd<T>) {
-    if !node.is_instance_valid() {
-        return;
-    }
-    let mut node: Gd<Node> = node.clone().upcast();
-    if node.is_physics_interpolated_and_enabled() {
+    if node.is_instance_valid()
+        && node
+            .upcast_ref::<Node>()
+            .is_physics_interpolated_and_enabled()
+    {
+        let mut node: Gd<Node> = node.clone().upcast();
         node.notify(NodeNotification::RESET_PHYSICS_INTERPOLATION);
     }
 }

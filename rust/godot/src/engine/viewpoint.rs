@@ -1,6 +1,9 @@
 //! Where nodes and the local player are in shared space, in meters, in 3D and 2D scenes.
 
-use std::cell::Cell;
+use std::{
+    cell::{Cell, RefCell},
+    mem::ManuallyDrop,
+};
 
 use godot::{
     classes::{Camera3D, Engine, Node, Viewport, XrCamera3D, XrOrigin3D, XrServer},
@@ -13,7 +16,18 @@ use super::{hierarchy, math::meters, pose::GlobalPose, raw::NodeRef, space::root
 const VIEWPORTS: &str = "_viewports";
 
 thread_local! {
-    static RIG: Cell<Option<InstanceId>> = const { Cell::new(None) };
+    /// Never dropped, because the thread outlasts the engine.
+    static RIG: RefCell<ManuallyDrop<Option<Rig>>> =
+        const { RefCell::new(ManuallyDrop::new(None)) };
+    /// The last camera that [`is_xr`] has examined, and the result.
+    static EXAMINED: Cell<Option<(InstanceId, bool)>> = const { Cell::new(None) };
+}
+
+/// The named node, cast only once. Several passes look for the head in each frame.
+struct Rig {
+    node: Gd<Node>,
+    is_origin: bool,
+    camera: Option<Gd<Camera3D>>,
 }
 
 /// Returns `None` if the node has no transform, is not in the tree or was freed.
@@ -23,13 +37,21 @@ pub(crate) fn position(node: &Gd<Node>) -> Option<[f32; 3]> {
 
 /// Names the player's camera or `XROrigin3D`, or else a node in the player's viewport.
 pub(crate) fn set_rig(node: &Gd<Node>) {
-    RIG.set(Some(node.instance_id()));
+    RIG.with_borrow_mut(|rig| {
+        if rig.as_ref().map(|rig| rig.node.instance_id_unchecked()) != Some(node.instance_id()) {
+            **rig = Some(Rig {
+                node: node.clone(),
+                is_origin: node.clone().try_cast::<XrOrigin3D>().is_ok(),
+                camera: node.clone().try_cast().ok(),
+            });
+        }
+    });
 }
 
 /// The camera through which the player sees: the named one, that of a headset, or the current one.
 /// `near` is a node of the player, whose viewport is tried last.
 pub(crate) fn head(near: Option<&Gd<Node>>) -> Option<Gd<Camera3D>> {
-    rig().and_then(camera_of).or_else(|| {
+    with_rig(Rig::camera).or_else(|| {
         let mut viewports = viewports().chain(near.and_then(|node| node.get_viewport()));
         match viewports.find_map(|viewport| viewport.get_camera_3d()) {
             Some(camera) if is_xr(&camera) => Some(camera),
@@ -55,8 +77,14 @@ pub(crate) fn player() -> Option<[f32; 3]> {
 }
 
 fn rig() -> Option<Gd<Node>> {
-    let node = Gd::<Node>::try_from_instance_id(RIG.get()?).ok();
-    node.filter(|node| node.is_inside_tree())
+    with_rig(|rig| Some(rig.node.clone()))
+}
+
+fn with_rig<T>(read: impl FnOnce(&Rig) -> Option<T>) -> Option<T> {
+    RIG.with_borrow(|rig| {
+        let rig = rig.as_ref();
+        read(rig.filter(|rig| rig.node.is_instance_valid() && rig.node.is_inside_tree())?)
+    })
 }
 
 /// The viewports that may show the game to the player, the most likely one first.
@@ -71,12 +99,14 @@ fn viewports() -> impl Iterator<Item = Gd<Viewport>> {
         })
 }
 
-fn camera_of(rig: Gd<Node>) -> Option<Gd<Camera3D>> {
-    match rig.try_cast::<XrOrigin3D>() {
-        Ok(origin) => (0..origin.get_child_count())
-            .filter_map(|index| origin.get_child(index)?.try_cast().ok())
-            .find(|camera| is_xr(camera) && camera.is_inside_tree()),
-        Err(rig) => rig.try_cast().ok(),
+impl Rig {
+    fn camera(&self) -> Option<Gd<Camera3D>> {
+        if !self.is_origin {
+            return self.camera.clone();
+        }
+        (0..self.node.get_child_count())
+            .filter_map(|index| self.node.get_child(index)?.try_cast().ok())
+            .find(|camera| is_xr(camera) && camera.is_inside_tree())
     }
 }
 
@@ -95,5 +125,9 @@ fn headset() -> Option<Gd<Camera3D>> {
 }
 
 fn is_xr(camera: &Gd<Camera3D>) -> bool {
-    camera.clone().try_cast::<XrCamera3D>().is_ok()
+    let id = camera.instance_id_unchecked();
+    let known = EXAMINED.get().filter(|(examined, _)| *examined == id);
+    let (_, is_xr) = known.unwrap_or_else(|| (id, camera.clone().try_cast::<XrCamera3D>().is_ok()));
+    EXAMINED.set(Some((id, is_xr)));
+    is_xr
 }

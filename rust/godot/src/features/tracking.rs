@@ -168,7 +168,7 @@ impl TrackingPass {
                 self.recorded.push((handle.clone(), recorded));
             }
             if let Some(frame) = tracker.capture_frame(root, &self.events, time)
-                && let Ok(root) = root.clone().try_cast::<Node3D>()
+                && let Some(root) = tracker.spatial(root)
             {
                 self.moved.push((root, frame));
             }

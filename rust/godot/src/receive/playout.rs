@@ -89,7 +89,7 @@ impl PlayoutPass {
             let poses = state.scene.trackers().filter_map(|(_, node, tracker)| {
                 let is_remote = node.binding().is_some() && !node.is_held_by(me);
                 let pose = pose(tracker).filter(|_| is_remote && node.is_alive())?;
-                Some((node.root().clone().try_cast::<Node3D>().ok()?, pose))
+                Some((tracker.spatial(node.root())?, pose))
             });
             self.poses.extend(poses);
         });
@@ -198,9 +198,7 @@ impl PlayoutPass {
         let Some(frame) = tracker.remote_at(shown_at, predicted_at) else {
             return;
         };
-        if root.is_instance_valid()
-            && let Ok(root) = root.clone().try_cast::<Node3D>()
-        {
+        if let Some(root) = tracker.spatial(root) {
             self.poses.push((root, frame));
             if tracker.take_jump(jumped_at, 0) {
                 self.jumped.push(handle.clone());

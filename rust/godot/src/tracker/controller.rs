@@ -1,5 +1,7 @@
 //! The controller that a node follows.
 
+use std::cell::OnceCell;
+
 use godot::{
     classes::{Node, Node3D},
     prelude::*,
@@ -32,6 +34,8 @@ pub(crate) struct Tracker {
     source: TrackerSource,
     precision: Precision,
     active: ActiveSource,
+    /// See [`Self::spatial`].
+    spatial: OnceCell<Option<Gd<Node3D>>>,
     /// Reads this player's samples while they are captured.
     reader: Option<SampleReader>,
     /// This player's samples in local time while capturing, otherwise the owner's samples in
@@ -75,6 +79,7 @@ impl Tracker {
             source,
             precision,
             active: ActiveSource::Off,
+            spatial: OnceCell::new(),
             reader: None,
             history: ControllerHistory::default(),
             latest: InputFrame::default(),
@@ -92,6 +97,16 @@ impl Tracker {
     /// The controller that is tracked.
     pub(crate) const fn target(&self) -> TrackerTarget {
         self.target
+    }
+
+    /// The tracker's `root`, if it is alive and a `Node3D`. It is cast only once, because a cast
+    /// costs more than moving the node.
+    pub(crate) fn spatial(&self, root: &Gd<Node>) -> Option<Gd<Node3D>> {
+        if !root.is_instance_valid() {
+            return None;
+        }
+        let spatial = self.spatial.get_or_init(|| root.clone().try_cast().ok());
+        spatial.clone()
     }
 
     /// Whether the tracker is a hand.
@@ -214,7 +229,7 @@ impl Tracker {
                 let Pose {
                     position,
                     orientation,
-                } = root_motion::own_pose(&root.clone().try_cast().ok()?);
+                } = root_motion::own_pose(&self.spatial(root)?);
                 Some(InputFrame {
                     position,
                     orientation,

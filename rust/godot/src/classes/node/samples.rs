@@ -128,7 +128,7 @@ impl SyncedNode {
 
     fn read_node<R>(&self, read: impl FnOnce(&SessionState, &SceneNode) -> Option<R>) -> Option<R> {
         let id = self.id()?;
-        context::session().with(|state| read(state, state.scene.get(id)?))
+        context::state().with(|state| read(state, state.scene.get(id)?))
     }
 
     fn read_tracker<R>(

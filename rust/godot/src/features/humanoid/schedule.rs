@@ -140,7 +140,7 @@ impl Crowd {
 
 fn viewers() -> [Option<Transform3D>; 2] {
     let head = viewpoint::head(None);
-    let window = hierarchy::tree_root().and_then(|root| root.get_viewport()?.get_camera_3d());
+    let window = hierarchy::scene_tree().and_then(|tree| tree.get_root()?.get_camera_3d());
     let window = window.filter(|camera| Some(camera) != head.as_ref());
     [head, window].map(|camera| Some(camera?.get_global_transform()))
 }
