@@ -9,6 +9,9 @@ const HAND_FRACTION := 0.5
 const RETREAT_FACTOR := 1.15
 ## Avatars that are not fading take turns, which also spreads the cost of a crowd's fades.
 const FRAMES_PER_CHECK := 4
+## A few avatars share a turn, so that a small group leaves most frames without any work.
+const PLAYERS_PER_TURN := 4
+const ALL_TURNS := (1 << FRAMES_PER_CHECK) - 1
 ## The following sizes are in meters, at a world scale of 1.
 const HEAD_RADIUS := 0.15
 const BODY_HEIGHT := 1.6
@@ -30,6 +33,14 @@ var _fades: Dictionary[int, Fade] = {}
 ## The players whose avatars are fully in or out.
 var _settled: Dictionary[int, bool] = {}
 var _turn := 0
+## A bit for each turn in which an avatar is checked.
+var _due_turns := ALL_TURNS
+var _own: Body
+var _unscaled_radius := 0.0
+## Whether the members below are those of this frame.
+var _is_placed := false
+## Whether [method hides_hand] was called since the last update.
+var _has_hands := false
 ## The remaining members are in global coordinates.
 var _radius := 0.0
 var _scale := 1.0
@@ -40,28 +51,30 @@ var _hips := Vector3.ZERO
 ## [param own] is this player's avatar or null, and [param avatars] has all avatars by player id.
 func update(radius: float, own: Body, avatars: Dictionary, delta: float) -> void:
 	current = self
-	_place(radius, own)
+	_own = own
+	_unscaled_radius = radius
+	_is_placed = false
+	# Hands ask earlier in the frame, when the avatar has not followed its rig yet.
+	if _has_hands:
+		_has_hands = false
+		_place()
 	_turn = (_turn + 1) % FRAMES_PER_CHECK
+	if (_due_turns & (1 << _turn)) == 0:
+		return
+	_due_turns = 0
 	for player_id: int in avatars:
-		if player_id % FRAMES_PER_CHECK != _turn and player_id in _settled:
+		if not is_instance_valid(avatars[player_id]) or avatars[player_id] == own:
 			continue
-		if not is_instance_valid(avatars[player_id]):
-			continue
-		var avatar: Body = avatars[player_id]
-		if avatar == own:
-			continue
-		var fade: Fade = _fades.get(player_id)
-		if fade == null:
-			fade = Fade.new(avatar)
-			_fades[player_id] = fade
-		if fade.update(_is_entered_by(avatar, fade.is_out()), delta):
-			_settled.erase(player_id)
-		else:
-			_settled[player_id] = true
+		@warning_ignore("integer_division")
+		var turn := player_id / PLAYERS_PER_TURN % FRAMES_PER_CHECK
+		if turn == _turn or player_id not in _settled:
+			_check(player_id, avatars[player_id], delta)
+		_due_turns |= (1 << turn) if player_id in _settled else ALL_TURNS
 
 
-## Call this when a player's avatar goes or is replaced.
+## Call this when a player's avatar comes or goes.
 func forget(player_id: int) -> void:
+	_due_turns = ALL_TURNS
 	if player_id in _fades:
 		_fades[player_id].update(false, INF)
 		_fades.erase(player_id)
@@ -78,24 +91,41 @@ func withdraw() -> void:
 func hides_hand(player_id: int, point: Vector3, size: float, is_out: bool) -> bool:
 	if player_id in _fades and _fades[player_id].is_out():
 		return true
+	_has_hands = true
+	_place()
 	return _radius > 0.0 and _distance_to(point) < _limit(size, is_out) * HAND_FRACTION
 
 
-func _place(radius: float, own: Body) -> void:
-	if own == null or not own._is_whole():
+func _check(player_id: int, avatar: Body, delta: float) -> void:
+	var fade: Fade = _fades.get(player_id)
+	if fade == null:
+		fade = Fade.new(avatar)
+		_fades[player_id] = fade
+	if fade.update(_is_entered_by(avatar, fade.is_out()), delta):
+		_settled.erase(player_id)
+	else:
+		_settled[player_id] = true
+
+
+func _place() -> void:
+	if _is_placed:
+		return
+	_is_placed = true
+	if _unscaled_radius <= 0.0 or not is_instance_valid(_own) or _own.is_queued_for_deletion() or not _own._is_whole():
 		_radius = 0.0
 		return
-	var head := own.head.global_transform
-	var up := own.global_basis.y.normalized()
+	var head := _own.head.global_transform
+	var up := _own.global_basis.y.normalized()
 	var lean := maxf(head.basis.z.normalized().dot(up), 0.0)
 	var back := head.basis.x.cross(up).normalized() * lerpf(HIPS_BEHIND, HIPS_BEHIND_LEANING, lean)
-	_scale = own.world_scale
-	_radius = radius * _scale
+	_scale = _own.world_scale
+	_radius = _unscaled_radius * _scale
 	_eyes = head.origin
 	_hips = _eyes + (back - up * TORSO_HEIGHT) * _scale
 
 
 func _is_entered_by(avatar: Body, is_out: bool) -> bool:
+	_place()
 	if _radius <= 0.0 or not avatar.is_visible_in_tree() or not avatar._is_whole():
 		return false
 	var up := avatar.global_basis.y
