@@ -12,9 +12,6 @@ const _MODEL_INTERVAL_MSEC := 500
 ## The range that XRServer accepts.
 const _SCALE_MIN := 0.01
 const _SCALE_MAX := 1000.0
-## The least determinant of a visible avatar's global basis, as it is and with normalized axes.
-const _VOLUME_MIN := 1e-12
-const _UNIT_VOLUME_MIN := 1e-3
 ## Spreads the hues of consecutive players evenly, however many there are.
 const _GOLDEN_RATIO := 0.618034
 
@@ -41,10 +38,17 @@ var humanoid: _Humanoid
 ## extension validates them.
 var _calibration := Vector2.ZERO
 var _shown_calibration := Vector2.ZERO
+## The eye height that this machine has measured for its own player, or 0.
+var _measured_height := 0.0
 ## Differs from the player for a gift, which its owner must despawn.
 var _owner_id := 0
 var _shown_scale := 1.0
+## From the head to the name tag.
+var _tag_offset := Vector3.ZERO
 var _is_collapsed := false
+## The results of [method _is_whole] and [method is_local], which rarely change.
+var _was_whole := false
+var _was_local := false
 var _shown_index := 0
 var _next_model_msec := 0
 var _models: Array[PackedScene] = []
@@ -60,7 +64,8 @@ var _hit_shapes: Array = []
 @onready var right_hand: Node3D = $RightHand
 ## Shows the player's [member SyncedSession.player_name].
 @onready var name_tag: Label3D = $NameTag
-@onready var _parts: Array[SyncedNode] = [$Head/SyncedNode, $LeftHand/SyncedNode, $RightHand/SyncedNode]
+## The extension's [code]SyncedAvatarMonitor[/code].
+@onready var _monitor := SyncedSpawner._create_avatar_monitor(self, [head, left_hand, right_hand])
 
 
 # Not _process(), which a script that extends this one would replace.
@@ -68,15 +73,12 @@ func _notification(what: int) -> void:
 	if what == NOTIFICATION_READY:
 		set_process(true)
 	elif what == NOTIFICATION_PROCESS:
-		if not _has_parts():
-			set_process(false)
-			_set_player(0)
-			return
-		var id := _find_player()
-		if id != player_id or synced.get_owner_id() != _owner_id:
-			_owner_id = synced.get_owner_id()
-			_set_player(id)
-		if humanoid != null and _is_whole():
+		if _monitor.poll():
+			_follow_monitor()
+			# The handlers of a new avatar may have removed a part.
+			if not _is_whole():
+				return
+		if _was_whole and humanoid != null:
 			_animate()
 
 
@@ -95,14 +97,18 @@ func _is_whole() -> bool:
 	return _has_parts() and head.is_inside_tree() and left_hand.is_inside_tree() and right_hand.is_inside_tree() and is_inside_tree()
 
 
-## An avatar shows only a player who has asked for it, and only while no other player moves a part.
-func _find_player() -> int:
-	var id := synced.get_accepted_owner_id()
-	for part in _parts:
-		var part_owner := part.get_owner_id() if is_instance_valid(part) else 0
-		if part_owner != id and part_owner != 0:
-			return 0
-	return id
+func _follow_monitor() -> void:
+	_was_whole = _is_whole()
+	if not _has_parts():
+		set_process(false)
+		_set_player(0)
+		return
+	if _monitor.is_collapsed() != _is_collapsed:
+		_is_collapsed = not _is_collapsed
+		_show_humanoid()
+	if _monitor.get_player_id() != player_id or _monitor.get_owner_id() != _owner_id:
+		_owner_id = _monitor.get_owner_id()
+		_set_player(_monitor.get_player_id())
 
 
 func _dress(models: Array[PackedScene], show_hands: bool) -> void:
@@ -112,8 +118,9 @@ func _dress(models: Array[PackedScene], show_hands: bool) -> void:
 		humanoid.head = head
 		humanoid.left_hand = left_hand
 		humanoid.right_hand = right_hand
-		humanoid.visible = not SyncedSession.is_game_server()
+		_show_humanoid()
 		humanoid.model_changed.connect(_apply_calibration)
+		humanoid.model_changed.connect(_measure_tag_offset)
 	humanoid.color = color
 	humanoid.first_person = is_local()
 	humanoid.show_hands = show_hands
@@ -132,14 +139,12 @@ func _apply_calibration() -> void:
 
 
 func _share_calibration() -> void:
-	if is_local():
-		var measured: Vector2 = humanoid._poser.get_calibration()
-		# Not compared with the synced value, so that a rejected write is not repeated in every frame.
-		if measured.x > 0.0 and measured != _shown_calibration:
-			_shown_calibration = measured
-			_calibration = measured
-	elif _calibration != _shown_calibration:
-		_apply_calibration()
+	var measured: Vector2 = humanoid._poser.get_calibration()
+	_measured_height = measured.x
+	# Not compared with the synced value, so that a rejected write is not repeated in every frame.
+	if measured.x > 0.0 and measured != _shown_calibration:
+		_shown_calibration = measured
+		_calibration = measured
 
 
 ## A [param layer] of [code]0[/code] leaves the avatar without hit shapes.
@@ -176,6 +181,7 @@ func _set_player(id: int) -> void:
 		voice.free()
 	voice = null
 	player_id = id
+	_was_local = is_local()
 	color = Color.from_ok_hsl(fposmod(id * _GOLDEN_RATIO, 1.0), 0.85, 0.68)
 	# The session's name, since a synced property would let a player change it at will.
 	var player_name: String = SyncedSession.get_players().get(id, "")
@@ -195,27 +201,30 @@ func _resize() -> void:
 	for shape: _HitShape in _hit_shapes.filter(is_instance_valid):
 		shape._resize(size)
 	_shown_scale = size
+	_measure_tag_offset()
 
 
-## Each synced transform can be inverted, but the product of nested ones may not be. The skeleton's
-## modifiers would then print errors in every frame.
-func _hide_if_collapsed() -> void:
-	var axes := global_basis
-	var volume := absf(axes.determinant())
-	var is_solid := volume > _UNIT_VOLUME_MIN * axes.x.length() * axes.y.length() * axes.z.length()
-	var is_collapsed := not (is_solid and volume > _VOLUME_MIN and volume < 1.0 / _VOLUME_MIN)
-	if is_collapsed != _is_collapsed:
-		_is_collapsed = is_collapsed
-		humanoid.visible = not is_collapsed and not SyncedSession.is_game_server()
+func _measure_tag_offset() -> void:
+	_tag_offset = Vector3.UP * (humanoid._crown + _NAME_TAG_GAP) * _shown_scale
+
+
+func _show_humanoid() -> void:
+	if humanoid != null:
+		humanoid.visible = not _is_collapsed and not SyncedSession.is_game_server()
 
 
 func _animate() -> void:
-	_hide_if_collapsed()
-	_share_calibration()
+	if _was_local:
+		_share_calibration()
+	elif _calibration != _shown_calibration:
+		_apply_calibration()
 	if world_scale != _shown_scale:
 		_resize()
 	if model_index != _shown_index and Time.get_ticks_msec() >= _next_model_msec:
 		_show_model()
-	name_tag.position = head.position + Vector3.UP * (humanoid._crown + _NAME_TAG_GAP) * _shown_scale
+	# The engine's methods are faster than its properties, which are looked up by name.
+	name_tag.set_position(head.get_position() + _tag_offset)
 	if voice != null:
-		humanoid.mouth_opening = voice.get_level()
+		var level := voice.get_level()
+		if level != humanoid.mouth_opening:
+			humanoid.mouth_opening = level

@@ -146,7 +146,7 @@ func _ready() -> void:
 		push_error("SyncedAvatar at %s: Follow must be an XROrigin3D or a Camera3D. The current camera is used." % get_path())
 	_dress_all()
 	# A session that starts before the first frame needs to know where the player is.
-	_rig.find(follow, self)
+	_rig.find(_get_followed())
 	# After the scripts that move the camera.
 	process_priority = maxi(process_priority, 1000)
 	SyncedSession.session_joined.connect(_on_session_joined)
@@ -162,12 +162,10 @@ func _ready() -> void:
 func _process(delta: float) -> void:
 	if _is_due and not SyncedSession.is_changing_room():
 		_spawn_own()
-	if _is_alive(_own) and _own._is_whole() and _own.synced.is_ownership_accepted() and _rig.find(follow, self):
-		if _own.humanoid != null:
-			_rig.keep_calibration(_own)
-			_rig.fit(_own.humanoid if keep_model_size else null, delta)
-		_rig.move(_own, delta, animate_hands)
-	_space.update(personal_space, _own if _is_alive(_own) else null, _avatars, delta)
+	var own := _own if is_instance_valid(_own) else null
+	if own != null:
+		_rig.move(own, _get_followed(), keep_model_size, animate_hands, delta)
+	_space.update(personal_space, own, _avatars, delta)
 
 
 func _unhandled_key_input(event: InputEvent) -> void:
@@ -270,9 +268,13 @@ func _spawn_own() -> void:
 		_own = spawn(body_scene, properties) as Body
 
 
+func _get_followed() -> Node:
+	return follow if is_instance_valid(follow) and (follow is XROrigin3D or follow is Camera3D) else self
+
+
 ## Returns false if there is no camera.
 func _place_rig() -> bool:
-	var has_rig := _rig.find(follow, self)
+	var has_rig := _rig.find(_get_followed())
 	if has_rig and circle_radius > 0.0:
 		_rig.place_on_circle(circle_radius, SyncedSession.get_player_id())
 	return has_rig

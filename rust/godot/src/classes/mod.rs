@@ -5,6 +5,7 @@
 //! classes, and use the traits that `handles` implements instead.
 
 mod access;
+mod avatar_monitor;
 mod change_type;
 mod context;
 pub(crate) mod debugger;
@@ -18,6 +19,7 @@ mod optional;
 mod peer;
 mod player_data;
 mod poser;
+mod rig_follower;
 mod samples;
 pub(crate) mod session;
 mod socket;

@@ -102,7 +102,7 @@ impl SyncedNode {
     /// [method accept_ownership]. Check it before a script copies the camera's position or other
     /// private input to the node.
     #[func]
-    fn is_ownership_accepted(&self) -> bool {
+    pub(in crate::classes) fn is_ownership_accepted(&self) -> bool {
         self.is_owner() && self.get_accepted_owner_id() != 0
     }
 
@@ -111,25 +111,13 @@ impl SyncedNode {
     /// because any player can give a node to any other.
     #[func]
     fn get_accepted_owner_id(&self) -> i64 {
-        let owner = context::session().with(|state| match (self.last_owner, &self.spawned) {
-            (Some(last), _) => (!last.is_gift).then_some(last.player),
-            // This player's spawn enters the tree before it is proposed.
-            (None, Some(part))
-                if !state.replicated.contains(part.scene)
-                    && !self.id.is_some_and(|id| state.replicated.contains(id)) =>
-            {
-                let is_spawner = |owner: &PlayerId| part.scene.spawner() == Some(*owner);
-                self.known_owner(state).filter(is_spawner)
-            }
-            (None, _) => state.accepted_owner(self.id?),
-        });
-        owner.map_or(0, |owner| i64::from(owner.0))
+        self.accepted_owner_id(&context::state().borrow())
     }
 
     /// Returns `true` if this player is the confirmed owner of the node.
     #[func]
     fn is_owner(&self) -> bool {
-        context::session().with(|state| {
+        context::state().with(|state| {
             self.known_owner(state)
                 .is_some_and(|owner| state.connection.is_mine(owner))
         })
@@ -166,13 +154,7 @@ impl SyncedNode {
     /// Returns the id of the player who owns the node, or `0` if it has no owner.
     #[func]
     fn get_owner_id(&self) -> i64 {
-        context::session()
-            .with(|state| {
-                self.last_owner
-                    .map(|last| last.player)
-                    .or_else(|| self.known_owner(state))
-            })
-            .map_or(0, |owner| i64::from(owner.0))
+        self.owner_id(&context::state().borrow())
     }
 
     /// Calls a method of the root's script for every player, exactly once and in log order. Returns
@@ -264,7 +246,7 @@ impl SyncedNode {
     /// physics body that nobody owns. This player's trackers below the root jump with it, and so
     /// does what they hold.
     #[func(gd_self)]
-    fn teleport(this: Gd<Self>) {
+    pub(in crate::classes) fn teleport(this: Gd<Self>) {
         if let Some(root) = teleport::teleport(&context::session(), &handles::node(&this)) {
             context::features().jumps.with(|jumps| jumps.declare(root));
         }
@@ -338,5 +320,29 @@ impl SyncedNode {
         replicated
             .map(|node| node.owner())
             .or(spawned.map(|spawned| spawned.owner))
+    }
+
+    /// The result of `get_owner_id()`.
+    pub(in crate::classes) fn owner_id(&self, state: &SessionState) -> i64 {
+        let last = self.last_owner.map(|last| last.player);
+        let owner = last.or_else(|| self.known_owner(state));
+        owner.map_or(0, |owner| i64::from(owner.0))
+    }
+
+    /// The result of `get_accepted_owner_id()`.
+    pub(in crate::classes) fn accepted_owner_id(&self, state: &SessionState) -> i64 {
+        let owner = match (self.last_owner, &self.spawned) {
+            (Some(last), _) => (!last.is_gift).then_some(last.player),
+            // This player's spawn enters the tree before it is proposed.
+            (None, Some(part))
+                if !state.replicated.contains(part.scene)
+                    && !self.id.is_some_and(|id| state.replicated.contains(id)) =>
+            {
+                let is_spawner = |owner: &PlayerId| part.scene.spawner() == Some(*owner);
+                self.known_owner(state).filter(is_spawner)
+            }
+            (None, _) => self.id.and_then(|id| state.accepted_owner(id)),
+        };
+        owner.map_or(0, |owner| i64::from(owner.0))
     }
 }

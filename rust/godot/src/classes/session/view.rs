@@ -1,16 +1,13 @@
 //! `SyncedSession`: observers, teams and the cache.
 
-use godot::{
-    classes::{Camera3D, Node},
-    prelude::*,
-};
+use godot::{classes::Node, prelude::*};
 use synced_protocol::limits::MAX_OBSERVERS;
 
 use super::{SyncedSession, players::read_player, start::cache_dir};
 use crate::{
     classes::context,
-    engine::{error_log, space::root, viewpoint},
-    scene::{report, shift},
+    engine::error_log,
+    scene::report,
     send::{propose, visibility},
     session::room_cache,
 };
@@ -35,21 +32,6 @@ impl SyncedSession {
                 .with(|state| state.view.set_observer_nodes(nodes)),
             Err(fault) => error_log::error("SyncedSession.set_observers", &fault),
         }
-    }
-
-    /// Names the player's camera or [XROrigin3D], or else a node in the player's viewport. Returns
-    /// the camera that is the player's head, or `null`.
-    #[func(rename = _follow_rig)]
-    fn follow_rig(&self, rig: Gd<Node>) -> Option<Gd<Camera3D>> {
-        viewpoint::set_rig(&rig);
-        viewpoint::head(None)
-    }
-
-    /// Returns the global transform of the world root that is in effect, without its scale.
-    #[func(gd_self, rename = _get_world_transform)]
-    fn get_world_transform(_this: Gd<Self>) -> Transform3D {
-        shift::follow(&context::session());
-        root::pose().spatial.transform(Transform3D::IDENTITY)
     }
 
     /// Assigns a player to a team from `1` to `255`, or to none with `0`. The members of a team see

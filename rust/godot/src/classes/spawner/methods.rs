@@ -34,6 +34,19 @@ impl SyncedSpawner {
         crate::classes::poser::SyncedPoser::new_alloc().upcast()
     }
 
+    /// For an avatar, likewise. `tracked` has its head and its hands.
+    #[func(rename = _create_avatar_monitor)]
+    fn create_avatar_monitor(avatar: Gd<Node3D>, tracked: VarArray) -> Gd<RefCounted> {
+        let monitor = crate::classes::avatar_monitor::SyncedAvatarMonitor::new(avatar, &tracked);
+        Gd::from_object(monitor).upcast()
+    }
+
+    /// For this player's rig, likewise.
+    #[func(rename = _create_rig_follower)]
+    fn create_rig_follower() -> Gd<RefCounted> {
+        crate::classes::rig_follower::SyncedRigFollower::new_gd().upcast()
+    }
+
     /// Spawns one of the [member spawnable_scenes] for every player. Returns the instance, which is
     /// added to the tree immediately. Returns `null` while connecting, or if the scene cannot be
     /// spawned. If `owned` is `true`, this player owns the instance; otherwise it is unowned.
