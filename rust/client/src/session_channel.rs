@@ -28,6 +28,7 @@ use crate::{
     event::{CommitEnd, SessionEvent},
     event_queue::memory_bytes,
     feed::TrackerFeed,
+    held_commands::{HeldCommands, Span},
     late_reporter::FormerSession,
     limits::{COMMAND_RING, EVENT_RETRY, EVENT_RING, EVENT_RING_MEMORY_MAX},
     messages::{OutgoingMessage, ReceivedMessage},
@@ -72,6 +73,7 @@ pub(crate) fn ring_buffers(
         player_changes: 0,
         commands: commands_in,
         queued: VecDeque::new(),
+        operations: HeldCommands::default(),
         events: events_out,
         held: VecDeque::new(),
         offered: 0,
@@ -93,6 +95,7 @@ pub struct SessionChannel {
     commands: Producer<SessionCommand>,
     /// Commands that did not fit into the ring buffer, and all later commands, in order.
     queued: VecDeque<SessionCommand>,
+    operations: HeldCommands,
     events: Consumer<SessionEvent>,
     /// The events that [`Self::read_ahead`] has left. They precede those in the ring buffer.
     held: VecDeque<SessionEvent>,
@@ -117,11 +120,35 @@ pub struct SessionChannel {
 impl SessionChannel {
     /// Proposes a transaction, and returns the sequence number that identifies its outcome event.
     pub fn propose(&mut self, transaction: impl Into<Transaction>) -> ClientSeq {
+        self.propose_in(None, transaction.into())
+    }
+
+    /// Like [`Self::propose`], but if operations are held back, the proposal is sent at the end of
+    /// `span`. Its outcome may then precede those of lower sequence numbers.
+    pub fn propose_in(&mut self, span: Option<Span>, transaction: Transaction) -> ClientSeq {
         let seq = self.last_seq.next();
         self.last_seq = seq;
-        let transaction = Box::new(transaction.into());
-        self.push(SessionCommand::Propose { seq, transaction });
+        let transaction = Box::new(transaction);
+        self.push_in(span, SessionCommand::Propose { seq, transaction });
         seq
+    }
+
+    /// Holds back all further commands except messages until [`Self::release`], and returns the
+    /// span to which they belong.
+    pub fn begin_operation(&mut self) -> Span {
+        self.operations.begin_span()
+    }
+
+    /// The span of the last operation, if commands are held back.
+    #[must_use]
+    pub const fn span(&self) -> Option<Span> {
+        self.operations.current()
+    }
+
+    /// Passes on the commands that were held back.
+    pub fn release(&mut self) {
+        self.queued.extend(self.operations.release());
+        self.refill();
     }
 
     /// Sets the live value of a property that this player owns, as of local time `at`.
@@ -187,7 +214,7 @@ impl SessionChannel {
     /// Sends a message to other players. It leaves with the next [`flush`](Self::flush) or
     /// [`send_now`](Self::send_now).
     pub fn send_message(&mut self, message: OutgoingMessage) {
-        self.push(SessionCommand::Send(message));
+        self.pass_on(SessionCommand::Send(message));
     }
 
     /// Wakes the network thread without ending the frame.
@@ -275,12 +302,17 @@ impl SessionChannel {
         self.push(SessionCommand::Leave);
     }
 
-    /// Passes all commands so far to the network thread and wakes it once. Call it at the end of a
-    /// frame.
+    /// Passes all commands so far to the network thread and wakes it once.
     pub fn flush(&mut self) {
+        self.release();
+        self.end_frame();
+    }
+
+    /// Like [`Self::flush`], but leaves the operations that are held back.
+    pub fn end_frame(&mut self) {
         self.refill();
         if self.unflushed {
-            self.push(SessionCommand::EndFrame);
+            self.pass_on(SessionCommand::EndFrame);
             self.unflushed = false;
             (self.wake)();
         }
@@ -419,6 +451,16 @@ impl SessionChannel {
     }
 
     fn push(&mut self, command: SessionCommand) {
+        self.push_in(None, command);
+    }
+
+    fn push_in(&mut self, span: Option<Span>, command: SessionCommand) {
+        if let Some(command) = self.operations.hold(span, command) {
+            self.pass_on(command);
+        }
+    }
+
+    fn pass_on(&mut self, command: SessionCommand) {
         self.queued.push_back(command);
         self.refill();
     }
