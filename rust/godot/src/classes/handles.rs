@@ -175,6 +175,10 @@ impl GrabClass for Gd<SyncedGrab> {
         Ok((root, node(&synced)))
     }
 
+    fn position(&self) -> Option<Vector3> {
+        Some(self.bind().root().ok()?.get_global_position())
+    }
+
     fn throw(&self) -> (Micros, f32) {
         self.bind().throw()
     }

@@ -14,6 +14,11 @@ use crate::{
 
 #[godot_api(secondary)]
 impl SyncedGrab {
+    pub(super) fn note_threshold(&self) {
+        let grabs = context::features().grabs;
+        grabs.with(|grabs| grabs.note_threshold(self.grip_threshold()));
+    }
+
     /// Returns `true` if a hand of this player holds a node.
     #[func(rename = _is_holding)]
     fn is_holding(hand: Gd<SyncedNode>) -> bool {
@@ -167,6 +172,7 @@ impl INode for SyncedGrab {
                 driver::add_to_tree(&mut SyncedSession::singleton());
                 let grab = handles::grab(&this);
                 context::features().grabs.with(|grabs| grabs.entered(grab));
+                self.note_threshold();
             }
             NodeNotification::EXIT_TREE => {
                 let this = self.to_gd();

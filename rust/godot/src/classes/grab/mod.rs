@@ -86,6 +86,7 @@ pub(crate) struct SyncedGrab {
     /// The grip value at which the node is grabbed, from `0` to `1`. The node is released when the
     /// grip falls below three quarters of this value.
     #[export(range = (0.05, 1.0, 0.01))]
+    #[var(set = set_grip_threshold)]
     #[init(val = 0.6)]
     grip_threshold: f64,
 
@@ -123,6 +124,14 @@ impl SyncedGrab {
     pub(crate) fn released(linear_velocity: Vector3, angular_velocity: Vector3);
 
     /// The node to hold, and its `SyncedNode`.
+    #[func]
+    fn set_grip_threshold(&mut self, threshold: f64) {
+        self.grip_threshold = threshold;
+        if !godot::init::is_editor_hint() && self.base().is_inside_tree() {
+            self.note_threshold();
+        }
+    }
+
     pub(crate) fn parts(&self) -> Result<(Gd<Node3D>, Gd<SyncedNode>), String> {
         let root = self.root()?;
         let root_node = root.clone().upcast();

@@ -120,15 +120,16 @@ impl GrippingHand {
         grabs: &Grabs,
         sockets: &Sockets,
     ) -> Option<GrabHandle> {
+        if !grabs.may_start(self.grip_before, self.grip) {
+            return None;
+        }
         let in_reach = grabs.in_scene().iter().filter_map(|grab| {
             let bound = grab.is_instance_valid().then(|| grab.class())?;
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
-            let (root, synced) = bound.parts().ok()?;
-            let distance = root.get_global_position().distance_to(self.position);
-            (distance <= reach
-                && !sockets.locks(state, synced.class().id()?)
-                && !view::is_hidden(state, &root.upcast()))
-            .then_some((grab, distance))
+            let distance = bound.position()?.distance_to(self.position);
+            let (root, synced) = (distance <= reach).then(|| bound.parts().ok())??;
+            (!sockets.locks(state, synced.class().id()?) && !view::is_hidden(state, &root.upcast()))
+                .then_some((grab, distance))
         });
         let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
         nearest.map(|(grab, _)| grab.clone())

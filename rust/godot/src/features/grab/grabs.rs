@@ -23,6 +23,8 @@ use crate::{
 #[derive(Debug, Default)]
 pub(crate) struct Grabs {
     in_scene: Vec<GrabHandle>,
+    /// The lowest and the highest grip threshold that any of them has had.
+    thresholds: Option<(f32, f32)>,
     holds: Vec<Hold>,
     /// Reused while the holds are checked.
     checked: Vec<Hold>,
@@ -53,6 +55,17 @@ impl Grabs {
     /// Registers a `SyncedGrab` that entered the tree.
     pub(crate) fn entered(&mut self, grab: GrabHandle) {
         self.in_scene.push(grab);
+    }
+
+    pub(crate) fn note_threshold(&mut self, threshold: f32) {
+        let (lowest, highest) = self.thresholds.unwrap_or((threshold, threshold));
+        self.thresholds = Some((lowest.min(threshold), highest.max(threshold)));
+    }
+
+    /// Whether a change of a hand's grip may cross a threshold. Only then are the nodes visited.
+    pub(super) fn may_start(&self, before: f32, now: f32) -> bool {
+        self.thresholds
+            .is_some_and(|(lowest, highest)| before < now.min(highest) && lowest <= now)
     }
 
     pub(crate) fn left(&mut self, grab: InstanceId) {

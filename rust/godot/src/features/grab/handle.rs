@@ -12,6 +12,8 @@ pub(crate) type GrabHandle = Handle<dyn GrabClass>;
 pub(crate) trait GrabClass {
     /// The node that is grabbed and its `SyncedNode`, or a message that says which is missing.
     fn parts(&self) -> Result<(Gd<Node3D>, NodeHandle), String>;
+    /// The global position of that node.
+    fn position(&self) -> Option<Vector3>;
     /// Whether this is the node that is grabbed.
     fn is_for(&self, root: &Gd<Node3D>) -> bool;
 
