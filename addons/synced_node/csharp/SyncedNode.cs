@@ -154,6 +154,7 @@ public record SyncedNode(Node Native)
     public string[] ConfirmedProperties { get => Native.Get("confirmed_properties").As<string[]>(); set => Native.Set("confirmed_properties", value); }
     public string[] LiveProperties { get => Native.Get("live_properties").As<string[]>(); set => Native.Set("live_properties", value); }
     public double RestTimeMsec { get => Native.Get("rest_time_msec").As<double>(); set => Native.Set("rest_time_msec", value); }
+    public bool PollChanges { get => Native.Get("poll_changes").As<bool>(); set => Native.Set("poll_changes", value); }
     public bool HideLatency { get => Native.Get("hide_latency").As<bool>(); set => Native.Set("hide_latency", value); }
     public bool ConfirmContacts { get => Native.Get("confirm_contacts").As<bool>(); set => Native.Set("confirm_contacts", value); }
     public bool FavorAttacker { get => Native.Get("favor_attacker").As<bool>(); set => Native.Set("favor_attacker", value); }
@@ -204,6 +205,7 @@ public record SyncedNode(Node Native)
     public bool IsOwnershipAccepted() => Native.Call("is_ownership_accepted").As<bool>();
     public bool IsPending() => Native.Call("is_pending").As<bool>();
     public bool IsRecordingTrace() => Native.Call("is_recording_trace").As<bool>();
+    public void MarkChanged() => Native.Call("mark_changed");
     public long ReleaseOwnership() => Native.Call("release_ownership").As<long>();
     public long ReparentSynced(Node newParent) => Native.Call("reparent_synced", newParent).As<long>();
     public long RequestOwnership() => Native.Call("request_ownership").As<long>();

@@ -127,8 +127,9 @@ pub trait EngineBody {
     fn velocities(&self) -> Velocities;
     /// Passes each collider of the last step to `visit`, once or several times.
     fn colliders(&self, visit: &mut dyn FnMut(ObjectId));
-    /// Whether the body lies on something faster than `speed_m_s`, such as a platform.
-    fn has_carrier(&self, speed_m_s: f32) -> bool;
+    /// Whether a collider of the last step was faster than `speed_m_s`, such as a platform, and is
+    /// one that `counts`.
+    fn touches_moving(&self, speed_m_s: f32, counts: &dyn Fn(ObjectId) -> bool) -> bool;
     /// The acceleration by gravity, in m/s².
     fn gravity(&self) -> Vec3;
     /// Whether a node is the body or a part of it.

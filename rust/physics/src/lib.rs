@@ -7,7 +7,7 @@
 //! | type | purpose |
 //! |---|---|
 //! | [`Body`] | the state machine of one body |
-//! | [`PhysicsPass`] | runs all bodies in each tick: senses, steps, claims and reports |
+//! | [`PhysicsPass`] | runs the active bodies in each tick: senses, steps, claims and reports |
 //! | [`EngineBody`], [`Scene`] | what the extension and the simulator implement |
 //! | [`NodeOwnership`], [`Mover`] | who moves a body |
 //! | [`AttachmentState`] | what holds a node on this screen |

@@ -102,17 +102,20 @@ pub trait Scene: Jurisdiction {
 
     /// A number that changes whenever nodes are added or removed.
     fn generation(&self) -> u64;
-    /// The nodes that are shared bodies.
+    /// The active bodies, in ascending order. A body becomes active when it is added, when the
+    /// session changes it, and when the engine reports its movement. So does a removed one.
     fn bodies(&self) -> impl Iterator<Item = NodeId>;
-    /// Returns `None` unless the node is a body in the session.
+    /// Adds a body to the active ones, or removes it.
+    fn set_active(&mut self, id: NodeId, is_active: bool);
+    /// Returns `None` unless the node is a body in the session. Does not activate the body.
     fn body(&mut self, id: NodeId) -> Option<BodyMut<'_>>;
-    /// Visits each node for which [`Self::body`] has a result.
+    /// Visits each active body for which [`Self::body`] has a result.
     fn for_each_body(&mut self, visit: impl FnMut(BodyMut<'_>));
     /// Returns `None` unless the node is in the session.
     fn ownership(&self, id: NodeId) -> Option<&NodeOwnership>;
     /// The access settings of a node in the scene.
     fn policy(&self, id: NodeId) -> Option<Policy>;
-    /// The nodes with a live position, trackers first.
+    /// The owned nodes with a live position, trackers first.
     fn movable(&self) -> impl Iterator<Item = NodeId>;
     /// Returns `None` unless a player has accepted the ownership of the node.
     fn anchor(&self, id: NodeId) -> Option<AnchorNode>;

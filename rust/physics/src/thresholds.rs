@@ -188,6 +188,17 @@ pub(crate) const SLIP_TIME_MAX: Micros = Micros::from_millis(500);
 /// Resting bodies are put to sleep at this interval, because engines keep some of them awake.
 pub(crate) const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
 
+// Dormant bodies, which no tick visits.
+
+/// A body becomes dormant after its steps have had nothing to do for this long. One that confirms
+/// its contacts waits for [`CONTACT_LEAD_MAX`] instead, until their records have expired.
+pub(crate) const DORMANCY_DELAY: Micros = Micros::from_millis(250);
+/// The number of dormant bodies that each tick checks for a change without a notification.
+pub(crate) const DORMANT_CHECKS: usize = 4;
+/// A body that wakes up faster than this, apart from its fall, was pushed. A stack that an engine
+/// wakes trembles less.
+pub(crate) const WAKING_PUSH_M_S: f32 = 0.05;
+
 // Anchors, and the player whom a body approaches.
 
 /// Anchors are chosen, and their drift is measured, at this interval. A swing is shorter than two.

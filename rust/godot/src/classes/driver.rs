@@ -13,6 +13,7 @@ use super::{context, session::SyncedSession};
 use crate::{
     engine::hierarchy,
     features::levels,
+    send::hand_over,
     session::frame::{EarlyFrame, LateFrame},
     session::tuning::ApplyBudget,
     state::AwayReason,
@@ -50,8 +51,7 @@ impl INode for SyncedDriver {
         }
         let is_paused = what == NodeNotification::APPLICATION_PAUSED;
         if is_paused || what == NodeNotification::APPLICATION_RESUMED {
-            context::session()
-                .with(|state| state.connection.set_away(AwayReason::Paused, is_paused));
+            hand_over::set_away(&context::session(), AwayReason::Paused, is_paused);
         }
         let has_returned = matches!(
             what,

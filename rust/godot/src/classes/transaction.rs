@@ -386,7 +386,7 @@ impl SyncedTransaction {
                 return Err(Fault::at(&node, fault.to_owned()));
             }
         }
-        written::flush(&session, proposal.transaction.first_node());
+        written::begin_operation(&session, written::Subject::Transaction(&proposal));
         if proposal.transaction.is_between_rooms() {
             player_data::send(&session, Urgency::Now);
         }

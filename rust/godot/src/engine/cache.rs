@@ -22,8 +22,8 @@ impl ObjectAddress {
 }
 
 /// Prefetches a value, but not what it points to.
-pub(crate) fn prefetch<T>(value: &T) {
-    prefetch_range(std::ptr::from_ref(value).addr(), size_of::<T>());
+pub(crate) fn prefetch<T: ?Sized>(value: &T) {
+    prefetch_range(std::ptr::from_ref(value).addr(), size_of_val(value));
 }
 
 fn prefetch_range(start: usize, bytes: usize) {

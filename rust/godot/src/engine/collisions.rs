@@ -5,7 +5,7 @@ use godot::{
     classes::{Node, PhysicsBody2D, PhysicsBody3D},
     prelude::*,
 };
-use synced_physics::PENETRATION_M;
+use synced_physics::{ObjectId, PENETRATION_M};
 
 use super::{
     math::{meters, pixels, vec3, vector3},
@@ -27,17 +27,14 @@ impl RigidBody {
         })
     }
 
-    /// Whether the body touches something that moves, such as a platform.
-    pub(crate) fn has_carrier(&self, speed_m_s: f32) -> bool {
-        self.find_contact(|velocity| velocity.length() > speed_m_s)
-            .is_some()
-    }
-
     /// Whether the body would hit anything on a straight way.
     pub(crate) fn would_collide(&self, from: Vec3, to: Vec3) -> bool {
         let space = self.space();
         let (from, to) = (space.point(from), space.point(to));
-        let (motion, normal) = (to - from, self.find_contact(|_| true).unwrap_or_default());
+        let (motion, normal) = (
+            to - from,
+            self.find_contact(|_, _| true).unwrap_or_default(),
+        );
         // A rolling body sinks into the ground, which must not block its way.
         let from = from + normal * PENETRATION_M;
         let arguments = match self {
@@ -122,24 +119,27 @@ impl RigidBody {
         }
     }
 
-    /// Returns the global normal of the first contact with a collider whose velocity is accepted.
-    fn find_contact(&self, accepts: impl Fn(Vec3) -> bool) -> Option<Vec3> {
+    /// Returns the global normal of the first contact whose collider is accepted, by its id and its
+    /// velocity.
+    pub(super) fn find_contact(&self, accepts: impl Fn(ObjectId, Vec3) -> bool) -> Option<Vec3> {
         match self.clone() {
             Self::Flat(_, mut server, rid) => {
                 let state = server.body_get_direct_state(rid)?;
-                let velocity =
-                    |contact| meters(state.get_contact_collider_velocity_at_position(contact));
-                let index = (0..state.get_contact_count())
-                    .find(|contact| accepts(velocity(*contact).into()))?;
+                let index = (0..state.get_contact_count()).find(|&contact| {
+                    let velocity = state.get_contact_collider_velocity_at_position(contact);
+                    let collider = ObjectId(state.get_contact_collider_id(contact));
+                    accepts(collider, meters(velocity).into())
+                })?;
                 let normal = state.get_contact_local_normal(index);
                 Some(Vec3::new(normal.x, normal.y, 0.0))
             }
             Self::Solid(_, mut server, rid) => {
                 let state = server.body_get_direct_state(rid)?;
-                let velocity =
-                    |contact| vec3(state.get_contact_collider_velocity_at_position(contact));
-                let index =
-                    (0..state.get_contact_count()).find(|contact| accepts(velocity(*contact)))?;
+                let index = (0..state.get_contact_count()).find(|&contact| {
+                    let velocity = state.get_contact_collider_velocity_at_position(contact);
+                    let collider = ObjectId(state.get_contact_collider_id(contact));
+                    accepts(collider, vec3(velocity))
+                })?;
                 Some(vec3(state.get_contact_local_normal(index)))
             }
         }

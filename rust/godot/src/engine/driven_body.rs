@@ -77,8 +77,9 @@ impl EngineBody for DrivenBody {
         self.body.colliders(visit);
     }
 
-    fn has_carrier(&self, speed_m_s: f32) -> bool {
-        self.body.has_carrier(speed_m_s)
+    fn touches_moving(&self, speed_m_s: f32, counts: &dyn Fn(ObjectId) -> bool) -> bool {
+        let is_moving = |other, velocity: Vec3| velocity.length() > speed_m_s && counts(other);
+        self.body.find_contact(is_moving).is_some()
     }
 
     fn gravity(&self) -> Vec3 {

@@ -36,6 +36,7 @@ pub(crate) mod space;
 pub(crate) mod spawnable_scene;
 pub(crate) mod tick_stamp;
 pub(crate) mod transfer;
+pub(crate) mod transform_listener;
 pub(crate) mod transplant;
 pub(crate) mod typed;
 mod value_check;

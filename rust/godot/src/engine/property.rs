@@ -13,7 +13,7 @@ use synced_protocol::value::Value;
 use super::{
     cache::{self, ObjectAddress},
     invertible::Distortion,
-    physics_interpolation, property_meaning,
+    physics_interpolation, pose, property_meaning,
     property_path::PropertyPath,
     raw::{self, EngineValue, NodeRef},
     space::{
@@ -113,6 +113,10 @@ struct Resolved {
     /// The node, if the property is the `transform` of a `Node3D`. This is the most common
     /// property, so it is set without a lookup by name.
     spatial: Option<InstanceId>,
+    /// The node, if the engine notifies its children of every change to the property.
+    notifier: Option<InstanceId>,
+    /// The node, if the property can be read only while that is in the tree.
+    global: Option<Gd<Node>>,
     /// Whether the node had a script when the property was resolved, so that setters may run.
     is_scripted: bool,
     meaning: Meaning,
@@ -214,6 +218,7 @@ impl PropertyTarget {
             effects.any(|(class, name)| *name == path.property() && node.is_class(*class));
         let is_transform = path.property() == "transform" && raw::is_plain_node_3d(&node);
         let spatial = is_transform.then(|| node.instance_id());
+        let is_pose = pose::is_part(first) && (node.is_class("Node3D") || node.is_class("Node2D"));
         let motion = NodeMotion::of(&node, path.property());
         let distortion = Distortion::of(&node, first).map(Box::new);
         let meaning = property_meaning::meaning(&node, path.property());
@@ -243,6 +248,8 @@ impl PropertyTarget {
             access,
             object: ObjectAddress::of(&node),
             spatial,
+            notifier: is_pose.then(|| node.instance_id_unchecked()),
+            global: (is_pose && first.starts_with("global_")).then(|| node.clone()),
             is_scripted,
             meaning,
             motion,
@@ -260,6 +267,8 @@ impl PropertyTarget {
             access: PropertyAccess::Off,
             object: ObjectAddress::default(),
             spatial: None,
+            notifier: None,
+            global: None,
             is_scripted: false,
             meaning: Meaning::Plain,
             motion: NodeMotion::None,
@@ -327,6 +336,12 @@ impl PropertyTarget {
         self.0.spatial
     }
 
+    /// The `Node3D` or `Node2D`, if the property is a part of its transform. Other properties
+    /// change without a notification.
+    pub(crate) fn notifier(&self) -> Option<InstanceId> {
+        self.0.notifier
+    }
+
     /// How the property's values are interpolated.
     pub(crate) fn meaning(&self) -> Meaning {
         self.0.meaning
@@ -353,6 +368,25 @@ impl PropertyTarget {
             Some(property) => property.read().map(Into::into),
             None => self.0.access.read(),
         }
+    }
+
+    /// Returns a faster way to read the property many times.
+    pub(crate) fn reader(&self) -> PropertyReader {
+        match &self.0.access {
+            PropertyAccess::Plain(node, name) if self.0.in_space.is_none() => {
+                PropertyReader::Direct(node.clone(), name.clone(), self.0.object)
+            }
+            _ => PropertyReader::Resolved(self.clone()),
+        }
+    }
+
+    /// Like [`Self::read`], for a node that may have left the tree, where it has no global pose.
+    pub(crate) fn read_anywhere(&self) -> Option<EngineValue> {
+        let is_outside = |node: &Gd<Node>| !node.is_instance_valid() || !node.is_inside_tree();
+        if self.0.global.as_ref().is_some_and(is_outside) {
+            return None;
+        }
+        self.read()
     }
 
     /// The property, if the node has its value in global coordinates.
@@ -429,6 +463,29 @@ impl PropertyTarget {
                 }
             }
             PropertyAccess::Off => {}
+        }
+    }
+}
+
+/// Reads a property. Polling is limited by cache misses, so the usual kind needs no further memory.
+#[derive(Debug)]
+pub(crate) enum PropertyReader {
+    Direct(NodeRef, StringName, ObjectAddress),
+    Resolved(PropertyTarget),
+}
+
+impl PropertyReader {
+    /// See [`PropertyTarget::read`].
+    pub(crate) fn read(&self) -> Option<EngineValue> {
+        match self {
+            Self::Direct(node, name, _) => node.get(name),
+            Self::Resolved(target) => target.read(),
+        }
+    }
+
+    pub(crate) fn prefetch_node(&self) {
+        if let Self::Direct(.., object) = self {
+            object.prefetch();
         }
     }
 }

@@ -47,6 +47,13 @@ impl EngineValue {
         let kind = unsafe { (interface().variant_get_type)(self.var_sys()) };
         VariantType::from_ord(kind)
     }
+
+    /// Whether both values have the same type and content. It is faster than `==`, and NaN is the
+    /// same as NaN.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        // SAFETY: both values are valid.
+        unsafe { (interface().variant_hash_compare)(self.var_sys(), other.var_sys()) != 0 }
+    }
 }
 
 impl Default for EngineValue {
@@ -110,7 +117,7 @@ impl PartialEq for EngineValue {
 }
 
 /// A weak reference to a node. Once the node is freed, reads return `None` and writes do nothing.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct NodeRef(Variant);
 
 impl NodeRef {

@@ -396,12 +396,12 @@ fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
         SessionEvent::CommitsSkipped => {
-            session.with(|state| state.contacts().clear());
+            session.with(SessionState::forget_contacts);
             lifecycle::changes_skipped(session);
         }
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         SessionEvent::PlaybackJumped(at) => {
-            session.with(|state| state.contacts().clear());
+            session.with(SessionState::forget_contacts);
             replay::jumped(session, at);
         }
         SessionEvent::Played(point) => replay::played(session, point),

@@ -432,6 +432,9 @@ fn attach(
     }
     let receives_live = node.receives_live();
     state.scene.changed(id);
+    if let Some(span) = state.span() {
+        state.write_order.bound(id, span);
+    }
     if let Some(channel) = state.connection.channel().filter(|_| !receives_live) {
         channel.set_interest(id, false);
     }

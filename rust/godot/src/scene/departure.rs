@@ -292,6 +292,7 @@ fn despawn<'a>(
         let freed = decided.iter().copied().map(OptimisticChange::FreedBelow);
         proposal.changes.extend(freed);
         session.with(|state| {
+            state.begin_operation();
             state.propose(proposal);
             decided.extend(state.replicated.subtree(departure.id));
         });

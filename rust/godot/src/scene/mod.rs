@@ -20,6 +20,7 @@ pub(crate) mod instance;
 pub(crate) mod instantiate;
 pub(crate) mod last_values;
 pub(crate) mod levels;
+pub(crate) mod listeners;
 pub(crate) mod owner_only;
 pub(crate) mod physics;
 pub(crate) mod player_data;

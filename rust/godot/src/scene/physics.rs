@@ -29,6 +29,10 @@ use crate::{
     state::{OptimisticChange, Proposal, SessionState, SyncedProperty},
 };
 
+/// A player's anchors are chosen among this many of its nodes, although it may own a whole level.
+/// Its oldest spawns come first, which include its character.
+const ANCHOR_CANDIDATES_MAX: usize = 128;
+
 pub(crate) struct PhysicsScene<'a> {
     state: &'a mut SessionState,
 }
@@ -148,15 +152,23 @@ impl Scene for PhysicsScene<'_> {
     }
 
     fn bodies(&self) -> impl Iterator<Item = NodeId> {
-        self.state.scene.bodies()
+        self.state.scene.active_bodies().iter().copied()
+    }
+
+    fn set_active(&mut self, id: NodeId, is_active: bool) {
+        if is_active {
+            self.state.scene.wake(id);
+        } else {
+            self.state.scene.deactivate_body(id);
+        }
     }
 
     fn body(&mut self, id: NodeId) -> Option<BodyMut<'_>> {
-        self.state.scene.get_mut(id)?.bound_body()
+        self.state.scene.visit(id)?.bound_body()
     }
 
     fn for_each_body(&mut self, mut visit: impl FnMut(BodyMut<'_>)) {
-        self.state.scene.for_each_body(|_, node| {
+        self.state.scene.for_each_active_body(|_, node| {
             if let Some(body) = node.bound_body() {
                 visit(body);
             }
@@ -173,7 +185,11 @@ impl Scene for PhysicsScene<'_> {
 
     fn movable(&self) -> impl Iterator<Item = NodeId> {
         let trackers = self.state.scene.trackers().map(|(id, ..)| id);
-        trackers.chain(self.state.scene.movable().map(|(id, _)| id))
+        trackers.chain(
+            self.state
+                .owned_movable(ANCHOR_CANDIDATES_MAX)
+                .map(|(id, _)| id),
+        )
     }
 
     fn anchor(&self, id: NodeId) -> Option<AnchorNode> {

@@ -1,7 +1,7 @@
 //! Keeps everything in its place in shared space when the game moves the world root.
 
 use godot::prelude::*;
-use synced_protocol::id::PlayerId;
+use synced_protocol::id::{NodeId, PlayerId};
 
 use crate::{
     engine::{
@@ -18,6 +18,7 @@ use crate::{
 
 /// What is needed of a node that has values in global coordinates.
 struct ShiftedNode {
+    id: NodeId,
     root: Gd<Node>,
     /// The properties in global coordinates, with their last shared values, or null if unknown.
     values: Vec<PropertyWrite>,
@@ -43,8 +44,8 @@ pub(crate) fn follow(session: &SessionHandle) {
         let bound = state
             .scene
             .iter_mut()
-            .filter(|node| node.is_alive() && node.binding().is_some());
-        let shifted = bound.filter_map(|node| {
+            .filter(|(_, node)| node.is_alive() && node.binding().is_some());
+        let shifted = bound.filter_map(|(id, node)| {
             let step = step_of(node.root(), before);
             if let Some(body) = node
                 .body_mut()
@@ -52,9 +53,15 @@ pub(crate) fn follow(session: &SessionHandle) {
             {
                 body.shifted(step);
             }
-            ShiftedNode::of(node, me)
+            ShiftedNode::of(id, node, me)
         });
-        shifted.collect()
+        let shifted: Vec<_> = shifted.collect();
+        // A shared value changes without a notification if its node stays where it is.
+        let global = shifted.iter().filter(|node| !node.values.is_empty());
+        for id in global.map(|node| node.id) {
+            state.scene.wake(id);
+        }
+        shifted
     });
     // A root can have several `SyncedNode`s.
     let mut seen = std::collections::HashSet::new();
@@ -83,7 +90,7 @@ fn step_of(node: &Gd<Node>, before: RootPose) -> Isometry {
 }
 
 impl ShiftedNode {
-    fn of(node: &SceneNode, me: PlayerId) -> Option<Self> {
+    fn of(id: NodeId, node: &SceneNode, me: PlayerId) -> Option<Self> {
         let properties = node.binding()?.properties().iter();
         let global = properties.filter(|property| property.target().in_global_space().is_some());
         let values: Vec<_> = global
@@ -94,6 +101,7 @@ impl ShiftedNode {
             })
             .collect();
         (!values.is_empty() || root::is_unattached(node.root())).then(|| Self {
+            id,
             root: node.root().clone(),
             values,
             is_held: node.is_streamed_by(me),

@@ -271,7 +271,7 @@ pub(super) fn submit(
 ) -> Option<ClientSeq> {
     for &id in nodes {
         attachments::update_node(session, id);
-        written::flush(session, Some(id));
+        written::begin_operation(session, written::Subject::Node(Some(id)));
         if session.with(|state| {
             state
                 .scene

@@ -1,7 +1,8 @@
 //! Detects local changes to synced properties at the end of each frame.
 //!
-//! Reading a property may run a script, so the pass first reads all values while the state is not
-//! borrowed, and then compares them. Its buffers are reused across frames.
+//! The [watch list](WatchList) polls the resting nodes, and only the active ones are compared with
+//! the session's state. Reading a property may run a script, so the pass first reads their values
+//! while the state is not borrowed. Its buffers are reused across frames.
 
 use godot::prelude::*;
 use smallvec::SmallVec;
@@ -29,18 +30,15 @@ use crate::{
     },
     scene::{
         advice::{self, Goal},
-        confirm, owner_only, report, unseen,
+        confirm, listeners, owner_only, report, unseen,
     },
     state::{
-        LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey, PropertyState,
-        Proposal, SceneNode, SessionHandle, SessionState, SyncedProperty, WatchList,
-        WatchedProperty,
+        ActiveNode, Activity, LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey,
+        PropertyState, Proposal, RestingProperty, SMALL_LEVEL_NODES, SceneNode, SessionHandle,
+        SessionState, Source, SyncedProperty, TURNS, WatchList, WatchedProperty,
     },
 };
 
-/// The polling interval, in frames, for properties that this player may not write. Polling detects
-/// scripts that write them anyway.
-const TURNS: u8 = 16;
 /// How many properties ahead a node is prefetched. Its address is prefetched as far ahead again.
 const PREFETCH_DISTANCE: usize = 4;
 /// How long a property that this player may not write can differ from the replicated value, in
@@ -51,12 +49,18 @@ const DIVERGENCE_GRACE: Micros = Micros::from_millis(250);
 /// The change detection pass and its reusable buffers.
 #[derive(Debug, Default)]
 pub(crate) struct ChangeDetector {
-    /// The values that were read, in watch list order; `None` for a freed node.
+    /// The values that were read, in the order of the active nodes; `None` for a freed node.
     values: Vec<Option<EngineValue>>,
     /// The current round-robin slot, less than [`TURNS`].
     turn: u8,
     found: Findings,
     streamed: Vec<NodeId>,
+    /// The resting nodes that have changed, and those that are no longer read in every frame.
+    changed: Vec<NodeId>,
+    calmed: Vec<NodeId>,
+    /// The active nodes that have nothing more to do.
+    idle: Vec<(NodeId, Vec<RestingProperty>)>,
+    has_warned: bool,
 }
 
 /// The results of a comparison. The first four lists are drained after each node.
@@ -131,6 +135,7 @@ struct WriteRights {
     /// Whether the node's body belongs at its confirmed pose.
     is_placed: bool,
     rest_time: Micros,
+    polls_changes: bool,
 }
 
 impl ChangeDetector {
@@ -138,11 +143,68 @@ impl ChangeDetector {
     /// that have come to rest.
     pub(crate) fn run(&mut self, session: &SessionHandle) {
         self.streamed.clear();
-        let Some(mut list) = session.with(|state| state.take_watch_list()) else {
+        let Some(mut list) = session.with(SessionState::take_watch_list) else {
             return;
         };
-        self.values.clear();
-        let read = list.all().iter().filter(|watched| watched.is_read);
+        let now = clock::now();
+        let is_scan = session.with(|state| {
+            state.scene.wake_moved();
+            list.update(&mut state.scene);
+            state.span().is_some()
+        });
+        list.poll(now, is_scan, &mut self.changed, &mut self.calmed);
+        let excess = list.excess().filter(|_| !self.has_warned);
+        session.with(|state| {
+            self.changed.drain(..).for_each(|id| state.scene.wake(id));
+            list.update(&mut state.scene);
+        });
+        for id in self.calmed.drain(..) {
+            listeners::arm(session, id);
+        }
+        self.turn = (self.turn + 1) % TURNS;
+        self.detect(session, &mut list, 0, now);
+        session.with(|state| {
+            state.restore_watch_list(list);
+            state.write_order.end_frame();
+            if let Some(channel) = state.connection.channel().filter(|_| is_scan) {
+                channel.release();
+                state.write_order.forget_spans();
+            }
+        });
+        self.report(session);
+        if let Some(id) = excess {
+            self.has_warned = true;
+            report_excess(session, id);
+        }
+    }
+
+    /// Sends the first movement of resting nodes in its frame. The engine reports one by the
+    /// frame's scripts only after [`Self::run`]. Returns whether there was any.
+    pub(crate) fn run_for_moved(session: &SessionHandle) -> bool {
+        let woken = session.with(|state| {
+            if !state.scene.wake_moved() || !state.connection.is_joined() {
+                return None;
+            }
+            let mut list = state.take_watch_list()?;
+            let first = list.active().len();
+            list.update(&mut state.scene);
+            Some((list, first))
+        });
+        let Some((mut list, first)) = woken else {
+            return false;
+        };
+        let (mut detector, now) = (Self::default(), list.polled_at());
+        detector.detect(session, &mut list, first, now);
+        session.with(|state| state.restore_watch_list(list));
+        detector.report(session);
+        true
+    }
+
+    /// Reads and compares the active nodes from the index `first` on.
+    fn detect(&mut self, session: &SessionHandle, list: &mut WatchList, first: usize, now: Micros) {
+        let nodes = list.active().get_mut(first..).unwrap_or_default();
+        let all = nodes.iter().flat_map(|node| &node.properties);
+        let read = all.filter(|watched| watched.is_read);
         let mut far = read.clone().skip(2 * PREFETCH_DISTANCE);
         let mut near = read.clone().skip(PREFETCH_DISTANCE);
         self.values.extend(read.map(|watched| {
@@ -150,15 +212,18 @@ impl ChangeDetector {
             near.next().inspect(|ahead| ahead.target.prefetch_node());
             watched.target.read()
         }));
-        let now = clock::now();
-        session.with(|state| self.compare_all(state, &mut list, now));
+        session.with(|state| self.compare_all(state, nodes, now));
+        self.values.clear();
+        for (id, properties) in self.idle.drain(..) {
+            list.rest(id, properties, now);
+        }
         for (node, written) in self.found.written.drain(..) {
             propose_with_jumps(session, node, written, now);
         }
-        session.with(|state| {
-            state.restore_watch_list(list);
-            state.write_order.end_frame();
-        });
+    }
+
+    /// Reverts and reports the writes that are not sent. Runs scripts.
+    fn report(&mut self, session: &SessionHandle) {
         for write in self.found.reverts.drain(..) {
             write.apply();
         }
@@ -182,60 +247,57 @@ impl ChangeDetector {
         &self.streamed
     }
 
-    /// Compares the values that were read. Nodes with no values read are skipped. In most games
-    /// that is the majority, because it includes other players' nodes.
-    fn compare_all(&mut self, state: &mut SessionState, list: &mut WatchList, now: Micros) {
-        self.turn = (self.turn + 1) % TURNS;
+    /// Compares the values that were read. Other nodes are skipped until their turn.
+    fn compare_all(&mut self, state: &mut SessionState, nodes: &mut [ActiveNode], now: Micros) {
         let grace = Micros(3 * state.clock.round_trip().0) + DIVERGENCE_GRACE;
         let roles = state.roster.roles(state.connection.me()).to_vec();
         let me = state.myself_with(&roles);
         let frame = state.clock.frame_time(now);
         let mut values = self.values.iter();
-        let nodes = list
-            .all_mut()
-            .chunk_by_mut(|one, next| one.at.node == next.at.node);
-        for (properties, turn) in nodes.zip((0..TURNS).cycle()) {
-            let is_turn = turn == self.turn;
-            if !properties.iter().any(|watched| watched.is_read) {
-                for watched in properties {
-                    watched.is_read = is_turn && watched.has_turns;
-                }
-                continue;
-            }
-            let id = properties[0].at.node;
-            let node = state.scene.get_mut(id);
-            let mut compared = node.and_then(|node| {
-                let rights = WriteRights::of(node, me)?;
-                if node
-                    .body_mut()
-                    .is_some_and(|body| body.take_undone_move(now, grace))
+        for node in nodes {
+            let (id, is_turn) = (node.id, node.turn == self.turn);
+            if is_turn || node.properties.iter().any(|watched| watched.is_read) {
+                let read: SmallVec<[_; 8]> = (node.properties.iter())
+                    .map(|watched| watched.is_read.then(|| values.next()).flatten())
+                    .collect();
+                let is_moving = state.scene.active_bodies().contains(&id);
+                if let Some(known) = state.scene.visit(id)
+                    && let Some(rights) = WriteRights::of(known, me)
                 {
-                    self.found.moved.push(id);
+                    let comparison = Comparison {
+                        directory: &state.directory,
+                        rights,
+                        frame,
+                        grace,
+                        has_just_lost: known.binding_mut().is_some_and(NodeBinding::take_lost),
+                    };
+                    let is_busy = comparison.compare_node(known, node, &read, &mut self.found);
+                    match known.activity() {
+                        _ if is_busy || is_moving => {
+                            known.set_activity(Activity::Changed);
+                            node.recent_until = None;
+                        }
+                        Activity::Changed if is_turn => known.set_activity(Activity::Unchanged),
+                        Activity::Changed => {}
+                        Activity::Unchanged if !is_turn => {}
+                        Activity::Unchanged | Activity::Resting => {
+                            if let Some(kept) = rights.at_rest(known, node, &read) {
+                                known.set_activity(Activity::Resting);
+                                self.idle.push((id, kept));
+                            }
+                        }
+                    }
                 }
-                let binding = node.binding_mut()?;
-                let comparison = Comparison {
-                    directory: &state.directory,
-                    rights,
-                    frame,
-                    grace,
-                    has_just_lost: binding.take_lost(),
-                };
-                Some((comparison, binding))
-            });
-            for watched in &mut *properties {
-                let value = if watched.is_read { values.next() } else { None };
-                if let Some((comparison, binding)) = &mut compared
-                    && let Some(property) = binding.property_mut(watched.at.property)
-                {
-                    let value = value.and_then(Option::as_ref);
-                    comparison.compare(property, watched, value, &mut self.found);
+                if !self.found.streamed.is_empty() {
+                    self.streamed.push(id);
                 }
-                watched.is_read |= is_turn && watched.has_turns;
+                self.found.send(state, id);
             }
-            if !self.found.streamed.is_empty() {
-                self.streamed.push(id);
+            if node.turn == (self.turn + 1) % TURNS {
+                for watched in &mut node.properties {
+                    watched.is_read |= watched.has_turns;
+                }
             }
-            self.found.send(state, id);
         }
         for (id, at) in self.found.moved_in_sleep.drain(..) {
             if let Some(node) = state.scene.get_mut(id) {
@@ -244,6 +306,9 @@ impl ChangeDetector {
         }
     }
 }
+
+/// A property's value in this frame: `None` if it was not read, and `Some(None)` for a freed node.
+type Reading<'a> = Option<&'a Option<EngineValue>>;
 
 impl WriteRights {
     fn of(node: &SceneNode, me: Proposer<'_>) -> Option<Self> {
@@ -261,11 +326,74 @@ impl WriteRights {
             is_frozen: node.is_body_frozen(),
             is_placed: node.body().is_some_and(|body| body.logic().is_placed()),
             rest_time: node.config().rest_time,
+            polls_changes: node.config().polls_changes,
         })
+    }
+
+    /// Whether this player streams a live property.
+    const fn holds(&self, property: &SyncedProperty) -> bool {
+        // A script may have frozen the body since the last physics tick.
+        self.is_held && !(property.is_body() && self.is_simulated && !self.is_frozen)
+    }
+
+    /// Returns what has to be watched of an idle node, unless a value of it was not read.
+    fn at_rest(
+        &self,
+        known: &SceneNode,
+        node: &ActiveNode,
+        read: &[Reading<'_>],
+    ) -> Option<Vec<RestingProperty>> {
+        let properties = known.binding()?.properties();
+        let watched = || {
+            let all = properties.iter().zip(&node.properties).zip(read);
+            all.filter(|((property, watched), _)| watched.has_turns && !property.is_suspended())
+        };
+        if watched().any(|(_, value)| value.is_none()) {
+            return None;
+        }
+        let kept = watched().filter_map(|((property, watched), value)| {
+            let source = match property.is_live() {
+                false if self.may_write => Source::Confirmed,
+                true if self.holds(property) => Source::Live,
+                _ => Source::Foreign,
+            };
+            let value = property.snapshot((*value)?.as_ref()?);
+            Some(RestingProperty::new(&watched.target, value, source))
+        });
+        let mut all = Vec::with_capacity(watched().count());
+        all.extend(kept);
+        Some(all)
     }
 }
 
 impl Comparison<'_> {
+    /// Returns whether anything was found, or the next frames have something to do anyway.
+    fn compare_node(
+        &self,
+        known: &mut SceneNode,
+        node: &mut ActiveNode,
+        read: &[Reading<'_>],
+        found: &mut Findings,
+    ) -> bool {
+        let body = known.body_mut();
+        let is_moved = body.is_some_and(|body| body.take_undone_move(self.frame.now, self.grace));
+        found.moved.extend(is_moved.then_some(node.id));
+        let (findings, mut is_any_busy) = (found.len(), false);
+        let properties = known.binding_mut().map(NodeBinding::properties_mut);
+        let properties = properties.unwrap_or_default();
+        for ((property, watched), value) in
+            properties.iter_mut().zip(&mut node.properties).zip(read)
+        {
+            self.compare(property, watched, value.and_then(Option::as_ref), found);
+            let is_busy = property.is_busy(self.rights.holds(property));
+            if !self.rights.polls_changes && watched.target.notifier().is_none() {
+                (watched.is_read, watched.has_turns) = (is_busy, false);
+            }
+            is_any_busy |= is_busy;
+        }
+        is_any_busy || found.len() > findings
+    }
+
     fn compare(
         &self,
         property: &mut SyncedProperty,
@@ -275,8 +403,7 @@ impl Comparison<'_> {
     ) {
         let (at, target, rights) = (watched.at, &watched.target, &self.rights);
         let (may_write, is_body) = (rights.may_write, property.is_body());
-        // A script may have frozen the body since the last physics tick.
-        let is_held = rights.is_held && !(is_body && rights.is_simulated && !rights.is_frozen);
+        let is_held = rights.holds(property);
         watched.is_read = property.is_watched(may_write, is_held);
         watched.has_turns = !property.is_moved_by_others(is_held);
         let Some(value) = value.filter(|_| !property.is_suspended()) else {
@@ -426,6 +553,15 @@ impl Comparison<'_> {
 }
 
 impl Findings {
+    /// The number of findings that have not been handled yet.
+    const fn len(&self) -> usize {
+        let sent = self.changed.len() + self.ended.len() + self.streamed.len() + self.settled.len();
+        sent + self.reverts.len()
+            + self.exact.len()
+            + self.moved_in_sleep.len()
+            + self.refused.len()
+    }
+
     fn revert(&mut self, watched: &WatchedProperty, value: EngineValue) {
         let target = watched.target.clone();
         self.reverts.push(PropertyWrite { target, value });
@@ -509,7 +645,16 @@ pub(crate) fn propose_with_jumps(
             .collect();
         session.with(|state| {
             unseen::keep_all(state, node, &mut written);
-            propose(state, node, written, None);
+            // A reference waits for the spawn of its node, which must not delay the other values.
+            let first = state.write_order.span_of(node, &Value::Nil);
+            let is_late = |(_, value): &mut (_, _)| state.write_order.span_of(node, value) > first;
+            let late = Vec::from_iter(written.extract_if(.., is_late));
+            for values in [written, late]
+                .into_iter()
+                .filter(|values| !values.is_empty())
+            {
+                propose(state, node, values, None);
+            }
         });
         for at in containers {
             unseen::read_back(session, at);
@@ -540,11 +685,31 @@ fn propose(
             properties: properties.clone(),
         }],
     };
-    if let Some(seq) = state.propose(Proposal {
+    let spans = properties
+        .iter()
+        .map(|(_, value)| state.write_order.span_of(node, value));
+    let span = spans.max().unwrap_or_default();
+    let proposal = Proposal {
         transaction,
         changes,
-    }) {
+    };
+    if let Some(seq) = state.propose_in(Some(span), proposal) {
+        if state.span().is_some() {
+            state.write_order.follows(node, span);
+        }
         confirm::wrote(state, node, &properties, seq);
+    }
+}
+
+fn report_excess(session: &SessionHandle, id: NodeId) {
+    let message = format!(
+        "this is one of more than {SMALL_LEVEL_NODES} nodes whose variables are polled, so those \
+         at rest are read in turns. A change can be 250 ms late, out of order, or missed if it is \
+         undone first. Turn off poll_changes where a script can call mark_changed(). See \
+         docs/lanes.md"
+    );
+    if let Some(node) = session.with(|state| state.synced_node(id)) {
+        report::warning(&node, &message);
     }
 }
 

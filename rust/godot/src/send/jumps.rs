@@ -45,7 +45,9 @@ pub(crate) fn append(
         Some(held.targets_where(SyncedProperty::is_live))
     });
     for (property, target) in targets.unwrap_or_default() {
-        let Some(value) = target.read() else { continue };
+        let Some(value) = target.read_anywhere() else {
+            continue;
+        };
         let at = PropertyKey { node, property };
         let jumped = session.with(|state| jumped(state, at, &value, written, now));
         // An invalid value would make the server reject the confirmed writes too.

@@ -3,6 +3,7 @@
 pub(crate) mod attach;
 pub(crate) mod call;
 pub(crate) mod change_detection;
+pub(crate) mod hand_over;
 mod jumps;
 pub(crate) mod message;
 pub(crate) mod moderation;

@@ -26,9 +26,11 @@ impl PositionPass {
         let Some(channel) = state.connection.channel() else {
             return;
         };
-        for (id, node) in state
-            .scene
-            .iter()
+        let bodies = state.scene.active_bodies().iter();
+        let bodies = bodies.filter_map(|id| Some((*id, state.scene.get(*id)?)));
+        let trackers = state.scene.trackers().map(|(id, node, _)| (id, node));
+        for (id, node) in trackers
+            .chain(bodies)
             .filter(|(_, node)| is_streaming(node, me))
         {
             if node.root().is_instance_valid()

@@ -7,7 +7,10 @@ use synced_protocol::{
     mutation::{Guard, Mutation, Transaction},
 };
 
-use super::{spawn, written};
+use super::{
+    spawn,
+    written::{self, Subject},
+};
 use crate::{
     engine::{
         error_log::{self, Severity},
@@ -36,12 +39,34 @@ pub(crate) fn propose(
     method: &str,
     build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
 ) -> i64 {
+    prepare(session, node.class().id());
+    propose_prepared(session, node, method, build)
+}
+
+/// Like [`propose`], for a change that also affects the node's descendants.
+pub(crate) fn propose_for_subtree(
+    session: &SessionHandle,
+    node: &NodeHandle,
+    method: &str,
+    build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
+) -> i64 {
     let id = node.class().id();
-    prepare(session, id);
+    make_known(session, id);
+    written::begin_operation(session, Subject::Subtree(id));
+    propose_prepared(session, node, method, build)
+}
+
+fn propose_prepared(
+    session: &SessionHandle,
+    node: &NodeHandle,
+    method: &str,
+    build: impl FnOnce(NodeId, &mut SessionState) -> Proposal,
+) -> i64 {
     // A getter may have freed the node.
     if !node.is_instance_valid() || is_too_late(session, method, || report::place(node)) {
         return 0;
     }
+    let id = node.class().id();
     if let Some(id) = id {
         declaration::declare_if_reloaded(session, id);
     }
@@ -111,13 +136,17 @@ fn report_unsent(session: &SessionHandle, node: &NodeHandle, method: &str) {
 
 /// Proposes what must precede a change to a node. Runs scripts.
 pub(super) fn prepare(session: &SessionHandle, id: Option<NodeId>) {
+    make_known(session, id);
+    written::begin_operation(session, Subject::Node(id));
+}
+
+fn make_known(session: &SessionHandle, id: Option<NodeId>) {
     session.ensure();
     spawn::propose_returned(session);
     if !is_known(session, id) {
         // The node may have entered the scene in this frame.
         binding::run(session, BindingTime::WithinCommit);
     }
-    written::flush(session, id);
 }
 
 /// Despawns a node. It stays in the scene until that is confirmed, but not in its socket.
@@ -186,7 +215,7 @@ pub(crate) fn release_ownership(session: &SessionHandle, node: &NodeHandle) -> i
 pub(crate) fn give_ownership(session: &SessionHandle, node: &NodeHandle, to: PlayerId) -> i64 {
     let id = node.class().id();
     if let Some(id) = id {
-        written::flush(session, Some(id));
+        written::begin_operation(session, Subject::Node(Some(id)));
         settle(session, id);
     }
     if !node.is_instance_valid() {
@@ -224,7 +253,7 @@ pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
 pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &Gd<Node>) -> i64 {
     let id = node.class().id();
     session.ensure();
-    written::flush(session, id);
+    written::begin_operation(session, Subject::Subtree(id));
     // A getter may have freed the node.
     if !node.is_instance_valid() || is_too_late(session, "reparent_synced", || report::place(node))
     {

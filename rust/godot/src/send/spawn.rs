@@ -223,7 +223,7 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
         instance,
         initial,
     } = spawned;
-    written::flush(session, instance.nodes.first().map(|(id, _)| *id));
+    written::begin_operation(session, written::Subject::Node(None));
     if propose(session, instance, *origin, std::mem::take(initial)).is_none() {
         let is_alive = instance.is_alive();
         if instance.root.is_instance_valid() {

@@ -32,7 +32,7 @@ pub(crate) fn change(
 ) -> ChangeStatus {
     match session.with(|state| check(state, node, change)) {
         Ok(ChangeStatus::Proposed) => {
-            propose::propose(session, node, api, |node, _| {
+            propose::propose_for_subtree(session, node, api, |node, _| {
                 Proposal::new(
                     Mutation::SetVisibility { node, change },
                     OptimisticChange::Visibility(node),
@@ -120,7 +120,7 @@ pub(super) fn change_player(
     mutation: impl FnOnce(&SessionState, PlayerId) -> Result<Mutation, &'static str>,
 ) -> Result<i64, String> {
     session.ensure();
-    written::flush(session, None);
+    written::flush(session);
     session.with(|state| {
         let player = PlayerId(player_id.try_into().unwrap_or_default());
         let mutation = mutation(state, player)?;

@@ -38,8 +38,11 @@ use crate::{
         player_data, reshape, returning, shift,
         stray_writes::StreamProbe,
     },
-    send::{attach, change_detection::ChangeDetector, offsets, positions::PositionPass, spawn},
-    state::{AwayReason, FrameCost, SessionHandle, SessionState},
+    send::{
+        attach, change_detection::ChangeDetector, hand_over, offsets, positions::PositionPass,
+        spawn,
+    },
+    state::{AwayReason, FrameCost, FramePart, SessionHandle, SessionState, Stopwatch},
     tracker::openxr,
 };
 
@@ -85,18 +88,14 @@ impl EarlyFrame {
         room_lists::run(session);
         reports::run(session);
         session.with(|state| state.connection.release_retired());
-        session.with(|state| {
-            state
-                .connection
-                .set_away(AwayReason::Headset, openxr::is_unattended())
-        });
+        hand_over::set_away(session, AwayReason::Headset, openxr::is_unattended());
         saved_world::report_finished(session);
         if session.with(|state| state.connection.is_idle()) {
             self.xr_trackers.show_others(session, &features.blocks);
             session.with(SessionState::begin_frame);
             return;
         }
-        let meter = CostMeter::start();
+        let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
 
         self.probe.after_scripts(session);
         let updates = session.as_shared_code(|| apply::run(session, budget, &mut self.reparents));
@@ -105,9 +104,11 @@ impl EarlyFrame {
         session.with(SessionState::begin_frame);
         follow_world_root(session, features);
         self.playout.run(session);
+        watch.lap(FramePart::Receive);
         self.xr_trackers.show_others(session, &features.blocks);
         change_holders(session, features);
         attachments::place(session, Moment::Frame);
+        watch.lap(FramePart::Hands);
         self.probe.before_scripts(session);
         session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
     }
@@ -117,7 +118,7 @@ impl EarlyFrame {
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features, delta: f64) {
         // What arrives now can be decrypted during the tick, and shown in this frame.
         features.carriers.exchange();
-        let meter = CostMeter::start();
+        let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
 
         binding::bind_opened(session);
         follow_world_root(session, features);
@@ -125,32 +126,41 @@ impl EarlyFrame {
         // Placing a platform would undo its motion in this tick.
         session.with(arrival::run);
         self.playout.run_physics(session);
+        watch.lap(FramePart::Receive);
         change_holders(session, features);
+        watch.lap(FramePart::Hands);
         self.physics.run(session, delta);
+        watch.lap(FramePart::Bodies);
         attachments::place(session, Moment::Tick);
+        watch.lap(FramePart::Hands);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
 
     /// Runs after the physics ticks of a frame, before any script of the frame.
     pub(crate) fn after_physics(&mut self, session: &SessionHandle, features: &Features) {
+        let mut watch = Stopwatch::start();
         follow_world_root(session, features);
         session.with(|state| PhysicsPass::after_steps(&mut PhysicsScene::new(state)));
+        watch.lap(FramePart::Bodies);
         self.playout.after_physics(session);
         attachments::place(session, Moment::Frame);
+        watch.lap(FramePart::Hands);
     }
 }
 
 impl LateFrame {
     /// Runs in each physics tick, after the game's scripts.
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features) {
-        let meter = CostMeter::start();
+        let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
         follow_world_root(session, features);
         attachments::place(session, Moment::Tick);
+        watch.lap(FramePart::Hands);
         contacts::run(session, &features.colliders);
         session.with(|state| {
             PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now());
             state.frame_stats.tick_done(meter.cost(0));
         });
+        watch.lap(FramePart::Bodies);
     }
 
     /// Moves the nodes that follow this player's controllers, and sends local changes.
@@ -167,7 +177,7 @@ impl LateFrame {
             self.run_voice(session, features);
             return;
         };
-        let meter = CostMeter::start();
+        let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
         follow_world_root(session, features);
         departure::run(session);
         LevelPass::report(session);
@@ -180,23 +190,30 @@ impl LateFrame {
         self.retries.run(session, time);
         reshape::run(session);
         binding::run(session, time);
+        watch.lap(FramePart::Send);
         self.run_features(session, features);
         features
             .colliders
             .with(|colliders| colliders.end_frame(session.with(|state| state.connection.me())));
+        watch.lap(FramePart::Hands);
         self.changes.run(session);
+        watch.lap(FramePart::Send);
         self.grips.run(session, self.changes.streamed());
         session.with(offsets::run);
+        watch.lap(FramePart::Hands);
         self.inherited.run(session);
         self.view.run(session);
+        watch.lap(FramePart::Send);
         self.run_voice(session, features);
+        watch.lap(FramePart::Voice);
         session.with(|state| {
             self.positions.run(state, clock::now());
             if let Some(channel) = state.connection.channel() {
-                channel.flush();
+                channel.end_frame();
             }
             state.frame_stats.frame_done(early, meter.cost(0));
         });
+        watch.lap(FramePart::Send);
     }
 
     /// Handles the application's being paused, or its return to the foreground.

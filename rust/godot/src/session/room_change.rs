@@ -22,7 +22,7 @@ use crate::{
         travel::{self, Luggage},
     },
     receive::{fault, lifecycle},
-    send::{propose::request_grab, room_parts::RoomParts, spawn, written},
+    send::{hand_over, propose::request_grab, room_parts::RoomParts, spawn, written},
     state::{
         ChangeStage, Itinerary, Proposal, RoomAnswer, RoomChange, SessionHandle, SessionState,
     },
@@ -48,7 +48,7 @@ pub(crate) fn begin(
         options.text("parent_path", "")?,
     );
     spawn::propose_returned(session);
-    written::flush(session, None);
+    written::flush(session);
     let nodes = session.with(|state| {
         check_player(state)?;
         nodes
@@ -188,7 +188,7 @@ fn destination(room: &str, password: Password) -> RoomRequest {
 pub(super) fn run(session: &SessionHandle, features: &Features) {
     match session.with(|state| state.room_requests.change().map(|change| change.stage())) {
         Some(ChangeStage::Committed) => {
-            written::flush(session, None);
+            hand_over::run(session);
             session.with(|state| {
                 state.connection.leave();
                 state.room_requests.advance_change(ChangeStage::Leaving);

@@ -62,7 +62,7 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
             wait for session_joined. A dedicated server saves its world with --world-dir";
         (Error::ERR_UNAVAILABLE, message.to_owned())
     })?;
-    written::flush(session, None);
+    written::flush(session);
     let live_values = live_values(session);
     if session.with(|state| state.world_save.is_running()) {
         let message = "the previous save is still running. Wait for world_saved";

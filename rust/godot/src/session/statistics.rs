@@ -6,7 +6,7 @@ use synced_client::stats::ClientStats;
 use synced_protocol::latency::LatencySummary;
 
 use crate::{
-    state::{SessionState, node_visits},
+    state::{FramePart, SessionState, node_visits},
     tracker::{Tracker, openxr},
 };
 
@@ -51,7 +51,10 @@ fn frame(state: &SessionState) -> VarDictionary {
     let stats = &state.frame_stats;
     let (total, (frames, over_budget)) = (stats.total(), stats.frames());
     let count = |number: u64| number.cast_signed();
+    let parts =
+        FramePart::ALL.map(|(part, key)| (key.to_variant(), count(part.total().0).to_variant()));
     vdict! {
+        "parts" => &VarDictionary::from_iter(parts),
         "apply" => &summary(&stats.apply_summary()),
         "time" => &summary(&stats.frame_summary()),
         "updates" => count(total.updates),
@@ -59,7 +62,7 @@ fn frame(state: &SessionState) -> VarDictionary {
         "frames_over_budget" => count(over_budget),
         "allocations" => count(total.allocations),
         "visits" => count(node_visits()),
-        "nodes" => state.scene.iter().len() as i64,
+        "nodes" => state.scene.len() as i64,
     }
 }
 

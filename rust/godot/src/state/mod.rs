@@ -15,6 +15,7 @@ mod shared;
 mod values;
 
 pub(crate) use diagnostics::debug_log::LoggedRejection;
+pub(crate) use diagnostics::frame_parts::{FramePart, Stopwatch};
 pub(crate) use diagnostics::frame_stats::FrameCost;
 pub(crate) use link::connection::{ConnectionState, EndedSession, SessionLink};
 pub(crate) use link::guest_paths::ObservedServer;
@@ -38,7 +39,7 @@ pub(crate) use nodes::outdated::UpdateStage;
 pub(crate) use nodes::replicated::ReplicatedNode;
 pub(crate) use nodes::replication_config::ReplicationConfig;
 pub(crate) use nodes::scene::SceneNodes;
-pub(crate) use nodes::scene_node::{NodeBinding, SceneNode};
+pub(crate) use nodes::scene_node::{Activity, NodeBinding, SceneNode};
 pub(crate) use nodes::shared_body::SharedBody;
 pub(crate) use nodes::transitions::{
     Departure, DetachedNode, HomeLocation, PooledScene, ReturnedScene, SceneInstance,
@@ -46,7 +47,9 @@ pub(crate) use nodes::transitions::{
 };
 pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, Stage};
 pub(crate) use nodes::visits::node_visits;
-pub(crate) use nodes::watch_list::{WatchList, WatchedProperty};
+pub(crate) use nodes::watch_list::{
+    ActiveNode, RestingProperty, SMALL_LEVEL_NODES, Source, TURNS, WatchList, WatchedProperty,
+};
 pub(crate) use player_data::{DataBinding, Urgency};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;

@@ -7,7 +7,7 @@ use godot::{
     prelude::*,
 };
 use synced_client::{
-    MessageQueue, ReceivedMessage,
+    MessageQueue, ReceivedMessage, Span,
     event::{ClockEstimate, Joined, MethodCall},
     limits::MESSAGES_COLLECTED_BYTES_MAX,
     stats::ClientStats,
@@ -186,9 +186,9 @@ impl SessionState {
         self.debug_log.as_mut()
     }
 
-    /// Takes the watch list, updated for the scene. Returns `None` while the list is already taken.
-    pub(crate) fn take_watch_list(&mut self) -> Option<Box<WatchList>> {
-        self.watch_list.take(&mut self.scene)
+    /// Returns `None` while the list is already taken.
+    pub(crate) const fn take_watch_list(&mut self) -> Option<Box<WatchList>> {
+        self.watch_list.take()
     }
 
     pub(crate) fn restore_watch_list(&mut self, list: Box<WatchList>) {
@@ -558,6 +558,22 @@ impl SessionState {
         &mut self.contacts
     }
 
+    /// Drops the records of contacts. Dormant bodies ask for their last touchers too.
+    pub(crate) fn forget_contacts(&mut self) {
+        self.contacts.clear();
+        self.scene.wake_confirming();
+    }
+
+    /// The nodes without a tracker whose position is live, among the first `count` that each player
+    /// owns.
+    pub(crate) fn owned_movable(&self, count: usize) -> impl Iterator<Item = (NodeId, &SceneNode)> {
+        let players = self.roster.players().keys();
+        let owned = players.flat_map(move |player| self.replicated.owned_by(*player).take(count));
+        owned
+            .filter_map(|id| Some((id, self.scene.get(id)?)))
+            .filter(|(_, node)| node.is_attachable())
+    }
+
     /// Returns `None` until the contacts of a body are recorded.
     pub(crate) fn last_toucher(&self, id: NodeId) -> Option<PlayerId> {
         self.contacts.last_toucher(id)
@@ -669,7 +685,7 @@ impl SessionState {
         }
         self.replicated.set_log_index(joined.log_index);
         self.queue_unbound();
-        for node in self.scene.iter_mut() {
+        for (_, node) in self.scene.iter_mut() {
             node.apply_authority(joined.player);
         }
     }
@@ -695,6 +711,30 @@ impl SessionState {
 
     /// Sends a proposal. Returns `None` without a session.
     pub(crate) fn propose(&mut self, proposal: Proposal) -> Option<ClientSeq> {
+        self.propose_in(None, proposal)
+    }
+
+    /// Begins an operation, which is held back until the frame's writes have been found.
+    pub(crate) fn begin_operation(&mut self) -> Option<Span> {
+        let is_joined = self.connection.is_joined();
+        let channel = self.connection.channel().filter(|_| is_joined)?;
+        if channel.span().is_none() {
+            self.write_order.forget_spans();
+        }
+        Some(channel.begin_operation())
+    }
+
+    /// The span of the last operation, if that is held back.
+    pub(crate) fn span(&mut self) -> Option<Span> {
+        self.connection.channel()?.span()
+    }
+
+    /// Like [`Self::propose`], for a write that precedes the operations after `span`.
+    pub(crate) fn propose_in(
+        &mut self,
+        span: Option<Span>,
+        proposal: Proposal,
+    ) -> Option<ClientSeq> {
         if !self.connection.is_joined() {
             return None;
         }
@@ -703,7 +743,7 @@ impl SessionState {
             changes,
         } = proposal;
         let me = self.connection.me();
-        let seq = self.connection.channel()?.propose(transaction);
+        let seq = self.connection.channel()?.propose_in(span, transaction);
         for change in &changes {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
@@ -772,7 +812,7 @@ impl SessionState {
                 || has_lost_host
                 || self.authored.stage() == AuthoredStage::Orphaned,
         );
-        for node in self.scene.iter_mut() {
+        for (_, node) in self.scene.iter_mut() {
             node.unbind();
             node.apply_authority(PlayerId::SERVER);
             if let Some(tracker) = node.tracker_mut() {

@@ -258,7 +258,7 @@ fn begin(
         || filter.shift_to_meeting().is_some()
         || filter.approach(&surroundings.around(engine)).is_some();
     let is_free = is_needed
-        && !engine.has_carrier(CREEP_M_S)
+        && !engine.touches_moving(CREEP_M_S, &|_| true)
         // A player's own avatar or vehicle must keep its pace.
         && !surroundings.objects_of(sender).any(|object| engine.contains(object));
     is_free.then(|| {

@@ -5,6 +5,7 @@
 
 mod claims;
 mod deflections;
+mod dormancy;
 mod flying;
 mod following;
 mod notices;
@@ -138,6 +139,8 @@ pub struct Body {
     /// The offset by which the body jumps at the end of this tick.
     jump: Option<BodyOffset>,
     displacement: Option<Displacement>,
+    /// The simulated time for which the steps have had nothing to do.
+    idle: Micros,
 }
 
 /// A move of a resting body that this player does not simulate. [`Body::place`] drops it unless a
@@ -168,6 +171,8 @@ enum Baseline {
     /// A step has run since the last reading. The body's state shows it in the next tick.
     Stepped,
     Known(Velocities),
+    /// The body was dormant, so it has no velocity until a step has run.
+    Dormant,
 }
 
 /// The times that keep two players from taking a body from each other in every round trip.
@@ -209,6 +214,7 @@ impl Body {
             mark: TeleportMark::default(),
             jump: None,
             displacement: None,
+            idle: Micros::ZERO,
         }
     }
 

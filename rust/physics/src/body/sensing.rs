@@ -204,9 +204,19 @@ impl Body {
             Baseline::Unwatched => return,
             Baseline::Stepped => engine.assigned_velocities(),
             Baseline::Known(velocities) => velocities,
+            Baseline::Dormant => Velocities::default(),
         };
         self.sensed.baseline = Baseline::Stepped;
-        match self.pushes.compare(before, engine.velocities(), context) {
+        self.note_push([before, engine.velocities()], engine, context);
+    }
+
+    pub(super) fn note_push(
+        &mut self,
+        [before, after]: [Velocities; 2],
+        engine: &dyn EngineBody,
+        context: PushContext,
+    ) {
+        match self.pushes.compare(before, after, context) {
             // This may be a script's drag, so it counts only if it can take the body over.
             Some(Action::Push) if self.mover == Mover::Me => {}
             // Freezing a body also changes its velocity.

@@ -34,7 +34,7 @@ impl Velocities {
             + self.angular.dot(other.angular) * SPIN_RADIUS_M * SPIN_RADIUS_M
     }
 
-    fn speed(self) -> f32 {
+    pub(crate) fn speed(self) -> f32 {
         self.dot(self).sqrt()
     }
 }

@@ -3,6 +3,7 @@
 mod approach;
 mod filter;
 mod meetings;
+mod obstacles;
 mod path;
 mod surroundings;
 

@@ -6,6 +6,7 @@ use synced_protocol::{id::PlayerId, value::BodyState};
 use super::{
     approach::{Anchor, Course},
     filter::Airspace,
+    obstacles::DormantObstacles,
 };
 use crate::{
     engine::{EngineBody, ObjectId},
@@ -15,12 +16,14 @@ use crate::{
 #[derive(Debug, Default)]
 pub(crate) struct Surroundings {
     anchors: Vec<Anchor>,
-    /// The shared bodies that are slow or at rest.
+    /// The active bodies that are slow or at rest.
     obstacles: Vec<(Vec3, ObjectId)>,
+    dormant: DormantObstacles,
     fast_bodies: usize,
 }
 
 impl Surroundings {
+    /// Forgets everything but the dormant bodies.
     pub(crate) fn clear(&mut self) {
         self.anchors.clear();
         self.obstacles.clear();
@@ -33,6 +36,10 @@ impl Surroundings {
 
     pub(crate) fn add_obstacle(&mut self, position: Vec3, body: ObjectId) {
         self.obstacles.push((position, body));
+    }
+
+    pub(crate) const fn dormant(&mut self) -> &mut DormantObstacles {
+        &mut self.dormant
     }
 
     pub(crate) const fn add_fast_body(&mut self) {
@@ -106,7 +113,9 @@ impl Airspace for Around<'_> {
     }
 
     fn meets_body(&self, course: Course, seconds: f32) -> bool {
-        self.0.obstacles.iter().any(|&(position, other)| {
+        let active = self.0.obstacles.iter().copied();
+        let mut obstacles = active.chain(self.0.dormant.along(course, seconds));
+        obstacles.any(|(position, other)| {
             let at_s = course.seconds_to(position);
             (0.0..seconds).contains(&at_s)
                 && course.after(at_s).position.distance(position) < OBSTACLE_M

@@ -59,6 +59,11 @@ impl Lasting {
 }
 
 impl Onsets {
+    /// Lets the next entry into an area count as new.
+    pub(crate) fn forget_area(&mut self, area: ObjectId) {
+        self.areas.0.retain(|(known, _)| *known != area);
+    }
+
     /// Passes the onsets of a tick to `found`. A touch by a collider follows the hits of its step.
     pub(crate) fn select(&mut self, body: &Body, step: &Step<'_>, mut found: impl FnMut(Onset)) {
         // Freezing or reparenting a body makes it enter its areas again.

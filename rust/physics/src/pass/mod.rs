@@ -1,10 +1,12 @@
-//! Runs all shared bodies of one player in each physics tick.
+//! Runs the active bodies of one player in each physics tick. A body whose steps have nothing to do
+//! becomes dormant, until the session changes it or the engine reports its movement.
 //!
 //! ```text
 //! sense each body -> list of contacts -> step each body -> streams, claims, notices, reports
 //! ```
 
 mod anchors;
+mod dormant;
 mod encounters;
 mod notices;
 mod parties;
@@ -22,7 +24,7 @@ use synced_protocol::{
 };
 
 pub use self::notices::receive_notice;
-use self::{anchors::Anchors, parties::Parties};
+use self::{anchors::Anchors, dormant::DormantBodies, parties::Parties};
 use crate::{
     body::{Body, BodyEvent, Need},
     contacts::{Contact, Contacts, PushContext},
@@ -51,9 +53,11 @@ pub struct Deferred {
     pub misplaced: Vec<NodeId>,
     /// Place these bodies too, and tell the developer that their state was implausible.
     pub invalid: Vec<NodeId>,
+    /// Have the engine report the next movement of these bodies, and activate them then.
+    pub dormant: Vec<NodeId>,
 }
 
-/// The work on all bodies, and its reusable buffers.
+/// The work on the active bodies, and its reusable buffers.
 ///
 /// A tick calls [`Self::run`], [`Self::before_scripts`] and [`Self::after_scripts`], and then the
 /// engine takes its step. [`Self::after_steps`] follows the last tick of a frame.
@@ -63,9 +67,10 @@ pub struct PhysicsPass {
     /// When the next tick is due, and when resting bodies are next put to sleep.
     due_at: Option<Micros>,
     sleep_at: Micros,
-    /// The bodies of this [generation](Scene::generation).
+    /// The [generation](Scene::generation) in the previous tick.
     generation: Option<u64>,
     ids: Vec<NodeId>,
+    dormant: DormantBodies,
     sensed: Vec<SensedBody>,
     contacts: Vec<Contact>,
     parties: Parties,
@@ -157,7 +162,7 @@ impl PhysicsPass {
         if tick.puts_to_sleep {
             self.sleep_at = now + SLEEP_INTERVAL;
         }
-        self.list_bodies(scene);
+        self.list_bodies(scene, &tick, areas);
         let has_stalled = is_late && scene.players().nth(1).is_some();
         let is_any_stale = (has_stalled || scene.is_behind()) && Self::mark_stale(scene, now);
         if has_stalled && is_any_stale {
@@ -189,6 +194,9 @@ impl PhysicsPass {
         self.refer_contacts(scene);
         // A report must follow the claim that entitles this player to it.
         self.report(scene, &tick);
+        for &id in &deferred.dormant {
+            self.dormant.add(scene, id, &mut self.surroundings);
+        }
     }
 
     /// Starts to watch for pushes, after the [deferred](Deferred) commands.
@@ -225,17 +233,26 @@ impl PhysicsPass {
         });
     }
 
-    fn list_bodies(&mut self, scene: &mut impl Scene) {
+    fn list_bodies(&mut self, scene: &mut impl Scene, tick: &Tick, areas: &[AreaEntry]) {
         if self.generation.replace(scene.generation()) != self.generation {
-            self.ids.clear();
-            self.ids.extend(scene.bodies());
-            self.onsets.retain(|id, _| {
-                scene
-                    .body(*id)
-                    .is_some_and(|shared| shared.body.config().confirms_contacts)
-            });
             self.parties.forget();
         }
+        self.dormant
+            .wake_unnotified(scene, tick, areas, &mut self.onsets);
+        self.ids.clear();
+        self.ids.extend(scene.bodies());
+        self.dormant
+            .remove(scene, tick, &self.ids, &mut self.surroundings);
+        self.ids.retain(|&id| {
+            let exists = scene
+                .body(id)
+                .is_some_and(|shared| shared.engine.is_alive());
+            if !exists {
+                self.onsets.remove(&id);
+                scene.set_active(id, false);
+            }
+            exists
+        });
     }
 
     /// Returns whether any body was moving when this game fell behind.
@@ -290,6 +307,11 @@ impl PhysicsPass {
                 deferred.invalid.push(id);
                 continue;
             }
+            if let Some(state) = body.last_state()
+                && Contacts(&self.contacts[first..]).has_impact()
+            {
+                self.dormant.add_impact(state.position.into());
+            }
             let is_fast = body.is_fast();
             if is_fast {
                 self.surroundings.add_fast_body();
@@ -309,7 +331,7 @@ impl PhysicsPass {
             });
         }
         self.parties.fill_in(scene, &mut self.contacts);
-        if !self.ids.is_empty() {
+        if !self.ids.is_empty() || !self.dormant.is_empty() {
             self.anchors.choose(scene, now);
         }
         let all = Contacts(&self.contacts);
@@ -376,6 +398,9 @@ impl PhysicsPass {
         if let Some((former, motion)) = body.take_notice(step.engine) {
             outbox.notices.push((id, former, motion));
         }
+        if body.falls_dormant(step, need.is_some() || claim.is_some()) {
+            deferred.dormant.push(id);
+        }
         outbox.followed += usize::from(mover.sender() != PlayerId::SERVER && body.is_awake());
         outbox.collect(id, body, need, is_behind, deferred);
 
@@ -429,7 +454,7 @@ impl PhysicsPass {
             };
             scene.records().meet(id, contact);
         }
-        for &id in self.onsets.keys() {
+        for &id in self.ids.iter().filter(|id| self.onsets.contains_key(id)) {
             let course = scene
                 .body(id)
                 .map(|shared| (shared.ownership.mover(tick.me), shared.body.is_on_course()));

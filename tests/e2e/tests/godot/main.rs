@@ -71,6 +71,7 @@ mod reloading;
 mod repairing;
 mod replay;
 mod reports;
+mod resting;
 mod rooms;
 mod saved_worlds;
 mod scene_rules;

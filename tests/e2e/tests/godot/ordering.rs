@@ -5,7 +5,7 @@ use synced_harness::{Failure, Outcome, game_session::GameSession, player::Player
 const PURSE: &str = "\"res://things/purse.tscn\"";
 
 #[test]
-fn a_call_sees_the_writes_and_spawns_before_it_and_none_after_it() -> Outcome {
+fn a_call_sees_the_writes_and_spawns_before_it_and_no_later_write_to_its_node() -> Outcome {
     let session = GameSession::begin("order-calls")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run(&format!(
@@ -22,20 +22,14 @@ count.call(); purse(\"First\").coins = 7"
     ))?;
     ann.until("purse(\"First\").coins == 7")?;
     let seen: Vec<Vec<u32>> = ann.get("purse(\"First\").calls")?;
-    let expected: [&[u32]; 6] = [
-        &[1, 100],
-        &[2, 100],
-        &[2, 3],
-        &[2, 3, 4],
-        &[2, 3, 5],
-        &[2, 3],
-    ];
+    // The polled writes to the other purses are found only at the end of the frame.
+    let expected: [&[u32]; 6] = [&[1, 3], &[2, 3], &[2, 3], &[2, 3, 6], &[2, 3, 6], &[2, 3]];
     assert_eq!(seen, expected);
     session.end([ann, ben])
 }
 
 #[test]
-fn a_write_to_one_node_arrives_before_the_next_operation_on_another() -> Outcome {
+fn a_reported_write_to_one_node_arrives_before_the_next_operation_on_another() -> Outcome {
     let session = GameSession::begin("order-signals")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run("synced(\"First\").request_ownership()")?;
@@ -49,12 +43,14 @@ first.calls.append(first.coins)",
     )?;
     ben.run(&format!(
         "var first := purse(\"First\")
-first.coins = 1; var new: Purse = spawner().spawn({PURSE})
-first.coins = 2; synced(\"Door\").request_ownership()
-first.coins = 3; synced(\"Door\").reparent_synced(purse(\"Second\"))
-first.coins = 4; synced(\"Second/Door\").release_ownership()
-first.coins = 5; new.synced.despawn()
-first.coins = 6"
+var set_coins := func(coins: int) -> void: first.coins = coins; first.synced.mark_changed()
+first.synced.poll_changes = false
+set_coins.call(1); var new: Purse = spawner().spawn({PURSE})
+set_coins.call(2); synced(\"Door\").request_ownership()
+set_coins.call(3); synced(\"Door\").reparent_synced(purse(\"Second\"))
+set_coins.call(4); synced(\"Second/Door\").release_ownership()
+set_coins.call(5); new.synced.despawn()
+set_coins.call(6)"
     ))?;
     ann.until("purse(\"First\").coins == 6")?;
     assert_eq!(

@@ -23,6 +23,7 @@ pub const MODULES: &[(&str, &str)] = &[
     ("godot", "reloading"),
     ("godot", "scenes"),
     ("godot", "setters"),
+    ("godot", "resting"),
     ("godot", "shared_physics"),
     ("godot", "spawn_poses"),
     ("godot", "stale_bodies"),

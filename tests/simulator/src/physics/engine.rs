@@ -1,5 +1,6 @@
 //! A physics engine of equal spheres in a box of planes, with the behavior of Godot's engines that
-//! matters here: sleep, freezing, and shifts that appear only in the next step.
+//! matters here: sleep, freezing, shifts that appear only in the next step, and a notification of
+//! movement, which a push causes only with the next step.
 
 use glam::Vec3;
 use synced_physics::{Command, EngineBody, Mode, ObjectId, PENETRATION_M, Velocities};
@@ -41,6 +42,8 @@ pub(super) struct Sphere {
     mode: Mode,
     still_s: f32,
     shift: Vec3,
+    /// Whether the position was set since [`Self::take_notification`].
+    has_moved: bool,
     colliders: Vec<ObjectId>,
     ignored: Vec<ObjectId>,
     /// The other spheres in the last step.
@@ -56,6 +59,7 @@ impl Sphere {
             mode: Mode::Asleep,
             still_s: 0.0,
             shift: Vec3::ZERO,
+            has_moved: false,
             colliders: Vec::new(),
             ignored: Vec::new(),
             obstacles: Vec::new(),
@@ -76,7 +80,12 @@ impl Sphere {
     }
 
     pub(super) const fn move_to(&mut self, position: Vec3) {
-        (self.position, self.shift) = (position, Vec3::ZERO);
+        (self.position, self.shift, self.has_moved) = (position, Vec3::ZERO, true);
+    }
+
+    /// Returns whether Godot would have sent `NOTIFICATION_TRANSFORM_CHANGED` since the last call.
+    pub(super) const fn take_notification(&mut self) -> bool {
+        std::mem::replace(&mut self.has_moved, false)
     }
 
     pub(super) fn sleep_at(&mut self, position: Vec3) {
@@ -119,6 +128,7 @@ impl Sphere {
         if self.mode != Mode::Awake {
             return;
         }
+        self.has_moved = true;
         self.colliders.clear();
         for index in 0..self.obstacles.len() {
             let other = self.obstacles[index];
@@ -204,10 +214,12 @@ impl EngineBody for Sphere {
         self.colliders.iter().copied().for_each(visit);
     }
 
-    fn has_carrier(&self, speed_m_s: f32) -> bool {
-        self.obstacles
-            .iter()
-            .any(|other| self.colliders.contains(&other.id) && other.velocity.length() > speed_m_s)
+    fn touches_moving(&self, speed_m_s: f32, counts: &dyn Fn(ObjectId) -> bool) -> bool {
+        self.obstacles.iter().any(|other| {
+            self.colliders.contains(&other.id)
+                && other.velocity.length() > speed_m_s
+                && counts(other.id)
+        })
     }
 
     fn gravity(&self) -> Vec3 {

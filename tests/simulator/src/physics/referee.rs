@@ -145,7 +145,8 @@ impl Referee {
     }
 }
 
-/// Checks that every copy sleeps at the one confirmed position, which is not in mid-air.
+/// Checks that every copy sleeps at the one confirmed position, which is not in mid-air, and that
+/// no tick visits it.
 pub(super) fn check_rest(game: &Game, reference: &Game, balls: usize) -> Result<(), Violation> {
     ensure!(
         game.balls().count() == balls,
@@ -164,6 +165,12 @@ pub(super) fn check_rest(game: &Game, reference: &Game, balls: usize) -> Result<
             game.me()
         );
     }
+    ensure!(
+        game.active_balls() == 0,
+        SameRest,
+        "{} still visits a ball that sleeps",
+        game.me()
+    );
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use crate::{
     engine::property_path::PropertyPath,
     features::contacts,
     scene::report,
-    send::{call, propose, teleport},
+    send::{call, propose, teleport, written},
     state::SessionState,
 };
 
@@ -252,6 +252,16 @@ impl SyncedNode {
         }
     }
 
+    /// Reports that a synced property changes in this frame, so that it is sent in this frame.
+    /// If [member poll_changes] is `false`, call it in each property's setter, and after a change
+    /// inside an array or a dictionary. It does nothing if no value turns out to differ.
+    #[func]
+    fn mark_changed(&self) {
+        if let Some(id) = self.id {
+            context::state().with(|state| written::mark_changed(state, id));
+        }
+    }
+
     /// Removes the node and its descendants for every player. Scene nodes and other players' nodes
     /// that were reparented below it are moved to its parent instead. Unless this player is the
     /// host, despawning a scene node requires [member players_can_despawn]. Returns the proposal's
@@ -306,6 +316,16 @@ impl SyncedNode {
     #[func]
     fn get_synced_id(&self) -> i64 {
         self.id.map_or(0, |id| id.0.cast_signed())
+    }
+
+    pub(super) fn apply_poll_changes(&self) {
+        let Some(id) = self.id else { return };
+        context::state().with(|state| {
+            if let Some(node) = state.scene.get_mut(id) {
+                node.set_polls_changes(self.poll_changes);
+                state.scene.recheck(id);
+            }
+        });
     }
 
     pub(super) fn apply_receive_live(&self) {

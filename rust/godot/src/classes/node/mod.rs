@@ -59,8 +59,7 @@ const FIXED_BYTES: usize = size_of::<SyncedNode>() + size_of::<SceneNode>() + 3_
 /// authority's value has not arrived by then.
 ///
 /// Calls, spawns and other requests arrive after this player's earlier confirmed writes to any
-/// node, because each request first reads the writable properties. After 65,536 such reads in one
-/// frame, it reads only its own node and the 32 that were written or spawned last.
+/// node. A later write of the same frame to another node may arrive before them too.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
 pub(crate) struct SyncedNode {
@@ -85,6 +84,18 @@ pub(crate) struct SyncedNode {
     #[export(range = (20.0, 5000.0, 1.0, or_greater, suffix = "ms"))]
     #[init(val = 250.0)]
     rest_time_msec: f64,
+
+    /// If `true`, the synced properties are read to find their changes. The transform of a [Node2D]
+    /// or [Node3D] is the exception, because Godot reports its changes. Up to 300 nodes that this
+    /// player may write are read in every frame. More are read in turns, unless they have changed
+    /// in the last second, or the frame has a call, a spawn, a transaction or a change of owner.
+    ///
+    /// If `false`, the node costs no time at rest, and scripts must call [method mark_changed] for
+    /// every change other than that of a transform. It can be changed at any time.
+    #[export]
+    #[var(set = set_poll_changes)]
+    #[init(val = true)]
+    poll_changes: bool,
 
     /// If `true`, a rigid body that flies toward a player is shown at that player's time: in the
     /// present near this player, and as late as the hands of another player near those. Its
@@ -473,6 +484,12 @@ impl SyncedNode {
     }
 
     #[func]
+    fn set_poll_changes(&mut self, polls: bool) {
+        self.poll_changes = polls;
+        self.apply_poll_changes();
+    }
+
+    #[func]
     fn set_public_visibility(&mut self, visible: bool) {
         self.change("public_visibility", VisibilityChange::Public(visible));
     }
@@ -583,6 +600,7 @@ impl SyncedNode {
             policy: self.policy(&properties),
             properties,
             rest_time: Micros((self.rest_time_msec.clamp(0.0, 60_000.0) * 1e3) as u64),
+            polls_changes: self.poll_changes,
             hides_latency: self.hide_latency,
             confirms_contacts: self.confirm_contacts,
             favors_attacker: self.favor_attacker,

@@ -14,6 +14,7 @@ use crate::{
         property::{PathFault, PropertyTarget},
     },
     scene::{departure, levels, report},
+    send::written,
     state::{ReplicationConfig, SceneNode},
     tracker::{Tracker, TrackerSource, TrackerTarget},
 };
@@ -91,6 +92,11 @@ impl SyncedNode {
     fn left_tree(&mut self) {
         if self.is_moving() {
             return;
+        }
+        if let Some(id) = self.id.filter(|_| !self.is_despawned) {
+            // Getters may call this node.
+            let _reentrant = self.base_mut();
+            written::read_leaving(&context::session(), id);
         }
         let Some(id) = self.id.take() else { return };
         let this = self.to_gd();

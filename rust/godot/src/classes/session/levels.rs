@@ -57,7 +57,7 @@ impl SyncedSession {
             );
             return Error::ERR_UNAUTHORIZED;
         }
-        written::flush(&session, None);
+        written::flush(&session);
         session.with(|state| levels::send_all_to(state, file));
         Error::OK
     }

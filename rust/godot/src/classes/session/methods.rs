@@ -18,7 +18,7 @@ use crate::{
         binding::{self, BindingTime},
         ending, player_data,
     },
-    send::written,
+    send::{hand_over, written},
     session::{
         mods::{GameMods, load_scene_rules},
         monitors,
@@ -26,7 +26,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::{ChangeStage, SessionState, Urgency},
+    state::{ChangeStage, FramePart, SessionState, Stopwatch, Urgency},
     tracker,
 };
 
@@ -227,7 +227,7 @@ impl SyncedSession {
     #[func(gd_self)]
     fn reset_world(_this: Gd<Self>) -> i64 {
         context::session().ensure();
-        written::flush(&context::session(), None);
+        written::flush(&context::session());
         let sequence = context::session().with(|state| {
             let is_host = state.connection.is_hosting();
             is_host.then(|| ending::propose_end(state, &[NodeId::ROOT]))
@@ -270,7 +270,7 @@ impl SyncedSession {
         if session.with(|state| state.connection.is_implicit()) {
             session.with(Remains::of).clear(&session);
         } else {
-            written::flush(&session, None);
+            hand_over::run(&session);
             session.with(|state| {
                 state.connection.leave();
                 state.room_requests.advance_change(ChangeStage::Failed);
@@ -283,8 +283,12 @@ impl SyncedSession {
 }
 
 impl SyncedSession {
-    /// Lets a carrier send the frame's changes, which were encrypted while it was rendered.
+    /// Sends the frame's last changes, and lets a carrier send those that were encrypted while it
+    /// was rendered.
     pub(crate) fn after_rendering() {
+        let mut watch = Stopwatch::start();
+        written::finish_frame(&context::session());
+        watch.lap(FramePart::Send);
         context::features().carriers.exchange();
     }
 

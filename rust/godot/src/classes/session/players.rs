@@ -4,7 +4,11 @@ use godot::prelude::*;
 use synced_protocol::{id::PlayerId, message::PlayerEntry};
 
 use super::{SyncedSession, single_player::ONLY_PLAYER};
-use crate::state::{AwayReason, SessionState};
+use crate::{
+    classes::context,
+    send::hand_over,
+    state::{AwayReason, SessionState},
+};
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -32,10 +36,9 @@ impl SyncedSession {
 
     /// Marks this player as away, for example while a pause menu is open. A host who is away hands
     /// the role to a connected player who is not, unless its game runs the server.
-    #[func]
-    fn set_away(&self, away: bool) {
-        self.state
-            .with(|state| state.connection.set_away(AwayReason::Script, away));
+    #[func(gd_self)]
+    fn set_away(_this: Gd<Self>, away: bool) {
+        hand_over::set_away(&context::session(), AwayReason::Script, away);
     }
 
     /// Returns `true` if this player is away: after [method set_away], while the application is

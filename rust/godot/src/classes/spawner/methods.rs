@@ -107,7 +107,7 @@ impl SyncedSpawner {
         if propose::is_too_late(&session, "despawn_all", || report::place(&this)) {
             return;
         }
-        written::flush(&session, None);
+        written::begin_operation(&session, written::Subject::Node(None));
         let skipped = session.with(|state| {
             let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
             if state.connection.is_hosting() {

@@ -139,7 +139,7 @@ impl Colliders {
 
     fn list_candidates(&mut self, state: &SessionState, now: Micros) {
         self.candidates.clear();
-        if state.scene.confirming().is_empty() {
+        if !state.scene.has_confirming() {
             return;
         }
         if now.since(self.listed_at) >= SCAN_INTERVAL {
@@ -147,8 +147,7 @@ impl Colliders {
             self.characters.clear();
             self.characters.extend(
                 state
-                    .scene
-                    .movable()
+                    .owned_movable(usize::MAX)
                     .filter(|(id, node)| state.accepted_owner(*id).is_some() && is_character(node))
                     .map(|(id, _)| id),
             );

@@ -65,7 +65,7 @@ pub(super) fn sample(
         "playout" => if playout == Micros::ZERO { f64::NAN } else { msec(playout) },
         "confirm" => confirm.unwrap_or(f64::NAN),
         "apply" => apply.unwrap_or(f64::NAN),
-        "nodes" => state.scene.iter().len() as i64,
+        "nodes" => state.scene.len() as i64,
         "active_nodes" => inspection.active_nodes as i64,
         "omitted" => inspection.omitted.cast_signed(),
         "room" => &room.map(|room| text(&room.code.to_string())).unwrap_or_default(),

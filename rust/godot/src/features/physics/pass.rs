@@ -14,7 +14,7 @@ use crate::{
         raw::tick_length,
         space::root::{self, RootPose},
     },
-    scene::{last_values, physics::PhysicsScene, report},
+    scene::{last_values, listeners, physics::PhysicsScene, report},
     state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
@@ -36,10 +36,11 @@ impl BodyPass {
     /// zero while the game is paused.
     pub(crate) fn run(&mut self, session: &SessionHandle, delta: f64) {
         let (simulated, length) = (Micros((delta * 1e6) as u64), tick_length());
+        session.with(|state| state.scene.wake_moved());
         if std::mem::replace(&mut self.root, root::pose()) != self.root {
             self.restore_lost_motion(session, simulated);
         }
-        if session.with(|state| !state.scene.confirming().is_empty()) {
+        if session.with(|state| state.scene.has_confirming()) {
             self.areas.get_or_insert_with(AreaListener::start);
             session.ensure();
         }
@@ -79,12 +80,15 @@ impl BodyPass {
             rest::place(session, id);
             report_invalid(session, id);
         }
+        for id in self.deferred.dormant.drain(..) {
+            listeners::arm(session, id);
+        }
         session.with(|state| PhysicsPass::before_scripts(&mut PhysicsScene::new(state)));
     }
 
     fn restore_lost_motion(&mut self, session: &SessionHandle, simulated: Micros) {
         session.with(|state| {
-            state.scene.for_each_body(|id, node| {
+            state.scene.for_each_active_body(|id, node| {
                 let lost = node
                     .body_mut()
                     .and_then(|body| body.take_lost_motion(simulated));

@@ -2,5 +2,6 @@
 
 pub(super) mod debug_log;
 pub(super) mod former_paths;
+pub(super) mod frame_parts;
 pub(super) mod frame_stats;
 pub(super) mod link_meter;

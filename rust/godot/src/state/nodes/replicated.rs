@@ -130,6 +130,8 @@ pub(crate) struct ReplicatedNodes {
     children: BTreeSet<(NodeId, NodeId)>,
     /// `(spawner, root)` pairs of spawned scenes.
     spawned: BTreeSet<(SpawnerId, NodeId)>,
+    /// `(owner, node)` pairs of the nodes that have an owner.
+    owned: BTreeSet<(PlayerId, NodeId)>,
     /// The nodes whose attachment has changed since it was last read.
     reattached: BTreeSet<NodeId>,
     /// The nodes that are in another level than that of their round, or in none.
@@ -232,6 +234,7 @@ impl ReplicatedNodes {
             return;
         }
         self.reattached.extend(node.attachment().map(|_| id));
+        self.owned.extend(owner_entry(node.owner(), id));
         self.nodes.insert(id, node);
         self.note_level(id);
     }
@@ -243,6 +246,7 @@ impl ReplicatedNodes {
         self.memory_bytes -= node.memory_bytes();
         self.reattached.extend(node.attachment().map(|_| id));
         self.displaced.remove(&id);
+        self.owned.remove(&(node.owner(), id));
         self.children.remove(&(node.spawn().parent.anchor, id));
         if let Some((spawner, _)) = node.scene() {
             self.spawned.remove(&(spawner, id));
@@ -260,6 +264,8 @@ impl ReplicatedNodes {
 
     pub(crate) fn set_owner(&mut self, id: NodeId, owner: PlayerId) {
         if let Some(node) = self.nodes.get_mut(&id) {
+            self.owned.remove(&(node.owner(), id));
+            self.owned.extend(owner_entry(owner, id));
             node.spawned.spawn.owner = owner;
         }
     }
@@ -371,6 +377,11 @@ impl ReplicatedNodes {
         nodes
     }
 
+    /// The nodes that a player owns, in ascending order.
+    pub(crate) fn owned_by(&self, player: PlayerId) -> impl Iterator<Item = NodeId> {
+        values_of(&self.owned, player)
+    }
+
     /// The roots of the scenes that a spawner has spawned.
     pub(crate) fn spawned_by(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
         values_of(&self.spawned, spawner)
@@ -385,6 +396,10 @@ impl ReplicatedNodes {
         names.reverse();
         Some(names.join("/").escape_debug().to_string())
     }
+}
+
+fn owner_entry(owner: PlayerId, id: NodeId) -> Option<(PlayerId, NodeId)> {
+    (owner != PlayerId::SERVER).then_some((owner, id))
 }
 
 /// The nodes stored under `key` in an index.

@@ -36,6 +36,8 @@ pub(crate) struct ReplicationConfig {
     /// The canonical path and lane of each property. The index in the list is the property's id.
     pub properties: Vec<(String, Lane)>,
     pub rest_time: Micros,
+    /// Whether variables are read without a report of their change. A script can change this.
+    pub polls_changes: bool,
     pub hides_latency: bool,
     pub confirms_contacts: bool,
     pub favors_attacker: bool,

@@ -4,13 +4,19 @@ use std::collections::{BTreeSet, HashMap};
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
-    id::{NodeId, SpawnerId},
+    id::{NodeId, PlayerId, SpawnerId},
     limits::MAX_NODES,
 };
 use synced_server_core::scene_rules::{SpawnerPolicies, SpawnerPolicy};
 
-use super::{handles::SpawnerHandle, node_map::NodeMap, scene_node::SceneNode};
+use super::{
+    handles::SpawnerHandle,
+    node_map::NodeMap,
+    scene_node::{Activity, SceneNode},
+    visits,
+};
 use crate::{
+    engine::transform_listener,
     state::values::{
         live_property::LiveProperty,
         synced_property::{PropertyKey, SyncedProperty},
@@ -33,24 +39,35 @@ pub(crate) struct SceneNodes {
     runs_shared_code: bool,
     /// The nodes with a tracker. Most nodes have none.
     tracked: Vec<NodeId>,
-    /// The nodes with a shared body.
-    bodies: BTreeSet<NodeId>,
-    /// The bodies whose contacts are confirmed.
+    /// The shared bodies that are not dormant. A removed one stays until the next physics tick.
+    active_bodies: BTreeSet<NodeId>,
+    /// The nodes whose contacts are confirmed, except for the dormant bodies that nobody moves.
     confirming: BTreeSet<NodeId>,
-    /// The nodes without a tracker whose pose is live.
-    movable: BTreeSet<NodeId>,
+    /// Their number, including those bodies.
+    confirming_count: usize,
     generation: u64,
     /// The nodes whose properties have to be listed or read again.
     stale: StaleNodes,
 }
 
-/// The nodes whose binding or permissions have changed since change detection last ran.
+/// The nodes that have woken, or whose binding or permissions have changed, since change detection
+/// last ran.
 #[derive(Debug, Default)]
-pub(crate) struct StaleNodes {
+struct StaleNodes {
     /// May contain duplicates.
-    pub nodes: Vec<NodeId>,
+    nodes: Vec<NodeId>,
     /// Whether all nodes are stale, regardless of the list.
-    pub is_all: bool,
+    is_all: bool,
+}
+
+impl StaleNodes {
+    fn add(&mut self, id: NodeId) {
+        // Without a session, the list is never drained.
+        self.is_all |= self.nodes.len() > 4 * MAX_NODES;
+        if !self.is_all && self.nodes.last() != Some(&id) {
+            self.nodes.push(id);
+        }
+    }
 }
 
 impl SceneNodes {
@@ -58,8 +75,33 @@ impl SceneNodes {
         self.nodes.get(&id).map(Box::as_ref)
     }
 
+    /// Wakes the node for change detection and physics, because the caller may change it.
     pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut SceneNode> {
+        let node = self.nodes.get_mut(&id)?;
+        if node.activity() == Activity::Resting {
+            self.stale.add(id);
+        }
+        node.set_activity(Activity::Changed);
+        if node.body().is_some() && self.active_bodies.insert(id) {
+            self.confirming
+                .extend(node.config().confirms_contacts.then_some(id));
+        }
+        Some(node)
+    }
+
+    /// Like [`Self::get_mut`], for the passes that let nodes rest. It does not wake the node.
+    pub(crate) fn visit(&mut self, id: NodeId) -> Option<&mut SceneNode> {
         self.nodes.get_mut(&id).map(Box::as_mut)
+    }
+
+    pub(crate) fn wake(&mut self, id: NodeId) {
+        self.get_mut(id);
+    }
+
+    /// Wakes the nodes whose movement the engine has reported. Returns whether there were any.
+    pub(crate) fn wake_moved(&mut self) -> bool {
+        let moved = std::iter::from_fn(transform_listener::next_moved);
+        moved.map(|id| self.wake(id)).count() > 0
     }
 
     /// The node, unless it or its root was freed.
@@ -71,12 +113,19 @@ impl SceneNodes {
         self.nodes.contains_key(&id)
     }
 
-    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (NodeId, &SceneNode)> {
+    pub(crate) fn len(&self) -> usize {
+        self.nodes.len()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &SceneNode)> {
+        visits::add(self.nodes.len());
         self.nodes.iter().map(|(id, node)| (*id, node.as_ref()))
     }
 
-    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut SceneNode> {
-        self.nodes.values_mut().map(Box::as_mut)
+    /// Wakes no node.
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (NodeId, &mut SceneNode)> {
+        visits::add(self.nodes.len());
+        self.nodes.iter_mut().map(|(id, node)| (*id, node.as_mut()))
     }
 
     /// The nodes with a tracker.
@@ -96,25 +145,41 @@ impl SceneNodes {
         }
     }
 
-    /// The nodes with a shared body, in ascending order.
-    pub(crate) fn bodies(&self) -> impl Iterator<Item = NodeId> {
-        self.bodies.iter().copied()
+    /// The shared bodies that are not dormant.
+    pub(crate) const fn active_bodies(&self) -> &BTreeSet<NodeId> {
+        &self.active_bodies
     }
 
-    /// The nodes without a tracker whose position is live, in ascending order.
-    pub(crate) fn movable(&self) -> impl Iterator<Item = (NodeId, &SceneNode)> {
-        self.movable
-            .iter()
-            .filter_map(|id| Some((*id, self.get(*id)?)))
+    /// Leaves a body out of the physics ticks until it is woken.
+    pub(crate) fn deactivate_body(&mut self, id: NodeId) {
+        self.active_bodies.remove(&id);
+        let ownership = self.get(id).and_then(SceneNode::ownership);
+        if ownership.is_some_and(|ownership| ownership.sender() == PlayerId::SERVER) {
+            self.confirming.remove(&id);
+        }
     }
 
-    /// The bodies whose contacts are confirmed.
+    /// The nodes whose contacts are confirmed, except for the dormant bodies that nobody moves.
     pub(crate) const fn confirming(&self) -> &BTreeSet<NodeId> {
         &self.confirming
     }
 
-    pub(crate) fn for_each_body(&mut self, mut f: impl FnMut(NodeId, &mut SceneNode)) {
-        for id in &self.bodies {
+    pub(crate) const fn has_confirming(&self) -> bool {
+        self.confirming_count > 0
+    }
+
+    /// Wakes the nodes whose contacts are confirmed.
+    pub(crate) fn wake_confirming(&mut self) {
+        let confirming = self
+            .iter()
+            .filter(|(_, node)| node.config().confirms_contacts);
+        for id in Vec::from_iter(confirming.map(|(id, _)| id)) {
+            self.wake(id);
+        }
+    }
+
+    pub(crate) fn for_each_active_body(&mut self, mut f: impl FnMut(NodeId, &mut SceneNode)) {
+        for id in &self.active_bodies {
             if let Some(node) = self.nodes.get_mut(id) {
                 f(*id, node);
             }
@@ -125,10 +190,8 @@ impl SceneNodes {
         self.remove(id);
         if node.config().confirms_contacts {
             self.confirming.insert(id);
+            self.confirming_count += 1;
         }
-        self.bodies.extend(node.body().is_some().then_some(id));
-        let is_movable = node.tracker().is_none() && node.config().has_live_position();
-        self.movable.extend(is_movable.then_some(id));
         self.tracked.extend(node.tracker().is_some().then_some(id));
         self.nodes.insert(id, Box::new(node));
     }
@@ -136,9 +199,8 @@ impl SceneNodes {
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
         self.changed(id);
         let node = *self.nodes.remove(&id)?;
-        self.bodies.remove(&id);
         self.confirming.remove(&id);
-        self.movable.remove(&id);
+        self.confirming_count -= usize::from(node.config().confirms_contacts);
         if node.tracker().is_some() {
             self.tracked.retain(|tracked| *tracked != id);
         }
@@ -152,7 +214,7 @@ impl SceneNodes {
     }
 
     pub(crate) fn property_mut(&mut self, at: PropertyKey) -> Option<&mut SyncedProperty> {
-        let binding = self.nodes.get_mut(&at.node)?.binding_mut()?;
+        let binding = self.get_mut(at.node)?.binding_mut()?;
         binding.property_mut(at.property)
     }
 
@@ -187,16 +249,14 @@ impl SceneNodes {
     /// Schedules all of the node's properties to be read again, even those that are usually
     /// skipped.
     pub(crate) fn recheck(&mut self, id: NodeId) {
-        // Without a session, the list is never drained.
-        self.stale.is_all |= self.stale.nodes.len() > 4 * MAX_NODES;
-        if !self.stale.is_all {
-            self.stale.nodes.push(id);
-        }
+        self.wake(id);
+        self.stale.add(id);
     }
 
-    /// Swaps the stale nodes with an empty list, to reuse its allocation.
-    pub(crate) const fn swap_stale(&mut self, empty: &mut StaleNodes) {
-        std::mem::swap(&mut self.stale, empty);
+    /// Moves the stale nodes into an `empty` list. Returns whether all others are stale too.
+    pub(super) const fn take_stale(&mut self, empty: &mut Vec<NodeId>) -> bool {
+        std::mem::swap(&mut self.stale.nodes, empty);
+        std::mem::replace(&mut self.stale.is_all, false)
     }
 
     /// The spawner, unless it was freed.

@@ -15,7 +15,8 @@ use synced_world::Proposer;
 
 use super::{handles::NodeHandle, replication_config::ReplicationConfig, shared_body::SharedBody};
 use crate::{
-    engine::property::PropertyTarget, state::values::synced_property::SyncedProperty,
+    engine::{property::PropertyTarget, transform_listener::TransformListener},
+    state::values::synced_property::SyncedProperty,
     tracker::Tracker,
 };
 
@@ -40,6 +41,19 @@ pub(crate) struct SceneNode {
     /// Whether `entered_view` was emitted, and `left_view` has not been since.
     has_entered_view: bool,
     is_declared: bool,
+    activity: Activity,
+    /// One for each node whose transform is synced, once the node has rested.
+    listeners: Vec<TransformListener>,
+}
+
+/// How far a node has come to rest, for change detection. It advances once per turn, so that a node
+/// which keeps changing stays active.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Activity {
+    Changed,
+    Unchanged,
+    /// The node is not compared with the session's state until it is woken.
+    Resting,
 }
 
 /// The state of a node that is bound to the session.
@@ -130,6 +144,8 @@ impl SceneNode {
             receives_live,
             has_entered_view: false,
             is_declared: false,
+            activity: Activity::Changed,
+            listeners: Vec::new(),
         }
     }
 
@@ -198,6 +214,35 @@ impl SceneNode {
 
     pub(crate) fn unbind(&mut self) {
         self.binding = None;
+    }
+
+    pub(crate) const fn activity(&self) -> Activity {
+        self.activity
+    }
+
+    pub(crate) const fn set_activity(&mut self, activity: Activity) {
+        self.activity = activity;
+    }
+
+    pub(crate) const fn set_polls_changes(&mut self, polls: bool) {
+        self.config.polls_changes = polls;
+    }
+
+    /// Arms the listeners. Returns the next node that has a synced transform, but no listener.
+    pub(crate) fn arm_listeners(&mut self) -> Option<InstanceId> {
+        self.listeners.retain(TransformListener::arm);
+        let is_missing = |node: &InstanceId| {
+            self.listeners.iter().all(|known| known.parent() != *node) && node.lookup_validity()
+        };
+        let properties = self.binding.as_ref()?.properties.iter();
+        properties
+            .filter_map(|property| property.target().notifier())
+            .find(is_missing)
+    }
+
+    pub(crate) fn add_listener(&mut self, listener: TransformListener) {
+        self.listeners.reserve_exact(1);
+        self.listeners.push(listener);
     }
 
     /// Whether a declaration was read from this instance of the node.

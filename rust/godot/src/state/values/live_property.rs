@@ -119,6 +119,10 @@ impl LiveProperty {
         }
     }
 
+    pub(super) const fn seen(&self) -> &EngineValue {
+        &self.seen
+    }
+
     pub(crate) const fn is_settled(&self) -> bool {
         self.settled
     }

@@ -295,6 +295,15 @@ impl PendingProposals {
         found.map(|(seq, _)| *seq).collect()
     }
 
+    /// The nodes to which a pending proposal may give another parent.
+    pub(crate) fn reparented(&self) -> impl Iterator<Item = NodeId> {
+        let changes = self.queue.iter().flat_map(|(_, changes)| changes);
+        changes.filter_map(|change| match change {
+            OptimisticChange::Reparent(node) | OptimisticChange::Step(node) => Some(*node),
+            _ => None,
+        })
+    }
+
     /// Whether a pending proposal changes the node.
     pub(crate) fn has_node(&self, id: NodeId) -> bool {
         self.counts.contains_key(&id)

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use godot::builtin::VariantType;
 use synced_client::reconcile::OptimisticValue;
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PropertyId},
@@ -95,6 +96,34 @@ impl SyncedProperty {
         match &self.state {
             PropertyState::Confirmed(_) => may_write,
             PropertyState::Live(live) => !self.is_suspended && (is_held || live.is_guarded()),
+        }
+    }
+
+    /// Whether the next frames have something to do even if the value stays as it is.
+    pub(crate) const fn is_busy(&self, is_held: bool) -> bool {
+        match &self.state {
+            _ if self.is_suspended => false,
+            _ if self.diverged_at.is_some() => true,
+            PropertyState::Confirmed(_) => false,
+            PropertyState::Live(live) if is_held => !live.is_settled(),
+            PropertyState::Live(live) => live.is_guarded(),
+        }
+    }
+
+    /// Returns a copy of the current `value` that no script can change. A container that the
+    /// property keeps anyway is not copied again.
+    pub(crate) fn snapshot(&self, value: &EngineValue) -> EngineValue {
+        let kept = match &self.state {
+            PropertyState::Confirmed(slot) => {
+                self.read_back.as_ref().unwrap_or_else(|| slot.shown())
+            }
+            PropertyState::Live(live) => live.seen(),
+        };
+        // A string is compared faster with the script's own, which is often a constant.
+        if value.kind() != VariantType::STRING && kept.is_same(value) {
+            kept.clone()
+        } else {
+            variant::detached(value, EngineValue::default).into_owned()
         }
     }
 

@@ -1,47 +1,71 @@
-//! Bounds the work of keeping a script's writes in order with its other operations.
+//! Places a script's writes among its operations, such as calls and spawns.
+//!
+//! Operations are held back until the frame's one scan for writes. A write that it finds may have
+//! preceded any of them, so it is sent as early as its node allows: an operation reads the nodes
+//! that it acts on, and their later writes follow it.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use synced_protocol::id::NodeId;
+use synced_client::Span;
+use synced_protocol::{id::NodeId, value::Value};
 
-/// The maximum number of property reads per frame for full scans. Without it, a loop that spawns
-/// thousands of nodes would take quadratic time.
-const READS_PER_FRAME_MAX: usize = 65_536;
-/// Skipping this many properties costs about as much as reading one.
-const SKIPS_PER_READ: usize = 16;
-/// The number of recently changed nodes that are still scanned once the read budget is used up.
-const RECENT_NODES_MAX: usize = 32;
+use crate::{engine::variant, state::nodes::node_map::NodeMap};
 
-/// The state of the scans for written properties within one frame.
+/// What is known about the order of the writes in one frame.
 #[derive(Debug, Default)]
 pub(crate) struct WriteOrder {
-    reads: usize,
-    /// The nodes that scripts have written or spawned in this frame, newest first.
-    recent: VecDeque<NodeId>,
+    /// The first span in which a node can have got a write that is not proposed yet.
+    spans: NodeMap<Span>,
+    /// The span in which a node was bound. No earlier write can refer to it.
+    bound: NodeMap<Span>,
     /// The nodes whose properties the session is currently setting, innermost last.
     applying: Vec<NodeId>,
-    /// The nodes that scripts have teleported since the last scan.
+    /// The nodes whose change scripts have reported since the last operation.
+    reported: Vec<NodeId>,
+    /// The nodes that scripts have teleported since the last operation.
     teleported: BTreeSet<NodeId>,
     /// The nodes whose jump was proposed in this frame because a descendant was written.
     jumped: BTreeSet<NodeId>,
 }
 
 impl WriteOrder {
-    /// The nodes to scan, or `None` while the frame's budget allows a full scan.
-    pub(crate) fn limited_to(&self) -> Option<impl Iterator<Item = NodeId>> {
-        (self.reads >= READS_PER_FRAME_MAX).then(|| self.recent.iter().copied())
+    /// Records that no write to the node that is still to be found has preceded `span`.
+    pub(crate) fn follows(&mut self, node: NodeId, span: Span) {
+        self.spans.insert(node, span);
     }
 
-    /// Charges the budget for a scan that read `reads` out of `listed` properties.
-    pub(crate) const fn searched(&mut self, reads: usize, listed: usize) {
-        self.reads += reads + listed / SKIPS_PER_READ;
+    /// Records that a node was bound while operations were held back.
+    pub(crate) fn bound(&mut self, node: NodeId, span: Span) {
+        self.follows(node, span);
+        self.bound.insert(node, span);
     }
 
-    /// Records that a script has written, spawned or operated on the node.
-    pub(crate) fn touched(&mut self, node: NodeId) {
-        self.recent.retain(|other| *other != node);
-        self.recent.truncate(RECENT_NODES_MAX - 1);
-        self.recent.push_front(node);
+    /// The span at whose end the write of a value is sent.
+    pub(crate) fn span_of(&self, node: NodeId, value: &Value) -> Span {
+        let mut span = self.spans.get(&node).copied().unwrap_or_default();
+        if !self.bound.is_empty() {
+            variant::referred_nodes(value, &mut |other| {
+                span = span.max(self.bound.get(&other).copied().unwrap_or_default());
+            });
+        }
+        span
+    }
+
+    /// Records that no operation is held back any more.
+    pub(crate) fn forget_spans(&mut self) {
+        self.spans.clear();
+        self.bound.clear();
+    }
+
+    /// Records that a script has reported a change of the node.
+    pub(crate) fn reported(&mut self, node: NodeId) {
+        if self.reported.last() != Some(&node) {
+            self.reported.push(node);
+        }
+    }
+
+    pub(crate) fn take_reported(&mut self) -> Vec<NodeId> {
+        std::mem::take(&mut self.reported)
     }
 
     /// Records that a script has teleported the node.
@@ -59,10 +83,9 @@ impl WriteOrder {
     }
 
     pub(crate) fn end_frame(&mut self) {
+        self.reported.clear();
         self.teleported.clear();
         self.jumped.clear();
-        self.reads = 0;
-        self.recent.clear();
     }
 
     /// Marks the start of applying a node's properties. Until [`Self::end_applying`], values that

@@ -81,7 +81,9 @@ impl Game {
     }
 
     pub(in crate::physics) fn strike(&mut self, id: NodeId, velocity: Vec3) {
+        // Nothing tells the addon of an impulse.
         self.balls
+            .visit()
             .entry(id)
             .and_modify(|ball| ball.sphere.set_velocity(velocity));
     }

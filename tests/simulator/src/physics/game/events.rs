@@ -83,11 +83,11 @@ impl Game {
             SessionEvent::Spawned(node) => self.add(&node),
             SessionEvent::Despawned { node } => {
                 self.paddles.remove(&node);
-                self.balls.remove(&node);
+                self.balls.remove(node);
             }
             SessionEvent::PropertySet { node, value, .. } => self.set_confirmed(node, &value),
             SessionEvent::OwnerChanged { node, to, .. } => {
-                let Some(ball) = self.balls.get_mut(&node) else {
+                let Some(ball) = self.balls.get_mut(node) else {
                     return;
                 };
                 ball.ownership.set_owner(to);
@@ -102,7 +102,7 @@ impl Game {
             SessionEvent::SimulatorChanged { node, to } => {
                 let to = self.as_read(to);
                 self.activity.record_activity(to.player, self.now);
-                if let Some(ball) = self.balls.get_mut(&node) {
+                if let Some(ball) = self.balls.get_mut(node) {
                     ball.ownership.set_simulator(to);
                 }
             }
@@ -179,7 +179,7 @@ impl Game {
 
     fn set_confirmed(&mut self, id: NodeId, value: &Value) {
         let now = self.session_time(self.now);
-        let (Some(ball), Some(position)) = (self.balls.get_mut(&id), position_in(value)) else {
+        let (Some(ball), Some(position)) = (self.balls.get_mut(id), position_in(value)) else {
             return;
         };
         ball.confirmed = position;
@@ -208,7 +208,7 @@ impl Game {
         }
         let Some(ball) = self
             .balls
-            .get_mut(&id)
+            .get_mut(id)
             .filter(|ball| !ball.ownership.is_held_by(self.me))
         else {
             return;
@@ -261,22 +261,24 @@ impl Game {
     }
 
     fn resolve(&mut self, seq: ClientSeq) -> Option<Pending> {
-        for ball in self.balls.values_mut() {
+        self.balls.activate_where(|ball| {
+            let before = ball.ownership.mover(self.me);
             ball.ownership.resolve(seq);
             ball.holding.state.resolve(seq);
-        }
+            ball.ownership.mover(self.me) != before
+        });
         self.pending.remove(&seq)
     }
 
     fn undo(&mut self, seq: ClientSeq) {
         match self.resolve(seq) {
             Some(Pending::Pose(id)) => {
-                if let Some(ball) = self.balls.get_mut(&id) {
+                if let Some(ball) = self.balls.get_mut(id) {
                     ball.body.handle(BodyEvent::RestRefused);
                 }
             }
             Some(Pending::Grab(id)) => {
-                let Some(ball) = self.balls.get_mut(&id) else {
+                let Some(ball) = self.balls.get_mut(id) else {
                     return;
                 };
                 self.channel.forget_live(id);

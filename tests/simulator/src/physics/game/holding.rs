@@ -32,14 +32,14 @@ impl Game {
             since,
             ..Mount::new(hand, HolderKind::Hand, self.me)
         };
-        let Some(ball) = self.balls.get_mut(&id) else {
+        let Some(ball) = self.balls.get_mut(id) else {
             return;
         };
         ball.holding
             .state
             .attach(Attachment::new(mount), false, true);
         self.update_holder(id);
-        let Some(ball) = self.balls.get_mut(&id) else {
+        let Some(ball) = self.balls.get_mut(id) else {
             return;
         };
         ball.body.handle(BodyEvent::Requested);
@@ -59,12 +59,12 @@ impl Game {
         let Some(id) = self.held() else {
             return;
         };
-        let Some(ball) = self.balls.get_mut(&id) else {
+        let Some(ball) = self.balls.get_mut(id) else {
             return;
         };
         ball.holding.state.let_go(true);
         self.update_holder(id);
-        let Some(ball) = self.balls.get_mut(&id) else {
+        let Some(ball) = self.balls.get_mut(id) else {
             return;
         };
         if ball.holding.state.shown().is_none() {
@@ -75,7 +75,7 @@ impl Game {
 
     pub(super) fn confirm_holder(&mut self, id: NodeId, attachment: Option<&Attachment>) {
         let at = self.session_time(self.now) - Micros(self.round_trip.0 / 2);
-        let Some(Ball { holding, .. }) = self.balls.get_mut(&id) else {
+        let Some(Ball { holding, .. }) = self.balls.get_mut(id) else {
             return;
         };
         holding.confirmed = attachment.map(|held| held.mount.player);
@@ -98,7 +98,7 @@ impl Game {
                     * held.mount.offset.into(),
             )
         };
-        let Some(ball) = self.balls.get_mut(&id) else {
+        let Some(ball) = self.balls.visit().get_mut(&id) else {
             return;
         };
         let state = &mut ball.holding.state;
@@ -129,10 +129,13 @@ impl Game {
             ball.sphere
                 .move_to(ball.holding.blend.apply(target, self.now).position);
         }
+        if has_changed {
+            self.balls.set_active(id, true);
+        }
     }
 
     fn send_request(&mut self, id: NodeId, claim: Option<Mutation>) {
-        let Some(ball) = self.balls.get_mut(&id) else {
+        let Some(ball) = self.balls.visit().get_mut(&id) else {
             return;
         };
         let Some(mut outgoing) = ball.holding.state.outgoing(id, self.me) else {
@@ -144,6 +147,7 @@ impl Game {
         if outgoing.takes {
             self.pending.insert(seq, Pending::Grab(id));
             ball.ownership.request(seq);
+            self.balls.set_active(id, true);
         }
         if outgoing.releases {
             self.channel.propose(builders::give(id, PlayerId::SERVER));

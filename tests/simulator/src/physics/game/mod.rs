@@ -1,6 +1,7 @@
 //! One player's game, which takes the place of Godot and the extension around the shipped logic.
 
 mod actions;
+mod balls;
 mod colliders;
 mod events;
 mod holding;
@@ -28,6 +29,7 @@ use synced_protocol::{
 };
 use synced_testbed::builders;
 
+use self::balls::Balls;
 use super::engine::{Obstacle, Sphere};
 use crate::bug::InjectedBug;
 
@@ -57,7 +59,7 @@ pub(super) struct Game {
     round_trip: Micros,
     delays: BTreeMap<PlayerId, DelaySlew>,
     pending: BTreeMap<ClientSeq, Pending>,
-    balls: BTreeMap<NodeId, Ball>,
+    balls: Balls<Ball>,
     paddles: BTreeMap<NodeId, Paddle>,
     activity: SimulatorActivity,
     records: ContactRecords,
@@ -139,7 +141,7 @@ impl Game {
             round_trip: Micros::ZERO,
             delays: BTreeMap::new(),
             pending: BTreeMap::new(),
-            balls: BTreeMap::new(),
+            balls: Balls::new(),
             paddles: BTreeMap::new(),
 
             activity: SimulatorActivity::default(),
@@ -164,6 +166,8 @@ impl Game {
             if self.bug == Some(InjectedBug::UnnoticedStall) {
                 pass.skip(now, length);
             }
+            self.balls
+                .activate_where(|ball| ball.sphere.take_notification());
             pass.run(self, now, length, length, &[], &mut deferred);
             self.execute(&deferred);
             PhysicsPass::before_scripts(self);
@@ -185,6 +189,11 @@ impl Game {
 
     pub(super) const fn joined_at(&self) -> Option<LogIndex> {
         self.joined_at
+    }
+
+    /// The number of balls that the next tick visits.
+    pub(super) fn active_balls(&self) -> usize {
+        self.balls.active().len()
     }
 
     pub(super) fn confirmed(&self) -> &[ConfirmedContact] {
@@ -240,7 +249,7 @@ impl Game {
     }
 
     fn execute(&mut self, deferred: &Deferred) {
-        for (id, ball) in &mut self.balls {
+        for (id, ball) in self.balls.visit() {
             let sphere = &mut ball.sphere;
             let before = sphere.position();
             for (_, offset) in deferred.jumps.iter().filter(|(jumper, _)| jumper == id) {
@@ -291,6 +300,7 @@ impl Game {
             .chain(self.balls.values().map(|ball| ball.sphere.as_obstacle()))
             .collect();
         self.balls
+            .visit()
             .values_mut()
             .for_each(|ball| ball.sphere.step(seconds, &spheres));
     }

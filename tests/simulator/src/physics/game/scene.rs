@@ -88,15 +88,19 @@ impl Scene for Game {
     }
 
     fn bodies(&self) -> impl Iterator<Item = NodeId> {
-        self.balls.keys().copied()
+        self.balls.active().iter().copied()
+    }
+
+    fn set_active(&mut self, id: NodeId, is_active: bool) {
+        self.balls.set_active(id, is_active);
     }
 
     fn body(&mut self, id: NodeId) -> Option<BodyMut<'_>> {
-        self.balls.get_mut(&id).map(parts)
+        self.balls.visit().get_mut(&id).map(parts)
     }
 
     fn for_each_body(&mut self, visit: impl FnMut(BodyMut<'_>)) {
-        self.balls.values_mut().map(parts).for_each(visit);
+        self.balls.active_mut().map(parts).for_each(visit);
     }
 
     fn ownership(&self, id: NodeId) -> Option<&NodeOwnership> {
@@ -173,9 +177,9 @@ impl Scene for Game {
                     claim,
                 });
                 for id in nodes {
-                    self.balls
-                        .entry(id)
-                        .and_modify(|ball| ball.ownership.claim(seq, claim, self.me));
+                    if let Some(ball) = self.balls.get_mut(id) {
+                        ball.ownership.claim(seq, claim, self.me);
+                    }
                 }
             }
             Request::CatchUp(barrier) => {

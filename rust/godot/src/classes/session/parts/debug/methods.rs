@@ -17,6 +17,9 @@ impl SyncedSessionDebug {
     /// get_transport]. The key `version` has the addon's version, and `server_version` that of the
     /// server or the hosting game, if it is known.
     ///
+    /// `frame.parts` has the main thread's total time for `receive`, `send`, `bodies`, `hands`,
+    /// `avatars` and `voice`.
+    ///
     /// `capture` describes the thread that samples this player's controllers. Its `source` is
     /// `"openxr"` for the OpenXR sampling thread, `"thread"` for a single controller's thread, and
     /// `"frame"` if there is no thread. `hz` and `interval` cover the last second. `ticks` and
