@@ -166,6 +166,23 @@ func scan() -> int:
 	return changed
 
 
+## Changes some resting props, one after the other. Returns the longest time until a change was
+## proposed, in milliseconds.
+func longest_change_msec(count: int) -> float:
+	var longest_usec := 0
+	for index in count:
+		var prop := _level[randi() % _level.size()]
+		await get_tree().process_frame
+		var began_usec := Time.get_ticks_usec()
+		var node := prop.get_node("SyncedNode")
+		var version: int = node.get_property_version("count")
+		prop.count += 1
+		while not node.is_pending() and node.get_property_version("count") == version:
+			await get_tree().process_frame
+		longest_usec = maxi(longest_usec, Time.get_ticks_usec() - began_usec)
+	return longest_usec / 1000.0
+
+
 func call_prop(count: int) -> void:
 	var prop := _level[0]
 	for call_number in count:

@@ -24,10 +24,13 @@ const PARTY_ATTACHED: usize = 24;
 const CALLS: usize = 10;
 /// The number of frames with calls, of which the median counts.
 const CALL_FRAMES: usize = 9;
+/// The number of changes to resting nodes, of which the slowest counts.
+const CHANGES: usize = 25;
 /// The time in which the work of opening a scene ends.
-const SETTLING: Duration = Duration::from_secs(2);
+const SETTLING: Duration = Duration::from_secs(3);
 const SCAN: &str = "await meter.median_msec(game.scan)";
 
+const CHANGE: &str = "slowest change";
 const PER_CONTROL: &str = "added / control";
 const PER_SCAN: &str = "added / scan";
 const PER_BUILT_IN: &str = "added / built-in";
@@ -128,6 +131,16 @@ fn level(exports: &Exports, span: Duration, kind: Resting, count: usize) -> Outc
         let empty = game.watch(span)?;
         open_level(&mut game, kind, count)?;
         let frames = game.watch(span)?;
+        if (networking, kind) == (Networking::Synced, Resting::Variables) {
+            let changes = format!("await game.longest_change_msec({CHANGES})");
+            let subject = networking.subjects()[0];
+            samples.push(Sample::new(
+                subject,
+                CHANGE,
+                "ms",
+                game.host().get(&changes)?,
+            ));
+        }
         game.end()?;
         let added = frames.iter().zip(empty);
         let added = added.map(|([ms, _], [empty_ms, _])| ms - empty_ms);

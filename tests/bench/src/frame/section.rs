@@ -5,7 +5,7 @@ use std::time::Duration;
 use synced_harness::Outcome;
 
 use super::{
-    CALLS, PER_BUILT_IN, PER_CONTROL, PER_SCAN,
+    CALLS, CHANGE, PER_BUILT_IN, PER_CONTROL, PER_SCAN,
     Resting::{Bodies, Transforms, Variables},
     Workload::{self, BusyParty, Calls, Level, Party, Spawns},
     games::{Exports, Networking},
@@ -34,7 +34,8 @@ ENet. Its guests freeze their bodies, and it has no humanoids, voice, grabbing o
 three variables, and 10 animated characters. *added* is the time above the control's. In the *busy \
 party*, the sockets are filled, and the host and the guest each hold two things and speak.
 - In a *level*, nothing changes. *added* is the time above that of an empty session. A *scan* is \
-the time in which a script reads the three variables of every node.
+the time in which a script reads the three variables of every node. *slowest change* is the \
+longest time until a write to a resting node was proposed.
 - *calls* and *spawns* are made by the host in one frame. *added* is what they add to that frame \
 and the next one.";
 
@@ -107,6 +108,13 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
             at_most,
         }));
     }
+    let polled = settings(Level(Variables, 5_000));
+    targets.push(FigureTarget {
+        what: format!("whole games, {polled}: host, {CHANGE}"),
+        measured: find(samples, Networking::Synced.subjects()[0], &polled, CHANGE),
+        unit: "ms",
+        at_most: 250.0,
+    });
     Ok(Chapter {
         title: "The frames of whole games",
         text: format!("{ABOUT}\n\n{}", table(samples)),
