@@ -5,6 +5,7 @@ extends Control
 
 const Style := preload("style.gd")
 const SAMPLES_MAX := 120
+## A further series has the color of text.
 const HUES: Array[float] = [0.58, 0.08, 0.36, 0.78, 0.15, 0.95]
 
 var _title: String
@@ -117,5 +118,7 @@ func _top() -> float:
 
 
 func _color(index: int) -> Color:
+	if index >= HUES.size():
+		return Style.color(&"font_color")
 	var is_dark := Style.color(&"base_color").get_luminance() < 0.5
 	return Color.from_hsv(HUES[index], 0.55, 1.0) if is_dark else Color.from_hsv(HUES[index], 0.9, 0.6)

@@ -6,6 +6,7 @@ extends VBoxContainer
 signal recording_toggled(is_recording: bool)
 
 const Style := preload("style.gd")
+const FramePage := preload("frame_page.gd")
 const OverviewPage := preload("overview_page.gd")
 const NodesPage := preload("nodes_page.gd")
 const PlayersPage := preload("players_page.gd")
@@ -32,6 +33,7 @@ var _overview := OverviewPage.new()
 var _nodes := NodesPage.new(_names)
 var _players := PlayersPage.new(_names)
 var _timeline := TimelinePage.new(_names)
+var _frame := FramePage.new()
 var _conditions := ConditionsPage.new()
 var _unshared: UnsharedPage
 var _pages: Array[Control]
@@ -41,7 +43,7 @@ func _init(session: EditorDebuggerSession = null, comparison: UnsharedPage.Compa
 	name = "SyncedNode"
 	_session = session
 	_unshared = UnsharedPage.new(comparison)
-	_pages = [_overview, _unshared, _nodes, _players, _timeline, _conditions]
+	_pages = [_overview, _unshared, _nodes, _players, _timeline, _frame, _conditions]
 	_build_toolbar()
 	for page in _pages:
 		_page_bar.add_tab(page.name)
@@ -107,6 +109,7 @@ func show_data(data: Dictionary, instances: Array) -> void:
 	for player: Array in _sample["players"]:
 		_names[player[0]] = player[1]
 	_overview.add_sample(_sample)
+	_frame.add_sample(_sample)
 	_nodes.add_sample(_sample)
 	_players.add_sample(_sample, instances)
 	_timeline.add_sample(_sample)
@@ -176,7 +179,7 @@ func _send(argument: Variant, message: String) -> void:
 
 
 func _clear_pages() -> void:
-	for page: Control in [_overview, _unshared, _nodes, _players, _timeline]:
+	for page: Control in [_overview, _unshared, _nodes, _players, _timeline, _frame]:
 		page.call(&"clear")
 	_refresh()
 

@@ -14,6 +14,7 @@ use super::node::SyncedNode;
 use crate::{
     engine::math,
     features::humanoid::{Face, Figure, Ground, Schedule},
+    state::{FramePart, Stopwatch},
     tracker::TrackedPoints,
 };
 
@@ -77,6 +78,7 @@ impl ISkeletonModifier3D for SyncedPoser {
         let Some((play_area, model)) = self.play_area().zip(self.model.as_mut()) else {
             return;
         };
+        let mut watch = Stopwatch::start();
         let (origin, points) = (self.ground.locate(play_area), self.sources.head.points());
         if let Some(tracking) = self.sources.read(play_area, origin, &points) {
             model.figure.pose(&tracking, delta as f32);
@@ -91,6 +93,7 @@ impl ISkeletonModifier3D for SyncedPoser {
         model
             .face
             .pose(tracker, points.gaze, self.mouth, delta as f32);
+        watch.lap(FramePart::Avatars);
     }
 }
 

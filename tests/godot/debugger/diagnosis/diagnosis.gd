@@ -48,6 +48,9 @@ func _diagnose() -> void:
 	await _until("Ben's loss in Ann's tab", func() -> bool: return lossy.get_text(3).to_float() > 2.0 and lossy.get_text(2).to_float() >= 80.0)
 	var ages: Tree = _find(ann.get_node(^"Players"), "Tree")[1]
 	await _until("Ben's age and its parts", func() -> bool: return ages.get_root().get_children().any(_is_age_of_ben))
+	var shares: Control = ann.get_node(^"Frame")
+	await _until("the addon's share of the frame", func() -> bool: return shares._samples.any(
+			func(sample: Dictionary) -> bool: return sample.frame_total > sample.frame_send and sample.frame_send > 0.0))
 	var preset: OptionButton = _find(ben.get_node(^"Conditions"), "OptionButton")[0]
 	await _until("the game's conditions", func() -> bool: return preset.text == "Custom")
 	preset.item_selected.emit(3)

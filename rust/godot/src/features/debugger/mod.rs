@@ -15,7 +15,7 @@ use synced_transport::clock;
 
 use self::rows::Entry;
 pub(crate) use self::{rows::overlay_row, sweep::Sweep};
-use crate::state::SessionState;
+use crate::state::{FramePart, SessionState};
 
 /// The time per frame after which no further row is converted.
 const FRAME_BUDGET: Micros = Micros(100);
@@ -32,6 +32,8 @@ pub(crate) struct DebugFeed {
     nodes: vec::IntoIter<NodeTraffic>,
     timeline: VecDeque<Entry>,
     apply: IntervalMean,
+    /// The local time of the last sample, and the totals of the frame's parts then.
+    parts: Option<(Micros, [Micros; FramePart::ALL.len()])>,
     /// The lowercase text that the paths of listed nodes contain.
     filter: String,
     listing: Sweep,
@@ -68,11 +70,27 @@ impl DebugFeed {
             inspection.omitted += excess as u64;
 
             let apply = self.apply.next(state.frame_stats.apply_latencies());
-            let sample = rows::sample(state, &inspection, apply);
+            let mut sample = rows::sample(state, &inspection, apply);
+            self.add_shares(&mut sample);
             self.nodes = inspection.nodes.into_iter();
             return Some(vdict! { "sample" => &sample });
         }
         self.convert(state)
+    }
+
+    /// Adds the share of the time since the last sample that each part has taken, in percent.
+    fn add_shares(&mut self, sample: &mut VarDictionary) {
+        let (now, totals) = (clock::now(), FramePart::ALL.map(|(part, _)| part.total()));
+        let before = self.parts.replace((now, totals));
+        let mut sum = 0.0;
+        for (index, (_, key)) in FramePart::ALL.into_iter().enumerate() {
+            let share = before.map_or(f64::NAN, |(then, earlier)| {
+                100.0 * (totals[index] - earlier[index]).as_secs_f64() / (now - then).as_secs_f64()
+            });
+            sample.set(format!("frame_{key}"), share);
+            sum += share;
+        }
+        sample.set("frame_total", sum);
     }
 
     fn convert(&mut self, state: &SessionState) -> Option<VarDictionary> {
