@@ -583,34 +583,6 @@ impl Transaction {
         let mut steps = self.steps.iter();
         steps.any(|step| matches!(step, Mutation::Add(_)))
     }
-
-    /// Returns the node that the first step changes.
-    #[must_use]
-    pub fn first_node(&self) -> Option<NodeId> {
-        match self.steps.first()? {
-            Mutation::Spawn(Spawn { node, .. })
-            | Mutation::Reshape(Reshape { node, .. })
-            | Mutation::Add(Addition { node, .. })
-            | Mutation::Despawn { node }
-            | Mutation::Reparent { node, .. }
-            | Mutation::SetProperties { node, .. }
-            | Mutation::TransferOwnership { node, .. }
-            | Mutation::Attach { node, .. }
-            | Mutation::Detach { node, .. }
-            | Mutation::SetVisibility { node, .. }
-            | Mutation::Call { node, .. } => Some(*node),
-            Mutation::Locate { nodes } => nodes.first().map(|(node, _)| *node),
-            Mutation::SetTeam { .. }
-            | Mutation::SetMuted { .. }
-            | Mutation::Kick { .. }
-            | Mutation::Unban { .. } => None,
-            Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
-                nodes.first().copied()
-            }
-            Mutation::SetWhereabouts(_) | Mutation::EndRound(_) => None,
-            Mutation::InRoom(part) => part.transfers.first().map(|transfer| transfer.node),
-        }
-    }
 }
 
 const _: () = assert!(size_of::<Mutation>() <= memory::STEP_BYTES);

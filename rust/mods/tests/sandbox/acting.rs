@@ -156,7 +156,10 @@ fn draws_follow_from_the_seed_and_have_no_modulo_bias() {
             .tick(&world, Micros(5), &mut Rehearsal(seed))
             .unwrap();
         assert!(reaction.used.has_drawn);
-        reaction.changes.unwrap().first_node().unwrap().0
+        let [Mutation::Despawn { node }] = reaction.changes.unwrap().steps[..] else {
+            panic!("the mod makes one change")
+        };
+        node.0
     };
     assert_eq!(draw(1), draw(1));
     let mut thirds = [0; 3];
