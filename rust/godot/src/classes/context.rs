@@ -12,10 +12,11 @@ use crate::{
 /// A handle to the session.
 pub(super) fn session() -> SessionHandle {
     let singleton = SyncedSession::singleton();
-    let state = singleton.bind().state().clone();
+    let session = singleton.bind();
     SessionHandle::new(
-        state,
-        singleton.upcast(),
+        session.state().clone(),
+        // `upcast()` would ask the engine for the class, by name.
+        session.base().clone(),
         handles::CASTS,
         SyncedSession::ensure_session,
     )

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    mutation::Lane,
     time::Micros,
     value::Value,
     view::{Audience, VisibilityChange},
@@ -60,6 +61,10 @@ impl NodeClass for Gd<SyncedNode> {
 
     fn config(&self) -> ReplicationConfig {
         self.bind().config()
+    }
+
+    fn properties(&self) -> Vec<(String, Lane)> {
+        self.bind().properties()
     }
 
     fn assign(&self, spawned: SpawnedPart) {

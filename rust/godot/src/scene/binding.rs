@@ -105,7 +105,7 @@ fn is_bindable(state: &SessionState, id: NodeId) -> bool {
 /// Binds one node, if it can be bound now.
 pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: BindingTime) {
     match session.with(|state| next_action(state, id, time)) {
-        BindingAction::Bind => bind(session, id),
+        BindingAction::Bind => bind(session, id, None),
         BindingAction::Declare => declare(session, id),
         BindingAction::Replace => {
             declaration::declare_if_reloaded(session, id);
@@ -115,6 +115,15 @@ pub(crate) fn bind_if_possible(session: &SessionHandle, id: NodeId, time: Bindin
         BindingAction::Wait => session.with(|state| state.waiting.queue_binding(id)),
         BindingAction::Free => free_part(session, id),
         BindingAction::Forget => session.with(|state| state.waiting.cancel_binding(id)),
+    }
+}
+
+/// Binds a node that this player has just spawned, with the properties that were resolved for that.
+pub(crate) fn bind_spawned(session: &SessionHandle, id: NodeId, targets: Vec<PropertyTarget>) {
+    if session.with(|state| is_bindable(state, id)) {
+        bind(session, id, Some(targets));
+    } else {
+        bind_if_possible(session, id, BindingTime::WithinCommit);
     }
 }
 
@@ -222,20 +231,20 @@ fn keep_global_poses(
     }
 }
 
-fn bind(session: &SessionHandle, id: NodeId) {
+fn bind(session: &SessionHandle, id: NodeId, targets: Option<Vec<PropertyTarget>>) {
     let before = session.with(|state| arrival::local_position(state, id));
     view::reveal(session, id);
     authored_record::record(session, id);
     declaration::inherit_saved(session, id);
     owner_only::fill(session, id);
 
-    bind_properties(session, id);
+    bind_properties(session, id, targets);
     last_values::show_pose(session, id);
     session.with(|state| arrival::begin(state, id, before));
     view::bound(session, id);
 }
 
-fn bind_properties(session: &SessionHandle, id: NodeId) {
+fn bind_properties(session: &SessionHandle, id: NodeId, targets: Option<Vec<PropertyTarget>>) {
     let is_own_proposal = session.with(|state| {
         state.waiting.stop_waiting(id);
         let node = state.replicated.get(id);
@@ -255,7 +264,7 @@ fn bind_properties(session: &SessionHandle, id: NodeId) {
     } else if waits_for_parent(session, id) {
         return;
     }
-    let Some(mut targets) = declaration::resolve(session, id) else {
+    let Some(mut targets) = targets.or_else(|| declaration::resolve(session, id)) else {
         return;
     };
     if !is_own_proposal && reshape::waits(session, id, &targets) {
@@ -446,7 +455,7 @@ fn declare(session: &SessionHandle, id: NodeId) {
     let is_replaying = session.with(|state| state.connection.is_replaying());
     if let Some(spawn) = declaration::propose_declared(session, id).filter(|_| !is_replaying) {
         session.with(|state| state.replicated.add_proposed(spawn));
-        bind(session, id);
+        bind(session, id, None);
     }
 }
 

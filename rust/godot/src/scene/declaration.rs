@@ -184,7 +184,15 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
 /// Reads the current properties of a node that is not in the session yet. Values that cannot be
 /// sent become null.
 pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertySpec>> {
-    let targets = resolve(session, id)?;
+    read_targets(session, id, &resolve(session, id)?)
+}
+
+/// Like [`read_properties`], with the node's [resolved](resolve) properties.
+pub(crate) fn read_targets(
+    session: &SessionHandle,
+    id: NodeId,
+    targets: &[PropertyTarget],
+) -> Option<Vec<PropertySpec>> {
     let values: Vec<_> = targets.iter().map(PropertyTarget::get).collect();
     session.with(|state| {
         let listed = state.scene.get(id)?.config().properties.iter();

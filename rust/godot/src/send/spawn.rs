@@ -18,9 +18,7 @@ use crate::{
         variant::{self, Unsupported},
     },
     scene::{
-        advice, audience,
-        binding::{self, BindingTime},
-        declaration,
+        advice, audience, binding, declaration,
         instance::{self, Blueprint, FUNCTION},
         physics::PhysicsScene,
         pool, report, shift, spawn_pose, spawn_properties, tree,
@@ -224,7 +222,7 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
         initial,
     } = spawned;
     written::begin_operation(session, written::Subject::Node(None));
-    if propose(session, instance, *origin, std::mem::take(initial)).is_none() {
+    let Some(targets) = propose(session, instance, *origin, std::mem::take(initial)) else {
         let is_alive = instance.is_alive();
         if instance.root.is_instance_valid() {
             instance.root.queue_free();
@@ -234,9 +232,9 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
         } else {
             SpawnFault::Scene(SceneFault::Freed)
         });
-    }
-    for (id, _) in &instance.nodes {
-        binding::bind_if_possible(session, *id, BindingTime::WithinCommit);
+    };
+    for ((id, _), targets) in instance.nodes.iter().zip(targets) {
+        binding::bind_spawned(session, *id, targets);
         session.with(|state| PhysicsScene::new(state).adopt(*id));
     }
     instance::emit_spawned(session, spawner, &instance.root);
@@ -251,10 +249,10 @@ fn set_properties(
     instance: &SceneInstance,
     properties: &VarDictionary,
 ) -> Vec<PropertySpec> {
-    let Some((_, synced)) = instance.nodes.first() else {
+    let Some((_, synced)) = instance.nodes.first().filter(|_| !properties.is_empty()) else {
         return Vec::new();
     };
-    let listed = synced.class().config().properties;
+    let listed = synced.class().properties();
     let parent = spawner
         .is_instance_valid()
         .then(|| spawner.class().spawn_parent())
@@ -334,12 +332,13 @@ fn initial_property(
     })
 }
 
+/// Returns the resolved properties of each node of the instance.
 fn propose(
     session: &SessionHandle,
     instance: &SceneInstance,
     origin: Origin,
     initial: Vec<PropertySpec>,
-) -> Option<ClientSeq> {
+) -> Option<Vec<Vec<PropertyTarget>>> {
     if let Some(exposed) = session.with(|state| audience::exposed_part(state, instance)) {
         let message = "the node is public, but is below a private node of the same spawned \
             scene, which cannot hide it. Disable Public Visibility here too, or sync these \
@@ -348,8 +347,11 @@ fn propose(
         return None;
     }
     let mut properties = Vec::with_capacity(instance.nodes.len());
+    let mut resolved = Vec::with_capacity(instance.nodes.len());
     for (id, _) in &instance.nodes {
-        properties.push(declaration::read_properties(session, *id)?);
+        let targets = declaration::resolve(session, *id)?;
+        properties.push(declaration::read_targets(session, *id, &targets)?);
+        resolved.push(targets);
     }
     properties.first_mut()?.extend(initial);
     declaration::declare_anchors(session, instance.nodes.first()?.0);
@@ -383,7 +385,8 @@ fn propose(
             });
         }
         propose_all(state, spawns, OptimisticChange::Spawn(top))
-    })
+    })?;
+    Some(resolved)
 }
 
 /// The path from a scene's root to the parent of a node in it. Empty for the root and its children.

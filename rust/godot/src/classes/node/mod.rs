@@ -590,12 +590,7 @@ impl SyncedNode {
     }
 
     pub(crate) fn config(&self) -> ReplicationConfig {
-        let root = self.get_root();
-        let properties = ReplicationConfig::properties(
-            &self.confirmed_properties,
-            &self.live_properties,
-            root.as_ref(),
-        );
+        let properties = self.properties();
         ReplicationConfig {
             policy: self.policy(&properties),
             properties,
@@ -606,6 +601,15 @@ impl SyncedNode {
             favors_attacker: self.favor_attacker,
             is_grabbable: self.is_grabbable(),
         }
+    }
+
+    /// The paths and lanes of the synced properties.
+    pub(crate) fn properties(&self) -> Vec<(String, Lane)> {
+        ReplicationConfig::properties(
+            &self.confirmed_properties,
+            &self.live_properties,
+            self.get_root().as_ref(),
+        )
     }
 
     fn policy(&self, properties: &[(String, Lane)]) -> Policy {

@@ -126,8 +126,7 @@ impl SyncedNode {
     /// Whether the node is leaving or entering the tree only because it or an ancestor is being
     /// reparented.
     fn is_moving(&self) -> bool {
-        let node = self.to_gd().upcast();
-        self.id.is_some() && context::session().with(|state| state.scene.is_moving(&node))
+        self.id.is_some() && context::state().with(|state| state.scene.is_moving(&self.base()))
     }
 
     fn register(&mut self) -> Result<(), String> {
@@ -245,7 +244,7 @@ impl SyncedNode {
                 self.root_path
             )];
         };
-        let properties = self.config().properties;
+        let properties = self.properties();
         let mut warnings = ReplicationConfig::list_faults(&properties);
         warnings.extend(ReplicationConfig::list_overlaps(&properties));
         warnings.extend(ReplicationConfig::list_body_state(&properties));

@@ -3,6 +3,7 @@
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    mutation::Lane,
     value::Value,
     view::{Audience, VisibilityChange},
 };
@@ -39,6 +40,8 @@ pub(crate) trait NodeClass {
     fn get_root(&self) -> Option<Gd<Node>>;
     /// The settings from the inspector.
     fn config(&self) -> ReplicationConfig;
+    /// The properties of [`Self::config`], which are cheaper to get alone.
+    fn properties(&self) -> Vec<(String, Lane)>;
     /// Makes the node a part of a spawned scene, before it enters the tree.
     fn assign(&self, spawned: SpawnedPart);
     /// The root of the spawned scene that contains the node.
