@@ -141,13 +141,18 @@ impl World {
         author: Author<'_>,
         transaction: &Transaction,
     ) -> Option<Blocker> {
-        let is_structural = |step: &Mutation| {
+        // Even a new owner can move a node, because that ends its transit between levels.
+        let leaves_tree_alone = |step: &Mutation| {
             matches!(
                 step,
-                Mutation::Despawn { .. } | Mutation::EndScene { .. } | Mutation::Spawn(_)
+                Mutation::SetProperties { .. }
+                    | Mutation::Add(_)
+                    | Mutation::Call { .. }
+                    | Mutation::Simulate { .. }
+                    | Mutation::Locate { .. }
             )
         };
-        if !transaction.steps.iter().any(is_structural) {
+        if transaction.steps.iter().all(leaves_tree_alone) {
             return None;
         }
         let (_, bucket) = self.allowance(author.player());

@@ -112,7 +112,10 @@ impl Replicas {
             .apply(self.next_index(), &entry(change.clone()), &mut effects)
         {
             Ok(_) => self.publish(change, &effects),
-            Err(Rejection::Locked(_)) => assert!(is_blocked, "the leader would not have waited"),
+            Err(Rejection::Locked(node)) => assert!(
+                is_blocked,
+                "the leader would not wait for {node:?}: {change:?}"
+            ),
             Err(_) => {}
         }
     }
