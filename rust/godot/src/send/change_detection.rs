@@ -336,7 +336,7 @@ impl WriteRights {
         self.is_held && !(property.is_body() && self.is_simulated && !self.is_frozen)
     }
 
-    /// Returns what has to be watched of an idle node, unless a value of it was not read.
+    /// Returns what has to be watched of an idle node, unless it moves or a value was not read.
     fn at_rest(
         &self,
         known: &SceneNode,
@@ -348,7 +348,10 @@ impl WriteRights {
             let all = properties.iter().zip(&node.properties).zip(read);
             all.filter(|((property, watched), _)| watched.has_turns && !property.is_suspended())
         };
-        if watched().any(|(_, value)| value.is_none()) {
+        // The engine would report the next step of another player's stream as a movement.
+        let is_played =
+            |watched: &WatchedProperty| !watched.has_turns && watched.target.notifier().is_some();
+        if node.properties.iter().any(is_played) || watched().any(|(_, value)| value.is_none()) {
             return None;
         }
         let kept = watched().filter_map(|((property, watched), value)| {
