@@ -72,9 +72,14 @@ impl BoundSocket {
     }
 }
 
+/// Only a server needs options: with several addresses, it must answer from the one that was
+/// called. A headset has one, and some of Android's kernels refuse the options.
 #[cfg(not(target_os = "linux"))]
-fn wrap(socket: UdpSocket, _: Side) -> io::Result<Arc<dyn Socket>> {
-    let state = super::portable::configure(&socket);
+fn wrap(socket: UdpSocket, side: Side) -> io::Result<Arc<dyn Socket>> {
+    let has_options = side.is_server() && !cfg!(target_os = "android");
+    let state = has_options
+        .then(|| super::portable::configure(&socket))
+        .flatten();
     super::portable::wrap(socket, state)
 }
 

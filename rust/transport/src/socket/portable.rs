@@ -1,9 +1,12 @@
 //! A UDP socket for any system.
+//!
+//! It sends without segmentation offload and without explicit congestion notification (ECN). Some
+//! drivers of Android and Windows drop such packets, and a game sends too few to gain anything.
 
 use std::{
     io::{self, IoSliceMut},
     net::SocketAddr,
-    sync::Arc,
+    sync::{Arc, Once},
     task::{Context, Poll, ready},
 };
 
@@ -13,9 +16,13 @@ use tokio::{io::Interest, net::UdpSocket};
 
 use super::udp::Socket;
 
+/// After this many errors in a row, receiving waits for the socket's next event.
+const RECEIVE_ERRORS_MAX: u32 = 64;
+
 #[derive(Debug)]
 struct PortableSocket {
     socket: UdpSocket,
+    first_send_error: Once,
     state: Option<UdpSocketState>,
 }
 
@@ -34,19 +41,37 @@ pub(crate) fn wrap(
     state: Option<UdpSocketState>,
 ) -> io::Result<Arc<dyn Socket>> {
     let socket = UdpSocket::from_std(socket)?;
-    Ok(Arc::new(PortableSocket { socket, state }))
+    Ok(Arc::new(PortableSocket {
+        socket,
+        first_send_error: Once::new(),
+        state,
+    }))
 }
 
 impl Socket for PortableSocket {
     fn send(&self, transmits: &[Transmit<'_>]) -> usize {
         // Tokio would refuse to send until it has polled a new socket once.
         let send = |transmit: &Transmit<'_>| match &self.state {
-            Some(state) => state.send((&self.socket).into(), transmit),
+            Some(state) => state.try_send(
+                (&self.socket).into(),
+                &Transmit {
+                    ecn: None,
+                    ..*transmit
+                },
+            ),
             None => SockRef::from(&self.socket)
                 .send_to(transmit.contents, &transmit.destination.into())
                 .map(drop),
         };
-        let is_full = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
+        let is_full = |error: io::Error| {
+            let is_full = error.kind() == io::ErrorKind::WouldBlock;
+            if !is_full {
+                // QUIC counts the packet as lost, but cannot tell why.
+                (self.first_send_error)
+                    .call_once(|| tracing::info!("a UDP packet could not be sent: {error}"));
+            }
+            is_full
+        };
         transmits
             .iter()
             .take_while(|transmit| !send(transmit).is_err_and(is_full))
@@ -59,6 +84,7 @@ impl Socket for PortableSocket {
         buffers: &mut [IoSliceMut<'_>],
         metas: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
+        let mut errors = 0;
         loop {
             ready!(self.socket.poll_recv_ready(cx))?;
             let received = match &self.state {
@@ -83,17 +109,16 @@ impl Socket for PortableSocket {
             if received.is_ok() {
                 return Poll::Ready(received);
             }
+            errors += 1;
+            if errors >= RECEIVE_ERRORS_MAX {
+                let would_block = || Err::<(), _>(io::ErrorKind::WouldBlock.into());
+                _ = self.socket.try_io(Interest::READABLE, would_block);
+            }
         }
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
-    }
-
-    fn max_transmit_segments(&self) -> usize {
-        self.state
-            .as_ref()
-            .map_or(1, UdpSocketState::max_gso_segments)
     }
 
     fn max_receive_segments(&self) -> usize {
@@ -121,5 +146,20 @@ mod tests {
             assert!(received.iter().map(|meta| meta.len).eq([10, 20]));
             assert_eq!(received[0].addr, from.local_addr().unwrap());
         }
+    }
+
+    #[cfg(unix)]
+    #[tokio::test]
+    async fn a_lasting_receive_error_leaves_the_thread_to_other_tasks() {
+        use std::{io::Write, os::fd::OwnedFd, time::Duration};
+        // A pipe with data is always readable, and never a socket.
+        let (reader, mut writer) = io::pipe().unwrap();
+        writer.write_all(&[1]).unwrap();
+        let socket = std::net::UdpSocket::from(OwnedFd::from(reader));
+        socket.set_nonblocking(true).unwrap();
+        let socket = wrap(socket, None).unwrap();
+        let receiving = receive_packets(&*socket, 1);
+        let outcome = tokio::time::timeout(Duration::from_millis(20), receiving).await;
+        assert!(outcome.is_err());
     }
 }
