@@ -65,6 +65,15 @@ platforms_check_android() {
     "if bionic's libc.map.txt lists them for Android 8 (API $CROSS_ANDROID), add them to scripts/lib/cross/android_symbols"
   readelf --segments --wide "$1" | awk -v page="$ANDROID_PAGE" '$1 == "LOAD" && $NF != page { exit 1 }' ||
     fail "the library for Android does not load on devices with pages of 16 KiB"
+  platforms_check_reserved_register
+}
+
+# A function with more live values than registers uses every register that the compiler may use.
+platforms_check_reserved_register() {
+  local code assembly=$REPOSITORY/target/runs/registers.s
+  code="void use(volatile long *p) { $(for n in {0..39}; do echo "long v$n = *p;"; done) $(printf '*p = v%s;' {0..39}) }"
+  ZIG=$ZIG ZIG_GLOBAL_CACHE_DIR=$CROSS/zig-cache "$CROSS_FILES/android-cc" -O2 -S -o "$assembly" -x c - <<<"$code" 2>/dev/null
+  grep -q -w x17 "$assembly" && ! grep -q -w x18 "$assembly" || fail "the C compiler for Android uses the register x18, which Android reserves"
 }
 
 # platforms_check_macos LIBRARY [PROGRAM]
