@@ -103,7 +103,8 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 	set(value):
 		push_to_talk_action = value
 		_set_on_voices(&"push_to_talk_action", value)
-## Sets [member SyncedVoice.echo_cancellation], also for later avatars.
+## Sets [member SyncedVoice.echo_cancellation], also for later avatars. Until a script sets it, the
+## voices on Android cancel echo anyway.
 @export var echo_cancellation := false:
 	set(value):
 		echo_cancellation = value

@@ -12,6 +12,8 @@ static func warnings(preset: EditorExportPreset) -> PackedStringArray:
 	var found := PackedStringArray()
 	if _lacks(preset, "internet"):
 		found.append(_warning(preset, "internet", "The game can neither host nor join"))
+	if _lacks(preset, "wake_lock"):
+		found.append(_warning(preset, "wake_lock", "Wi-Fi will save power, and delay hands and voice"))
 	if _lacks(preset, "record_audio") and preset.get_project_setting(&"audio/driver/enable_input"):
 		found.append(_warning(preset, "record_audio", "Nobody will hear the player"))
 	var project := EditorInterface.get_resource_filesystem().get_filesystem()

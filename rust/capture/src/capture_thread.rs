@@ -13,7 +13,7 @@ use synced_protocol::{input::InputFrame, time::Micros};
 use super::{
     monotonic_clock::LocalClock,
     pace_meter::PaceMeter,
-    pacing::{PaceCounters, Pacer},
+    pacing::{INTERVAL, PaceCounters, Pacer},
     rings::SampleWriter,
 };
 
@@ -107,7 +107,7 @@ fn run(
     stop: &AtomicBool,
     counters: &PaceCounters,
 ) {
-    let mut pacer = Pacer::start();
+    let mut pacer = Pacer::start(INTERVAL);
     let clock = LocalClock::read();
     let begun = clock.local(pacer.woken());
     while !stop.load(Ordering::Relaxed) {

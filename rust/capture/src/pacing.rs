@@ -10,7 +10,7 @@ use super::{
     monotonic_clock::{self, Nanos},
 };
 
-/// The interval between samples.
+/// The default interval between samples.
 pub(crate) const INTERVAL: Micros = Micros(1_000);
 
 /// The thread's CPU time is read once in this many ticks.
@@ -56,11 +56,11 @@ pub(crate) struct Pacer {
 
 impl Pacer {
     /// Starts with a tick at the current time.
-    pub(crate) fn start() -> Self {
+    pub(crate) fn start(interval: Micros) -> Self {
         let now = monotonic_clock::now();
         Self {
             deadlines: Deadlines {
-                interval: Nanos::from_micros(INTERVAL),
+                interval: Nanos::from_micros(interval),
                 next: now,
             },
             woken: now,
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn every_deadline_is_either_met_or_skipped() {
         let counters = PaceCounters::default();
-        let mut pacer = Pacer::start();
+        let mut pacer = Pacer::start(INTERVAL);
         let begun = pacer.woken();
         for _ in 0..20 {
             pacer.wait(&counters);

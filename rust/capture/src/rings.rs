@@ -8,7 +8,12 @@ use std::sync::{
 use rtrb::{Consumer, Producer, RingBuffer};
 use serde_json::{Value, json};
 use synced_client::{TrackerFeed, playout::Curve};
-use synced_protocol::input::{InputFrame, Pose};
+use synced_protocol::{
+    input::{InputFrame, Pose},
+    time::Micros,
+};
+
+use crate::{handover::Handover, openxr::angle_between};
 
 /// The capacity of the ring buffer to the network thread: a quarter of a second at 1 kHz.
 const NETWORK_SAMPLES: usize = 256;
@@ -17,6 +22,9 @@ const NETWORK_SAMPLES: usize = 256;
 const HISTORY_SAMPLES: usize = 4_096;
 /// The capacity of the ring buffers for aim poses, which are infrequent.
 const RARE: usize = 16;
+/// An aim pose is written only if it has moved or rotated by more than these thresholds.
+const AIM_M: f32 = 2e-4;
+const AIM_RAD: f32 = 0.1_f32.to_radians();
 
 /// The counters of one controller. Any thread may read them.
 #[derive(Debug, Default)]
@@ -34,6 +42,8 @@ struct RingCounters {
     network_level: AtomicU64,
     /// How often tracking was lost.
     losses: AtomicU64,
+    /// Samples whose reported velocities were replaced, because those contradict the poses.
+    wrong_velocities: AtomicU64,
 }
 
 /// Writes samples to both threads.
@@ -42,6 +52,8 @@ pub struct SampleWriter {
     network: RingProducers,
     main: RingProducers,
     last: Option<InputFrame>,
+    last_aim: Option<Pose>,
+    handover: Option<Handover>,
     /// Whether the network thread has missed a jump, because its ring buffer was full.
     is_jump_unsent: bool,
     is_next_jump: Arc<AtomicBool>,
@@ -81,6 +93,8 @@ pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
         },
         main: RingProducers { samples: main, aim },
         last: None,
+        last_aim: None,
+        handover: None,
         is_jump_unsent: false,
         is_next_jump: is_next_jump.clone(),
         counters: counters.clone(),
@@ -100,13 +114,21 @@ pub fn sample_rings() -> (SampleWriter, TrackerFeed, SampleReader) {
 }
 
 impl SampleWriter {
+    /// Blends the first samples into `last`, the newest sample of the previous source. The blend
+    /// takes 100 ms from the local time `since`.
+    pub const fn continue_from(&mut self, last: InputFrame, since: Micros) {
+        self.handover = Some(Handover::new(last, since));
+    }
+
     /// Writes a sample. If a reader's ring buffer is full, that reader misses the sample.
     ///
     /// A step that no hand can make is marked as a jump, or the server would refuse it.
     pub fn sample(&mut self, mut frame: InputFrame) {
+        frame.is_jump |= self.is_next_jump.swap(false, Relaxed);
+        self.handover
+            .take_if(|handover| !handover.blend(&mut frame));
         let last = self.last.replace(frame);
-        frame.is_jump |= self.is_next_jump.swap(false, Relaxed)
-            || last.is_some_and(|last| Curve::between(&last, &frame).is_jump());
+        frame.is_jump |= last.is_some_and(|last| Curve::between(&last, &frame).is_jump());
         let counters = &*self.counters;
         counters.samples.fetch_add(1, Relaxed);
         let pose = |frame: InputFrame| (frame.position, frame.orientation);
@@ -126,15 +148,31 @@ impl SampleWriter {
         counters.network_level.store(level as u64, Relaxed);
     }
 
+    /// Marks the next sample as a jump.
+    pub fn mark_jump(&self) {
+        self.is_next_jump.store(true, Relaxed);
+    }
+
     /// Counts a loss of tracking.
     pub(crate) fn count_loss(&self) {
         self.counters.losses.fetch_add(1, Relaxed);
     }
 
-    /// Writes an aim pose. Returns whether every reader will receive it.
-    pub fn aim(&mut self, aim: Pose) -> bool {
+    /// Counts a sample whose reported velocities were replaced.
+    pub fn count_wrong_velocity(&self) {
+        self.counters.wrong_velocities.fetch_add(1, Relaxed);
+    }
+
+    /// Writes an aim pose, relative to the grip pose, unless the readers already have it.
+    pub fn aim(&mut self, aim: Pose) {
+        let is_known = self.last_aim.is_some_and(|last| {
+            last.position.distance(aim.position) <= AIM_M
+                && angle_between(last.orientation, aim.orientation) <= AIM_RAD
+        });
         let mut ends = [&mut self.network, &mut self.main].into_iter();
-        ends.all(|ends| ends.aim.is_abandoned() || ends.aim.push(aim).is_ok())
+        if !is_known && ends.all(|ends| ends.aim.is_abandoned() || ends.aim.push(aim).is_ok()) {
+            self.last_aim = Some(aim);
+        }
     }
 }
 
@@ -147,6 +185,13 @@ impl SampleReader {
     /// Takes the samples since the last call, oldest first.
     pub fn drain(&mut self) -> impl Iterator<Item = InputFrame> {
         std::iter::from_fn(|| self.samples.pop().ok())
+    }
+
+    /// The newest sample that has not been taken yet. It stays in the ring buffer.
+    pub fn peek_newest(&mut self) -> Option<InputFrame> {
+        let unread = self.samples.read_chunk(self.samples.slots()).ok()?;
+        let (older, newer) = unread.as_slices();
+        newer.last().or(older.last()).copied()
     }
 
     /// The newest aim pose since the last call.
@@ -166,6 +211,7 @@ impl SampleReader {
             "samples": counters.samples.load(Relaxed),
             "repeats": counters.repeats.load(Relaxed),
             "losses": counters.losses.load(Relaxed),
+            "wrong_velocities": counters.wrong_velocities.load(Relaxed),
             "ring_level": counters.network_level.load(Relaxed),
             "network_overflows": counters.network_overflows.load(Relaxed),
             "history_overflows": counters.history_overflows.load(Relaxed),

@@ -15,6 +15,11 @@ use crate::{
     tracker::openxr,
 };
 
+// Android loads the library on its UI thread. Godot then calls the OpenXR wrapper on the game's
+// thread before gdext knows that thread, so gdext's safeguards would panic.
+#[cfg(all(target_os = "android", debug_assertions))]
+compile_error!("the library for Android must be built without debug assertions");
+
 struct SyncedNodeExtension;
 
 // SAFETY: gdext checks the engine's API when it loads the library, and there is no other entry
@@ -33,7 +38,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             openxr::register();
         }
         if stage == InitStage::Scene {
-            openxr::add_setting();
+            openxr::add_settings();
             network_conditions::add_settings();
             room_options::add_setting();
             tuning::add_settings();
@@ -41,6 +46,8 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             SyncedSession::register_enums();
             SyncedVoice::register_enums();
             game_server::watch_supervisor();
+            #[cfg(windows)]
+            crate::engine::windows::keep_timer_resolution();
         }
         if stage == InitStage::Editor && godot::init::is_editor_hint() {
             first_import::skip_help_update();

@@ -1,22 +1,16 @@
 //! Converts one controller's located poses to samples.
 
-use glam::Vec3;
-use synced_client::playout::VelocityEstimator;
 use synced_protocol::{
-    input::{Controls, InputFrame, Pose},
+    curve::Curve,
+    input::{Controls, InputFrame},
     time::Micros,
 };
 
-use super::{
-    convert::Located,
-    space_mapping::{SpaceMapping, angle_between},
-    spaces::ChannelHandles,
-};
-use crate::{details::relative, rings::SampleWriter};
+use super::{convert::Located, space_mapping::SpaceMapping, spaces::ChannelHandles};
+use crate::{details::relative, rings::SampleWriter, velocity_check::VelocityCheck};
 
-/// An aim pose is written only if it has moved or rotated by more than these thresholds.
-const AIM_M: f32 = 2e-4;
-const AIM_RAD: f32 = 0.1_f32.to_radians();
+/// A shorter loss of tracking is interpolated. The sample after a longer one is a jump.
+const BRIDGED_LOSS_MAX: Micros = Micros::from_millis(50);
 
 /// A controller that a node follows, and the ring buffers for its samples.
 #[derive(Debug)]
@@ -25,24 +19,32 @@ pub(super) struct ControllerChannel {
     handles: ChannelHandles,
     controls: Controls,
     writer: SampleWriter,
-    motion: VelocityEstimator,
+    velocities: VelocityCheck,
     /// Whether the next sample is discontinuous with the previous one.
     is_next_jump: bool,
-    is_tracked: bool,
-    last_aim: Option<Pose>,
+    lost_at: Option<Micros>,
+    /// The last sample that was written, and the last one that was located.
+    written: Option<InputFrame>,
+    located: Option<InputFrame>,
 }
 
 impl ControllerChannel {
-    pub(super) fn new(id: u64, handles: ChannelHandles, writer: SampleWriter) -> Self {
+    pub(super) fn new(
+        id: u64,
+        handles: ChannelHandles,
+        controls: Controls,
+        writer: SampleWriter,
+    ) -> Self {
         Self {
             id,
             handles,
-            controls: Controls::default(),
+            controls,
             writer,
-            motion: VelocityEstimator::default(),
-            is_next_jump: true,
-            is_tracked: true,
-            last_aim: None,
+            velocities: VelocityCheck::default(),
+            is_next_jump: false,
+            lost_at: None,
+            written: None,
+            located: None,
         }
     }
 
@@ -73,65 +75,59 @@ impl ControllerChannel {
         mapping: &SpaceMapping,
     ) {
         let Some(pose) = found.pose else {
-            self.lose();
+            self.lose(now);
             return;
         };
-        self.is_tracked = true;
+        self.lost_at = None;
         let mut frame = InputFrame {
             sampled_at: now,
             position: pose.position,
             orientation: pose.orientation,
             controls: self.controls,
-            is_jump: std::mem::take(&mut self.is_next_jump),
             ..InputFrame::default()
         };
-        (frame.linear_velocity, frame.angular_velocity) = self.velocities(frame, found);
+        if self.is_outlier(frame) {
+            return;
+        }
+        self.written = Some(frame);
+        frame.is_jump = std::mem::take(&mut self.is_next_jump);
+        let frame =
+            (self.velocities).complete(frame, found.linear_velocity, found.angular_velocity);
+        if self.velocities.is_replacing() {
+            self.writer.count_wrong_velocity();
+        }
         self.writer.sample(mapping.sample(&frame));
         if let Some(aim) = aim.pose {
-            self.aim(mapping.relative(relative(pose, aim)));
+            self.writer.aim(mapping.relative(relative(pose, aim)));
         }
     }
 
-    fn lose(&mut self) {
-        if std::mem::take(&mut self.is_tracked) {
+    fn lose(&mut self, now: Micros) {
+        let lost_at = *self.lost_at.get_or_insert_with(|| {
             self.writer.count_loss();
-        }
-        self.jump();
-    }
-
-    /// The runtime's velocities if available, otherwise estimates from the poses.
-    fn velocities(&mut self, frame: InputFrame, found: &Located) -> (Vec3, Vec3) {
-        let reported = found.linear_velocity.zip(found.angular_velocity);
-        // The estimator must learn of every jump, because the runtime can stop reporting.
-        reported.filter(|_| !frame.is_jump).unwrap_or_else(|| {
-            let estimate = self.motion.complete(frame);
-            (
-                found.linear_velocity.unwrap_or(estimate.linear_velocity),
-                found.angular_velocity.unwrap_or(estimate.angular_velocity),
-            )
-        })
-    }
-
-    fn aim(&mut self, aim: Pose) {
-        let is_known = self.last_aim.is_some_and(|last| {
-            last.position.distance(aim.position) <= AIM_M
-                && angle_between(last.orientation, aim.orientation) <= AIM_RAD
+            now
         });
-        if !is_known && self.writer.aim(aim) {
-            self.last_aim = Some(aim);
-        }
+        self.is_next_jump |= now.since(lost_at) >= BRIDGED_LOSS_MAX;
+    }
+
+    /// A step that no hand can make counts only if the next pose confirms it.
+    fn is_outlier(&mut self, frame: InputFrame) -> bool {
+        let others = [self.written, self.located.replace(frame)];
+        let is_far = |other: InputFrame| Curve::between(&other, &frame).is_jump();
+        others.into_iter().all(|other| other.is_some_and(is_far))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use glam::Quat;
+    use glam::{Quat, Vec3};
     use openxr_sys::{Handle, Space};
 
     use super::*;
     use synced_client::TrackerFeed;
+    use synced_protocol::input::Pose;
 
-    use crate::rings::sample_rings;
+    use crate::{openxr::angle_between, rings::sample_rings};
 
     const NOWHERE: Located = Located {
         pose: None,
@@ -150,7 +146,7 @@ mod tests {
             aim: None,
             actions: None,
         };
-        ControllerChannel::new(1, handles, writer)
+        ControllerChannel::new(1, handles, Controls::default(), writer)
     }
 
     fn at(x: f32) -> Located {
@@ -181,17 +177,26 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_sample_after_tracking_was_lost_is_a_jump() {
+    fn only_the_first_sample_after_a_long_loss_of_tracking_is_a_jump() {
         let (writer, mut feed, reader) = sample_rings();
         let mut channel = channel_for(writer);
-        take(
-            &mut channel,
-            &[at(0.1), at(0.2), NOWHERE, NOWHERE, at(0.3), at(0.4)],
-            &[],
-        );
+        let short = [at(0.01), NOWHERE, NOWHERE, at(0.02)];
+        let found = [&short[..], &[NOWHERE; 60], &[at(0.03), at(0.04)]];
+        take(&mut channel, &found.concat(), &[]);
         let jumps: Vec<_> = samples(&mut feed).iter().map(|f| f.is_jump).collect();
-        assert_eq!(jumps, [true, false, true, false]);
-        assert_eq!(reader.report()["losses"], 1);
+        assert_eq!(jumps, [false, false, true, false]);
+        assert_eq!(reader.report()["losses"], 2);
+    }
+
+    #[test]
+    fn a_single_distant_pose_is_dropped_and_a_lasting_one_is_a_jump() {
+        let (mut channel, mut feed) = channel();
+        take(&mut channel, &[0.5, 0.0, 0.5, 1.0, 1.0].map(at), &[]);
+        let samples = samples(&mut feed).into_iter();
+        let samples: Vec<_> = samples
+            .map(|frame| (frame.position.x, frame.is_jump))
+            .collect();
+        assert_eq!(samples, [(0.5, false), (0.5, false), (1.0, true)]);
     }
 
     #[test]
@@ -201,7 +206,7 @@ mod tests {
         channel.jump();
         take(&mut channel, &[at(0.1), at(0.1)], &[]);
         let jumps: Vec<_> = samples(&mut feed).iter().map(|f| f.is_jump).collect();
-        assert_eq!(jumps, [true, true, false]);
+        assert_eq!(jumps, [false, true, false]);
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Converts OpenXR's structures to the project's own types.
 
+use std::ops::Range;
+
 use glam::{Quat, Vec3};
 use openxr_sys as xr;
 use synced_protocol::input::Pose;
@@ -29,7 +31,7 @@ pub(super) struct Located {
 }
 
 impl Located {
-    /// Values that are not finite count as unknown.
+    /// Implausible values count as unknown.
     pub(super) fn new(
         location: xr::SpaceLocationFlags,
         pose: xr::Posef,
@@ -37,9 +39,10 @@ impl Located {
         linear: xr::Vector3f,
         angular: xr::Vector3f,
     ) -> Self {
-        let pose = self::pose(pose);
-        let is_sound = pose.position.is_finite()
-            && (pose.orientation.length_squared() - 1.0).abs() < UNIT_ERROR_MAX;
+        let mut pose = self::pose(pose);
+        let is_sound = is_plausible_position(pose.position)
+            && SQUARED_LENGTHS.contains(&pose.orientation.length_squared());
+        pose.orientation /= pose.orientation.length();
         let velocity = |flag, vector| {
             let velocity = vec3(vector);
             (motion.contains(flag) && velocity.is_finite()).then_some(velocity)
@@ -52,8 +55,16 @@ impl Located {
     }
 }
 
-/// The maximum deviation of an orientation's squared length from 1.
-const UNIT_ERROR_MAX: f32 = 0.01;
+/// The squared lengths of the orientations that are normalized. Others have no direction left.
+const SQUARED_LENGTHS: Range<f32> = 0.1..10.0;
+/// The maximum distance of a device from the origin of its tracking space, in meters.
+const DISTANCE_MAX_M: f32 = 10_000.0;
+
+/// Whether a device can be at this position, in meters. Some runtimes report NaN or a huge number
+/// for an inactive controller.
+pub fn is_plausible_position(position: Vec3) -> bool {
+    position.length() <= DISTANCE_MAX_M
+}
 
 /// Whether position and orientation are valid. They may be inferred while a device is out of sight,
 /// and Godot uses them in that case too.
@@ -114,7 +125,9 @@ mod tests {
         nowhere.position = along_x(f32::NAN);
         let mut shapeless = IDENTITY;
         shapeless.orientation.w = 0.0;
-        for pose in [nowhere, shapeless] {
+        let mut remote = IDENTITY;
+        remote.position = along_x(1e7);
+        for pose in [nowhere, shapeless, remote] {
             let found = Located::new(location, pose, motion, along_x(f32::INFINITY), along_x(0.0));
             assert_eq!(found.pose, None);
             assert_eq!(found.linear_velocity, None);

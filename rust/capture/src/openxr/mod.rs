@@ -9,13 +9,17 @@ mod actions;
 mod channel;
 mod convert;
 mod functions;
+#[cfg(target_os = "android")]
+mod java;
 mod layer;
 mod sampler_thread;
 mod session;
 mod space_mapping;
 mod spaces;
 
+pub use convert::is_plausible_position;
 pub use functions::{Enabled, Runtime, TIME_EXTENSION};
 pub use layer::NAME as LAYER_NAME;
 pub use session::{PlaySpace, SampledSession};
-pub use spaces::HandPose;
+pub(crate) use space_mapping::angle_between;
+pub use spaces::{HandPose, ReferenceSpace};

@@ -11,7 +11,7 @@ use std::{
 
 use openxr_sys as xr;
 use rtrb::{Consumer, Producer, RingBuffer};
-use synced_protocol::input::Controls;
+use synced_protocol::{input::Controls, time::Micros};
 
 use super::{
     channel::ControllerChannel,
@@ -28,11 +28,22 @@ use crate::{
 
 /// The maximum number of controllers sampled at once. Each has a pose and an aim pose.
 pub(super) const MAX_CHANNELS: usize = MAX_LOCATED / 2;
-/// The capacity of the command queue, which the thread drains every millisecond.
+/// The capacity of the command queue, which the thread drains in every tick.
 const COMMANDS: usize = 64;
-/// If the runtime needs one call per space, aim poses are located only once in this many ticks (125
-/// Hz).
+/// If the runtime needs one call per space, aim poses are located only once in this many ticks.
 const TICKS_PER_AIM: u64 = 8;
+/// The thread exits once all its calls have failed for this long, and at least this many.
+const FAILING_MAX: Nanos = Nanos::from_micros(Micros::from_millis(50));
+const FAILURES_MIN: u32 = 5;
+/// The runtime's clock has jumped if its offset from the system's changes by more than this.
+const CLOCK_STEP_MAX: Nanos = Nanos::from_micros(Micros::from_millis(20));
+
+/// Why a tick has no samples.
+#[derive(Debug)]
+enum TickFault {
+    Runtime(RuntimeFault),
+    ClockJump,
+}
 
 /// A command from the main thread to the sampling thread.
 #[derive(Debug)]
@@ -65,12 +76,16 @@ pub(super) struct SamplerThread {
     returned: Consumer<Box<ControllerChannel>>,
     counters: Arc<PaceCounters>,
     runtime: Arc<RuntimeCounters>,
-    handle: Option<JoinHandle<Result<(), RuntimeFault>>>,
+    handle: Option<JoinHandle<Result<(), TickFault>>>,
 }
 
 impl SamplerThread {
-    /// Starts the thread, which locates controllers in `base`.
-    pub(super) fn start(functions: Functions, base: xr::Space) -> Result<Self, String> {
+    /// Starts the thread, which locates controllers in `base` once per `interval`.
+    pub(super) fn start(
+        functions: Functions,
+        base: xr::Space,
+        interval: Micros,
+    ) -> Result<Self, String> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(PaceCounters::default());
         let runtime = Arc::new(RuntimeCounters::default());
@@ -83,6 +98,7 @@ impl SamplerThread {
             channels: Vec::with_capacity(MAX_CHANNELS),
             mapping: SpaceMapping::default(),
             ticks: 0,
+            clock_offset: None,
             command_queue,
             gone,
             counters: counters.clone(),
@@ -90,7 +106,7 @@ impl SamplerThread {
         };
         let body = {
             let stop = stop.clone();
-            move || sampler.run(&stop)
+            move || sampler.run(interval, &stop)
         };
         let spawned = thread::Builder::new().name("synced-openxr".to_owned());
         let handle = spawned
@@ -126,6 +142,11 @@ impl SamplerThread {
         self.stop.store(true, Relaxed);
     }
 
+    /// Leaves the thread to itself.
+    pub(super) fn detach(mut self) {
+        self.handle = None;
+    }
+
     pub(super) fn is_finished(&self) -> bool {
         self.handle.as_ref().is_none_or(JoinHandle::is_finished)
     }
@@ -135,7 +156,8 @@ impl SamplerThread {
         self.stop();
         match self.handle.take()?.join() {
             Ok(Ok(())) => None,
-            Ok(Err(fault)) => Some(fault.to_string()),
+            Ok(Err(TickFault::Runtime(fault))) => Some(format!("the runtime answers {fault}")),
+            Ok(Err(TickFault::ClockJump)) => Some("the runtime's clock has jumped".to_owned()),
             Err(_) => Some("the capture thread panicked".to_owned()),
         }
     }
@@ -159,6 +181,8 @@ struct Sampler {
     channels: Vec<Box<ControllerChannel>>,
     mapping: SpaceMapping,
     ticks: u64,
+    /// The runtime's time minus the system's in the last tick, and its uncertainty.
+    clock_offset: Option<(i64, Nanos)>,
     command_queue: Consumer<SamplerCommand>,
     gone: Producer<Box<ControllerChannel>>,
     counters: Arc<PaceCounters>,
@@ -166,14 +190,22 @@ struct Sampler {
 }
 
 impl Sampler {
-    fn run(mut self, stop: &AtomicBool) -> Result<(), RuntimeFault> {
-        let mut pacer = Pacer::start();
+    fn run(mut self, interval: Micros, stop: &AtomicBool) -> Result<(), TickFault> {
+        #[cfg(target_os = "android")]
+        let _attachment = super::java::Attachment::new();
+        let mut pacer = Pacer::start(interval);
+        let (mut worked_at, mut failures) = (pacer.woken(), 0);
         while !stop.load(Relaxed) {
             self.run_commands();
             match self.sample(pacer.woken()) {
-                Err(fault) if fault.is_final() => return Err(fault),
-                Err(_) => _ = self.runtime.failures.fetch_add(1, Relaxed),
-                Ok(()) => {}
+                Ok(()) => (worked_at, failures) = (pacer.woken(), 0),
+                Err(TickFault::Runtime(_))
+                    if failures < FAILURES_MIN || pacer.woken() - worked_at < FAILING_MAX =>
+                {
+                    failures += 1;
+                    self.runtime.failures.fetch_add(1, Relaxed);
+                }
+                Err(fault) => return Err(fault),
             }
             self.ticks += 1;
             pacer.wait(&self.counters);
@@ -215,18 +247,33 @@ impl Sampler {
         }
     }
 
-    fn sample(&mut self, moment: Nanos) -> Result<(), RuntimeFault> {
+    fn sample(&mut self, moment: Nanos) -> Result<(), TickFault> {
         if self.channels.is_empty() {
             return Ok(());
         }
-        let time = self.functions.time_of(moment)?;
+        let time = self.time_of(moment)?;
         self.read_actions();
-        let (found, aims) = self.locate(time)?;
+        let (found, aims) = self.locate(time).map_err(TickFault::Runtime)?;
         let now = self.clock.local(moment);
         for ((channel, found), aim) in self.channels.iter_mut().zip(&found).zip(&aims) {
             channel.sample(now, found, aim, &self.mapping);
         }
         Ok(())
+    }
+
+    /// Converts a time, unless the runtime's clock has jumped. Its poses would then be those of
+    /// another time.
+    fn time_of(&mut self, moment: Nanos) -> Result<xr::Time, TickFault> {
+        let time = self.functions.time_of(moment).map_err(TickFault::Runtime)?;
+        let offset = time.as_nanos().wrapping_sub_unsigned(moment.0);
+        // On Windows, the conversion reads the clock itself, which can be this much later.
+        let slack = monotonic_clock::now() - moment;
+        match self.clock_offset.replace((offset, slack)) {
+            Some((before, more)) if offset.abs_diff(before) > (CLOCK_STEP_MAX + slack + more).0 => {
+                Err(TickFault::ClockJump)
+            }
+            _ => Ok(time),
+        }
     }
 
     /// Reads the current buttons and axes, if the project enables that.

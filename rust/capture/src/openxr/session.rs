@@ -1,6 +1,10 @@
 //! The spaces and the sampling thread of one OpenXR session.
 
-use std::sync::atomic::Ordering::Relaxed;
+use std::{
+    sync::atomic::Ordering::Relaxed,
+    thread,
+    time::{Duration, Instant},
+};
 
 use openxr_sys::{self as xr, Handle};
 use serde_json::json;
@@ -14,9 +18,12 @@ use super::{
     functions::{Enabled, Functions, Runtime},
     sampler_thread::{MAX_CHANNELS, SamplerCommand, SamplerThread},
     space_mapping::{MappingChange, SpaceMapping},
-    spaces::{HandPose, Spaces},
+    spaces::{HandPose, ReferenceSpace, Spaces},
 };
 use crate::{monotonic_clock, pace_meter::PaceMeter, rings::SampleWriter, target::TrackerTarget};
+
+/// How long dropping a session waits for a thread that is in a call of the runtime.
+const EXIT_TIME_MAX: Duration = Duration::from_millis(500);
 
 /// The space in which the engine reports its own trackers.
 #[derive(Debug, Clone, Copy)]
@@ -29,7 +36,7 @@ pub struct PlaySpace {
     pub reference_frame: Pose,
 }
 
-/// Samples the controllers of one OpenXR session. Dropping it joins the thread.
+/// Samples the controllers of one OpenXR session. Dropping it waits for the thread.
 pub struct SampledSession {
     // Fields are dropped in this order, so no thread outlives the spaces.
     thread: Option<SamplerThread>,
@@ -51,9 +58,14 @@ impl SampledSession {
     /// `runtime` must describe a live session, and the result must be dropped before that session
     /// or its actions are destroyed. Every [`PlaySpace`] passed later must belong to that session.
     #[expect(unsafe_code, reason = "the caller supplies raw function addresses")]
-    pub unsafe fn new(runtime: &Runtime<'_>, enabled: Enabled) -> Result<Self, String> {
+    pub unsafe fn new(
+        runtime: &Runtime<'_>,
+        enabled: Enabled,
+        reference: ReferenceSpace,
+    ) -> Result<Self, String> {
         let functions = Functions::load(runtime, enabled)?;
-        let spaces = Spaces::new(functions, runtime).map_err(|fault| fault.to_string())?;
+        let spaces = Spaces::new(functions, runtime, reference)
+            .map_err(|fault| format!("the runtime cannot create a space: {fault}"))?;
         Ok(Self {
             thread: None,
             meter: None,
@@ -65,12 +77,12 @@ impl SampledSession {
         })
     }
 
-    /// Starts the sampling thread.
+    /// Starts the sampling thread, which takes one sample per `interval`.
     ///
     /// # Errors
     /// Returns a message if the thread cannot be spawned.
-    pub fn start(&mut self, play_space: PlaySpace) -> Result<(), String> {
-        let thread = SamplerThread::start(self.functions, self.spaces.base())?;
+    pub fn start(&mut self, play_space: PlaySpace, interval: Micros) -> Result<(), String> {
+        let thread = SamplerThread::start(self.functions, self.spaces.base(), interval)?;
         self.meter = Some(PaceMeter::new(thread.pace_counters()));
         self.thread = Some(thread);
         self.mapping = SpaceMapping::default();
@@ -99,12 +111,21 @@ impl SampledSession {
         }
     }
 
-    /// Marks the next samples as jumps if recentering has moved the base space. The stage space
-    /// does not move; [`Self::follow`] detects the change in that case.
+    /// Marks the next samples as jumps. Some runtimes move even the stage when they recenter.
     pub fn recentered(&mut self) {
-        if self.spaces.moves_on_recenter() {
-            self.send(SamplerCommand::Jump);
-        }
+        self.send(SamplerCommand::Jump);
+    }
+
+    /// Stops sampling all controllers. Does not wait for the thread, which may hang in the runtime.
+    pub fn halt(&mut self) {
+        self.channels.clear();
+        self.ending
+            .extend(self.thread.take().inspect(SamplerThread::stop));
+    }
+
+    /// Returns whether all threads have exited, so that dropping the session does not wait.
+    pub fn is_idle(&self) -> bool {
+        self.thread.is_none() && self.ending.iter().all(SamplerThread::is_finished)
     }
 
     /// Stops the thread if no controller is sampled, and updates the statistics. Call once per
@@ -115,11 +136,8 @@ impl SampledSession {
     /// gone.
     pub fn check_thread(&mut self) -> Result<(), String> {
         self.ending.retain(|thread| !thread.is_finished());
-        if self.channels.is_empty()
-            && let Some(thread) = self.thread.take()
-        {
-            thread.stop();
-            self.ending.push(thread);
+        if self.channels.is_empty() {
+            self.halt();
         }
         if let Some(meter) = &mut self.meter {
             meter.update();
@@ -157,12 +175,13 @@ impl SampledSession {
         id: u64,
         target: TrackerTarget,
         pose: HandPose,
+        controls: Controls,
         writer: SampleWriter,
     ) -> bool {
         let Some(handles) = self.spaces.of(target, pose) else {
             return false;
         };
-        let channel = Box::new(ControllerChannel::new(id, handles, writer));
+        let channel = Box::new(ControllerChannel::new(id, handles, controls, writer));
         let is_sent = self.send(SamplerCommand::Add(channel));
         self.channels.extend(is_sent.then_some(id));
         is_sent
@@ -203,6 +222,21 @@ impl SampledSession {
         self.thread
             .as_mut()
             .is_some_and(|thread| thread.send(command))
+    }
+}
+
+impl Drop for SampledSession {
+    fn drop(&mut self) {
+        self.halt();
+        let began_at = Instant::now();
+        while !self.is_idle() && began_at.elapsed() < EXIT_TIME_MAX {
+            thread::sleep(Duration::from_micros(200));
+        }
+        if !self.is_idle() {
+            // The runtime hangs, and the game would hang with it.
+            self.ending.drain(..).for_each(SamplerThread::detach);
+            self.spaces.leak();
+        }
     }
 }
 

@@ -54,6 +54,17 @@ impl HandPose {
     }
 }
 
+/// The type of the reference space in which the game is played.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReferenceSpace {
+    /// The space of a seated player, which every runtime has.
+    Local,
+    /// The local space, moved down to the floor.
+    LocalFloor,
+    /// The space of the room's boundary. A headset without a boundary may be unable to locate it.
+    Stage,
+}
+
 /// The handles to locate for one controller. They are valid as long as the [`Spaces`] that they
 /// came from.
 #[derive(Debug, Clone, Copy)]
@@ -69,8 +80,6 @@ pub(super) struct ChannelHandles {
 pub(super) struct Spaces {
     functions: Functions,
     base: xr::Space,
-    /// Stage or local. The runtime may move a local space.
-    base_type: xr::ReferenceSpaceType,
     view: xr::Space,
     hands: [HandSpaces; 2],
 }
@@ -84,21 +93,21 @@ struct HandSpaces {
 
 impl Spaces {
     /// Creates the spaces. Godot must already have created its actions.
-    pub(super) fn new(functions: Functions, api: &Runtime<'_>) -> Result<Self, RuntimeFault> {
-        // The stage does not move when the player recenters. Runtimes for seated players may have
-        // none.
-        let stage = functions.reference_space(xr::ReferenceSpaceType::STAGE);
-        let (base, base_type) = match stage {
-            Ok(space) => (space, xr::ReferenceSpaceType::STAGE),
-            Err(_) => (
-                functions.reference_space(xr::ReferenceSpaceType::LOCAL)?,
-                xr::ReferenceSpaceType::LOCAL,
-            ),
-        };
+    pub(super) fn new(
+        functions: Functions,
+        api: &Runtime<'_>,
+        reference: ReferenceSpace,
+    ) -> Result<Self, RuntimeFault> {
+        let base = functions.reference_space(match reference {
+            ReferenceSpace::Local => xr::ReferenceSpaceType::LOCAL,
+            ReferenceSpace::LocalFloor => xr::ReferenceSpaceType::LOCAL_FLOOR,
+            ReferenceSpace::Stage => xr::ReferenceSpaceType::STAGE,
+        });
+        // Godot emulates a missing floor with the local space.
+        let base = base.or_else(|_| functions.reference_space(xr::ReferenceSpaceType::LOCAL))?;
         let mut spaces = Self {
             functions,
             base,
-            base_type,
             view: xr::Space::NULL,
             hands: Default::default(),
         };
@@ -143,14 +152,15 @@ impl Spaces {
         })
     }
 
+    /// Leaves the spaces to be destroyed with their session.
+    pub(super) fn leak(&mut self) {
+        (self.base, self.view) = (xr::Space::NULL, xr::Space::NULL);
+        self.hands = Default::default();
+    }
+
     /// Returns the space in which controllers are located.
     pub(super) const fn base(&self) -> xr::Space {
         self.base
-    }
-
-    /// Returns whether the runtime moves the base space when the player recenters.
-    pub(super) fn moves_on_recenter(&self) -> bool {
-        self.base_type == xr::ReferenceSpaceType::LOCAL
     }
 }
 

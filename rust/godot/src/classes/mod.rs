@@ -12,6 +12,7 @@ pub(crate) mod debugger;
 mod driver;
 mod enums;
 mod grab;
+mod hand_pointer;
 mod handles;
 mod late_setting;
 pub(crate) mod node;

@@ -1,6 +1,7 @@
 //! Wrappers for the engine: Variants, properties, transforms, bodies and raw calls.
 //! They do not access the session.
 
+pub(crate) mod audio_input;
 pub(crate) mod background_load;
 pub(crate) mod cache;
 mod collisions;
@@ -23,6 +24,7 @@ pub(crate) mod math;
 pub(crate) mod physics_interpolation;
 pub(crate) mod placement;
 pub(crate) mod pose;
+pub(crate) mod project_settings;
 pub(crate) mod property;
 mod property_meaning;
 pub(crate) mod property_path;
@@ -42,3 +44,5 @@ pub(crate) mod typed;
 mod value_check;
 pub(crate) mod variant;
 pub(crate) mod viewpoint;
+#[cfg(windows)]
+pub(crate) mod windows;

@@ -17,6 +17,7 @@ pub(crate) mod tracking;
 pub(crate) mod travel;
 pub(crate) mod view;
 pub(crate) mod voice;
+pub(crate) mod wifi_lock;
 pub(crate) mod xr_tools;
 pub(crate) mod xr_trackers;
 

@@ -187,6 +187,7 @@ fn emit_capture_events(session: &SessionHandle) {
             CaptureEvent::Lost(reason) => {
                 session.emit("capture_lost", &[GString::from(&reason).to_variant()])
             }
+            CaptureEvent::Warning(text) => error_log::warning("SyncedSession", &text),
         }
     }
 }

@@ -21,6 +21,7 @@ use crate::{
         travel::{self, InstancePass},
         view::ViewPass,
         voice::VoicePass,
+        wifi_lock::WifiLock,
         xr_tools::{self, XrToolsPass},
         xr_trackers::XrTrackerPass,
     },
@@ -73,6 +74,7 @@ pub(crate) struct LateFrame {
     travelers: InstancePass,
     view: ViewPass,
     voice: VoicePass,
+    wifi_lock: WifiLock,
 }
 
 impl EarlyFrame {
@@ -168,6 +170,8 @@ impl LateFrame {
         self.travelers.run(session);
         self.levels.load(session);
         player_data::run(session);
+        let is_online = session.with(|state| state.connection.threads().is_some());
+        self.wifi_lock.set_wanted(is_online);
         let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
             LevelPass::report(session);
             returning::run(session);
@@ -217,7 +221,7 @@ impl LateFrame {
     }
 
     /// Handles the application's being paused, or its return to the foreground.
-    pub(crate) const fn set_suspended(&mut self, is_suspended: bool) {
+    pub(crate) fn set_suspended(&mut self, is_suspended: bool) {
         self.voice.set_suspended(is_suspended);
     }
 

@@ -8,7 +8,6 @@ pub(crate) mod monitors;
 pub(crate) mod network;
 pub(crate) mod network_conditions;
 pub(crate) mod options;
-mod project_settings;
 pub(crate) mod replay;
 mod retry;
 pub(crate) mod room_cache;

@@ -7,7 +7,8 @@ use godot::{
 use synced_protocol::time::Micros;
 use synced_transport::{NetworkConditioner, NetworkConditions, clock};
 
-use super::{options::Options, project_settings::add_number};
+use super::options::Options;
+use crate::engine::project_settings::add_number;
 
 /// The prefix of the project settings.
 const SECTION: &str = "synced_node/network_conditions/";

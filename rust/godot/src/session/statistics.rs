@@ -70,8 +70,12 @@ fn frame(state: &SessionState) -> VarDictionary {
 /// controller's samples.
 fn capture(state: &SessionState) -> serde_json::Value {
     let trackers = || state.scene.trackers().map(|(.., tracker)| tracker);
-    let thread = openxr::report().or_else(|| trackers().find_map(Tracker::thread_report));
+    let thread = openxr::report().filter(|_| trackers().any(Tracker::is_on_openxr_thread));
+    let thread = thread.or_else(|| trackers().find_map(Tracker::thread_report));
     let mut report = thread.unwrap_or_else(|| json!({ "source": "frame" }));
+    let (fallbacks, reason) = openxr::fallbacks();
+    report["fallbacks"] = fallbacks.into();
+    report["fallback_reason"] = reason.into();
     report["trackers"] = trackers().filter_map(Tracker::report).collect();
     report
 }

@@ -3,7 +3,7 @@
 use godot::{classes::ProjectSettings, prelude::*};
 use synced_protocol::time::Micros;
 
-use super::project_settings::add_number;
+use crate::engine::project_settings::add_number;
 
 /// The prefix of the project settings.
 pub(super) const SECTION: &str = "synced_node/tuning/";

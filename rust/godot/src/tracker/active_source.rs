@@ -14,8 +14,8 @@ use synced_protocol::input::InputFrame;
 use super::{
     device::{DeviceEvent, DeviceHand, Side, Viewer},
     follower_jump::FollowerJump,
-    openxr::OpenXrSubscription,
     root_motion::{self, NodeMotion},
+    xr_source::XrSource,
     xr_tracker::{RootPose, XrTrackerReader},
 };
 use crate::engine::tick_stamp::FrameTime;
@@ -26,29 +26,21 @@ pub(super) enum ActiveSource {
     /// No source, because the node belongs to another player or is not in a session.
     #[default]
     Off,
-    /// Once per frame, the main thread samples Godot's XR tracker or, if allowed, the root's own
-    /// movement.
-    EachFrame {
-        tracker: XrTrackerReader,
-        /// `None` if the root's own movement must not be sampled.
-        motion: Option<Box<NodeMotion>>,
-        writer: SampleWriter,
-    },
+    /// An XR device or, if allowed, the root's own movement.
+    Xr(Box<XrSource>),
     /// The main thread samples the node that represents the controller for this player, once per
     /// frame.
     Seen {
-        tracker: XrTrackerReader,
+        tracker: Box<XrTrackerReader>,
         node: Gd<Node3D>,
         motion: Box<NodeMotion>,
         jump: FollowerJump,
-        writer: SampleWriter,
+        writer: Box<SampleWriter>,
     },
     /// The main thread takes one sample per input event.
-    EachEvent(Box<DeviceHand>, SampleWriter),
+    EachEvent(Box<DeviceHand>, Box<SampleWriter>),
     /// A dedicated thread samples this controller.
     Thread(CaptureThread),
-    /// The shared OpenXR thread samples this controller.
-    OpenXr(XrTrackerReader, OpenXrSubscription),
 }
 
 /// A started source and the readers of its ring buffers.
@@ -59,9 +51,13 @@ pub(super) struct StartedCapture {
 }
 
 impl ActiveSource {
+    /// Replaces this source, whose last sample is `latest`.
+    ///
     /// # Errors
     /// Returns a message if the trace cannot be opened or the capture thread cannot be started.
-    pub(super) fn start(
+    pub(super) fn restart(
+        self,
+        latest: InputFrame,
         target: TrackerTarget,
         source: &TrackerSource,
         root: &Gd<Node>,
@@ -70,21 +66,28 @@ impl ActiveSource {
         let (writer, network, reader) = sample_rings();
         let source = match (source, seen) {
             (TrackerSource::Auto, Some(node)) => Self::Seen {
-                tracker: XrTrackerReader::new(target, root),
+                tracker: Box::new(XrTrackerReader::new(target, root)),
                 node: node.clone(),
                 motion: Box::default(),
                 jump: FollowerJump::default(),
-                writer,
+                writer: writer.into(),
             },
-            (TrackerSource::Auto | TrackerSource::Xr, _) => {
-                let may_follow_root = *source == TrackerSource::Auto;
-                return Ok(follow(XrTrackerReader::new(target, root), may_follow_root));
-            }
+            (TrackerSource::Auto | TrackerSource::Xr, _) => Self::Xr(match self {
+                Self::Xr(mut device) => {
+                    device.switch(latest, writer);
+                    device
+                }
+                _ => {
+                    let tracker = XrTrackerReader::new(target, root);
+                    let may_follow_root = *source == TrackerSource::Auto;
+                    Box::new(XrSource::new(tracker, may_follow_root, writer))
+                }
+            }),
             (TrackerSource::Gamepad, _) => {
-                Self::EachEvent(Box::new(DeviceHand::gamepad(side(target))), writer)
+                Self::EachEvent(Box::new(DeviceHand::gamepad(side(target))), writer.into())
             }
             (TrackerSource::Mouse, _) => {
-                Self::EachEvent(Box::new(DeviceHand::mouse(side(target))), writer)
+                Self::EachEvent(Box::new(DeviceHand::mouse(side(target))), writer.into())
             }
             (TrackerSource::Synthetic, _) => {
                 Self::Thread(CaptureThread::start(Synthetic::new(target), writer)?)
@@ -114,13 +117,12 @@ impl ActiveSource {
 
     /// Whether the source must be restarted, because it has ended or a better source is available.
     pub(super) fn is_outdated(&self) -> bool {
-        match self {
-            Self::OpenXr(tracker, subscription) => {
-                !subscription.is_alive() || tracker.is_bare_hand()
-            }
-            Self::EachFrame { tracker, .. } => tracker.available_pose().is_some(),
-            Self::Off | Self::Seen { .. } | Self::EachEvent(..) | Self::Thread(_) => false,
-        }
+        matches!(self, Self::Xr(device) if device.is_outdated())
+    }
+
+    /// Whether the OpenXR thread takes the samples.
+    pub(super) fn is_on_openxr_thread(&self) -> bool {
+        matches!(self, Self::Xr(device) if device.is_on_thread())
     }
 
     /// Takes this frame's samples, unless the source has its own thread. Returns the pose for the
@@ -128,6 +130,7 @@ impl ActiveSource {
     pub(super) fn frame(
         &mut self,
         root: &Gd<Node>,
+        reader: &mut SampleReader,
         events: &[DeviceEvent],
         time: FrameTime,
         is_jump: bool,
@@ -135,21 +138,9 @@ impl ActiveSource {
         let mut from_xr = None;
         let pose = match self {
             Self::Off => RootPose::Unchanged,
-            Self::EachFrame {
-                tracker,
-                motion,
-                writer,
-            } => {
-                let was_tracked = tracker.is_tracked();
-                from_xr = tracker.sample(time.now);
-                let from_root = || {
-                    let pose = root_motion::own_pose(&root.clone().try_cast().ok()?);
-                    motion.as_mut()?.sample(pose, time, is_jump || was_tracked)
-                };
-                if let Some(sample) = from_xr.or_else(from_root) {
-                    writer.sample(sample);
-                }
-                tracker.root_pose(from_xr)
+            Self::Xr(device) => {
+                from_xr = device.frame(root, reader, time, is_jump);
+                device.tracker().root_pose(from_xr)
             }
             Self::Seen {
                 tracker,
@@ -159,8 +150,8 @@ impl ActiveSource {
                 writer,
             } => {
                 from_xr = tracker.sample(time.now);
-                let input = from_xr.unwrap_or_default();
-                let (controls, is_regained) = (input.controls, input.is_jump);
+                let controls = tracker.controls(time.now);
+                let is_regained = from_xr.is_some_and(|sample| sample.is_jump);
                 // XR Tools detaches the nodes that it moves in physics ticks.
                 let is_jump = jump.follow(is_jump || is_regained, node.is_set_as_top_level());
                 let sample = motion.sample(root_motion::seen_pose(root, node), time, is_jump);
@@ -184,13 +175,6 @@ impl ActiveSource {
                 capture.update();
                 RootPose::Newest
             }
-            Self::OpenXr(tracker, subscription) => {
-                from_xr = tracker.sample(time.now);
-                if let Some(sample) = &from_xr {
-                    subscription.set_controls(sample.controls);
-                }
-                tracker.root_pose(from_xr)
-            }
         };
         (pose, from_xr.is_some_and(|sample| sample.is_jump))
     }
@@ -209,35 +193,6 @@ impl ActiveSource {
             Self::Thread(capture) => Some(capture.report()),
             _ => None,
         }
-    }
-}
-
-/// Follows an XR tracker: at 1 kHz while the OpenXR session can be sampled, otherwise once per
-/// frame.
-fn follow(mut tracker: XrTrackerReader, may_follow_root: bool) -> StartedCapture {
-    if let Some(pose) = tracker
-        .available_pose()
-        .filter(|_| !tracker.has_only_joints())
-    {
-        let (writer, network, reader) = sample_rings();
-        if let Some(subscription) = OpenXrSubscription::new(tracker.target(), pose, writer) {
-            return StartedCapture {
-                source: ActiveSource::OpenXr(tracker, subscription),
-                network,
-                reader,
-            };
-        }
-    }
-    let (writer, network, reader) = sample_rings();
-    let source = ActiveSource::EachFrame {
-        tracker,
-        motion: may_follow_root.then(Box::default),
-        writer,
-    };
-    StartedCapture {
-        source,
-        network,
-        reader,
     }
 }
 

@@ -170,7 +170,8 @@ impl Tracker {
         }
         self.predicted = None;
         self.is_streaming = is_streaming;
-        let started = ActiveSource::start(self.target, &self.source, root, seen)?;
+        let previous = std::mem::take(&mut self.active);
+        let started = previous.restart(self.latest, self.target, &self.source, root, seen)?;
         self.active = started.source;
         self.reader = Some(started.reader);
         let mut feed = started.network;
@@ -188,8 +189,13 @@ impl Tracker {
     }
 
     /// Handles a change of the XR space. The OpenXR thread marks the exact sample by itself.
-    pub(crate) const fn recentered(&mut self) {
-        self.is_next_jump |= !matches!(self.active, ActiveSource::OpenXr(..));
+    pub(crate) fn recentered(&mut self) {
+        self.is_next_jump |= !self.is_on_openxr_thread();
+    }
+
+    /// Whether the OpenXR thread samples this player's controller.
+    pub(crate) fn is_on_openxr_thread(&self) -> bool {
+        self.active.is_on_openxr_thread()
     }
 
     /// Whether this player's controller jumped in the last captured frame.
@@ -216,7 +222,10 @@ impl Tracker {
         if is_jump {
             self.reader.iter().for_each(SampleReader::mark_jump);
         }
-        let (shown, is_regained) = self.active.frame(root, events, time, is_jump);
+        let (shown, is_regained) = match &mut self.reader {
+            Some(reader) => self.active.frame(root, reader, events, time, is_jump),
+            None => (RootPose::Unchanged, false),
+        };
         self.has_jumped = is_jump || is_regained;
         self.read_samples();
         let moved = match shown {
@@ -246,7 +255,8 @@ impl Tracker {
     /// The tracker's name in Godot's `XRServer`, and its sample counters. `None` while not
     /// capturing.
     pub(crate) fn report(&self) -> Option<(String, serde_json::Value)> {
-        let report = self.reader.as_ref()?.report();
+        let mut report = self.reader.as_ref()?.report();
+        report["is_on_openxr_thread"] = self.is_on_openxr_thread().into();
         Some((self.target.xr_name().to_owned(), report))
     }
 

@@ -2,6 +2,7 @@
 //! are played out.
 
 mod active_source;
+mod bare_hand;
 mod controller;
 mod device;
 mod follower_jump;
@@ -10,6 +11,7 @@ mod points;
 mod root_motion;
 mod tracker_settings;
 mod xr_details;
+mod xr_source;
 mod xr_tracker;
 
 pub(crate) use controller::{CaptureMode, Tracker};
@@ -20,6 +22,7 @@ pub(crate) use synced_capture::{
     FinishedRecording, Recording, SamplingRate, TrackerSource, TrackerTarget,
 };
 pub(crate) use tracker_settings::TrackerSettings;
+pub(crate) use xr_tracker::XrTrackerReader;
 
 /// Stops and joins all capture threads. Must be called before the library is unloaded.
 pub(crate) fn shut_down() {

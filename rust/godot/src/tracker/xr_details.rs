@@ -7,7 +7,7 @@ use godot::{
         XrBodyTracker, XrFaceTracker, XrHandTracker, XrPositionalTracker, XrServer, XrTracker,
         xr_body_tracker::{Joint, JointFlags},
         xr_face_tracker::BlendShapeEntry,
-        xr_hand_tracker::{HandJoint, HandJointFlags, HandTrackingSource},
+        xr_hand_tracker::{HandJoint, HandJointFlags},
     },
     obj::{EngineBitfield, EngineEnum},
     prelude::*,
@@ -15,9 +15,9 @@ use godot::{
 use synced_capture::{
     TrackerTarget,
     details::{
-        BODY_JOINTS, Body, DetailWriter, Details, Face, HIPS_AND_FEET, Hand, WRIST, compose,
-        grip_to_wrist, relative,
+        BODY_JOINTS, Body, DetailWriter, Details, Face, HIPS_AND_FEET, Hand, compose, relative,
     },
+    openxr::is_plausible_position,
 };
 use synced_client::TrackerFeed;
 use synced_protocol::{
@@ -129,42 +129,37 @@ impl HandReader {
         })
     }
 
-    /// The grip pose of an imaginary controller in a bare hand, in the game's units.
-    pub(super) fn bare_grip(&self) -> Option<Pose> {
-        let tracker = self.tracker().filter(|tracker| {
-            let flags = tracker.get_hand_joint_flags(HandJoint::WRIST);
-            flags.is_set(HandJointFlags::POSITION_VALID)
-                && tracker.get_hand_tracking_source() != HandTrackingSource::CONTROLLER
-                && !openxr::is_lost()
-        })?;
-        let (area, scale) = play_area();
-        let wrist = Self::joint(&tracker, WRIST, area)?;
-        let grip = compose(
-            wrist,
-            relative(grip_to_wrist(self.is_left), Pose::default()),
-        );
-        Some(Pose {
-            position: grip.position * scale,
-            ..grip
-        })
-    }
-
-    fn tracker(&self) -> Option<Gd<XrHandTracker>> {
-        find::<XrHandTracker>(&self.name).filter(|tracker| tracker.get_has_tracking_data())
+    /// Returns the hand's tracker, if it has data.
+    pub(super) fn tracker(&self) -> Option<Gd<XrHandTracker>> {
+        let tracker = find::<XrHandTracker>(&self.name)?;
+        (tracker.get_has_tracking_data() && !openxr::is_lost()).then_some(tracker)
     }
 
     fn read(&self, space: Pose) -> Option<Hand> {
         let tracker = self.tracker()?;
-        let joints = array::from_fn(|joint| Self::joint(&tracker, joint, space));
+        let valid = HandJointFlags::ORIENTATION_VALID;
+        let joints = array::from_fn(|joint| Self::joint(&tracker, joint, space, valid));
         let radius = |joint| tracker.get_hand_joint_radius(HandJoint::from_ord(joint as i32));
         Hand::measured(self.is_left, &joints, array::from_fn(radius))
     }
 
-    fn joint(tracker: &Gd<XrHandTracker>, index: usize, space: Pose) -> Option<Pose> {
+    /// Returns a joint in `space`, if its position is known.
+    pub(super) fn located_joint(
+        tracker: &Gd<XrHandTracker>,
+        index: usize,
+        space: Pose,
+    ) -> Option<Pose> {
+        Self::joint(tracker, index, space, HandJointFlags::POSITION_VALID)
+    }
+
+    fn joint(
+        tracker: &Gd<XrHandTracker>,
+        index: usize,
+        space: Pose,
+        required: HandJointFlags,
+    ) -> Option<Pose> {
         let joint = HandJoint::from_ord(index as i32);
-        let is_valid = tracker
-            .get_hand_joint_flags(joint)
-            .is_set(HandJointFlags::ORIENTATION_VALID);
+        let is_valid = tracker.get_hand_joint_flags(joint).is_set(required);
         placed(
             space,
             is_valid.then(|| tracker.get_hand_joint_transform(joint))?,
@@ -238,12 +233,12 @@ impl HeadReader {
     }
 }
 
-fn find<T: Inherits<XrTracker>>(name: &StringName) -> Option<Gd<T>> {
+pub(super) fn find<T: Inherits<XrTracker>>(name: &StringName) -> Option<Gd<T>> {
     XrServer::singleton().get_tracker(name)?.try_cast().ok()
 }
 
 /// Returns the reference frame in meters, and the world scale.
-fn play_area() -> (Pose, f32) {
+pub(super) fn play_area() -> (Pose, f32) {
     let server = XrServer::singleton();
     let (mut frame, scale) = (
         math::pose(server.get_reference_frame()),
@@ -253,8 +248,8 @@ fn play_area() -> (Pose, f32) {
     (frame, scale)
 }
 
-fn placed(space: Pose, transform: Transform3D) -> Option<Pose> {
-    transform
-        .is_finite()
+/// Returns a device's pose in `space`, unless its numbers are invalid.
+pub(super) fn placed(space: Pose, transform: Transform3D) -> Option<Pose> {
+    (transform.is_finite() && is_plausible_position(math::vec3(transform.origin)))
         .then(|| compose(space, math::pose(transform)))
 }

@@ -172,6 +172,12 @@ fn read_system_roots() -> RootCertStore {
     let mut roots = RootCertStore::empty();
     let (usable, unusable) = roots.add_parsable_certificates(found.certs);
     tracing::debug!(usable, unusable, "read the system's root certificates");
+    // Windows downloads a root only when its own verifier needs it, so a new system lacks most. A
+    // user who names the roots gets no others.
+    #[cfg(windows)]
+    if ["SSL_CERT_FILE", "SSL_CERT_DIR"].map(std::env::var_os) == [None, None] {
+        roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
+    }
     roots
 }
 

@@ -363,6 +363,42 @@ fn echo_cancellation_removes_what_the_loudspeakers_play() {
 }
 
 #[test]
+fn echo_is_cancelled_with_the_blocks_and_the_delay_of_android() {
+    const RATE: u32 = 44_100;
+    const MIX: usize = 1_024;
+    const BLOCK: usize = 2_048;
+    let played = speech(6000, RATE).into_iter().zip(noise(6000, 2.0));
+    let played: Vec<[f32; 1]> = played.map(|(a, b)| [a * (1.0 + b)]).collect();
+    for delay_ms in [60, 200] {
+        let delayed =
+            std::iter::repeat_n(0.0, delay_ms * 44).chain(played.iter().map(|[sample]| *sample));
+        let echo: Vec<_> = delayed.map(|sample| [sample * 0.4]).collect();
+        let loudness = |echo_cancellation| {
+            let settings = SenderSettings {
+                echo_cancellation,
+                ..always()
+            };
+            let mut microphone = Microphone::with_rate(settings, RATE);
+            let (mut sent, mut mixed, mut recorded) = (Vec::new(), 0, 0);
+            // Each frame at 72 fps passes on the blocks that are complete.
+            for now in (0..played.len()).step_by(RATE as usize / 72) {
+                let (mixed_to, recorded_to) = (now - now % MIX, now - now % BLOCK);
+                let reference = &played[std::mem::replace(&mut mixed, mixed_to)..mixed_to];
+                microphone.sender.echo_reference(reference, RATE).unwrap();
+                let time = START + Micros(recorded as u64 * 1_000_000 / u64::from(RATE));
+                let block = &echo[std::mem::replace(&mut recorded, recorded_to)..recorded_to];
+                if !block.is_empty() {
+                    (microphone.sender).capture(block, time, |frame| sent.push((time, frame)));
+                }
+            }
+            dbfs(&decoded(&sent, 6100)[3000 * SAMPLES_PER_MS..])
+        };
+        let (with, without) = (loudness(true), loudness(false));
+        assert!(with < without - 25.0, "{delay_ms} ms: {with} and {without}");
+    }
+}
+
+#[test]
 fn speech_over_an_echo_keeps_its_level() {
     let words = [silence(2000), speech(2000, SAMPLE_RATE)].concat();
     let played = scaled(&noise(4000, 1.0), 0.2);

@@ -14,7 +14,8 @@ use synced_harness::{
 /// Whether head and hands are sampled on the OpenXR session.
 pub(crate) const IS_CAPTURING: &str = "\
     SyncedSession.debug.get_stats().capture.source == \"openxr\" \
-     and SyncedSession.debug.get_stats().capture.trackers.size() == 3";
+     and SyncedSession.debug.get_stats().capture.trackers.values()\
+     .filter(func(it): return it.is_on_openxr_thread).size() == 3";
 
 /// A running Monado whose head and hands move.
 pub(crate) struct XrFixture {

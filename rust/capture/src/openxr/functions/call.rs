@@ -20,20 +20,6 @@ pub struct Runtime<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RuntimeFault(xr::Result);
 
-impl RuntimeFault {
-    /// Whether all later calls will fail, too.
-    pub(crate) const fn is_final(self) -> bool {
-        matches!(
-            self.0,
-            xr::Result::ERROR_SESSION_LOST
-                | xr::Result::ERROR_INSTANCE_LOST
-                | xr::Result::ERROR_RUNTIME_FAILURE
-                | xr::Result::ERROR_RUNTIME_UNAVAILABLE
-                | xr::Result::ERROR_HANDLE_INVALID
-        )
-    }
-}
-
 impl std::fmt::Display for RuntimeFault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "XR_{:?}", self.0)

@@ -265,8 +265,8 @@ pub(crate) struct SyncedNode {
     /// The controller to follow: `left_hand`, `right_hand` or `head`. Empty for none.
     ///
     /// A hand follows the `grip` pose, or `default` if there is none. An [XRController3D] root
-    /// keeps its own pose, which is sampled at 1 kHz if it is `grip`, `aim`, `default` or
-    /// `palm_pose`. That rate needs a runtime with `XR_KHR_convert_timespec_time`, or on Windows
+    /// keeps its own pose, which a thread samples if it is `grip`, `aim`, `default` or
+    /// `palm_pose`. That thread needs a runtime with `XR_KHR_convert_timespec_time`, or on Windows
     /// `XR_KHR_win32_convert_performance_counter_time`.
     ///
     /// A [Node3D] with a live position that your script keeps at a fixed offset of less than 3 m
@@ -278,7 +278,7 @@ pub(crate) struct SyncedNode {
     tracker: GString,
 
     /// The source of the samples. Auto: the XR tracker if there is one, otherwise the root's own
-    /// movement. Xr: only the XR tracker, sampled at 1 kHz from an OpenXR session. Synthetic: a
+    /// movement. Xr: only the XR tracker, sampled at up to 1 kHz with OpenXR. Synthetic: a
     /// generated trajectory at 1 kHz. Trace: a recorded trajectory. Gamepad and Mouse: a hand in
     /// front of the camera, with one sample per input event.
     ///

@@ -342,13 +342,14 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn mutation_rejected(sequence: i64, code: GString, message: GString);
 
-    /// Emitted when 1 kHz sampling of this player's controllers starts. `source` is `"openxr"`.
+    /// Emitted when a thread starts to sample this player's controllers, at the rate of the project
+    /// setting `synced_node/openxr/capture_rate_hz`. `source` is `"openxr"`.
     #[signal]
     pub(crate) fn capture_started(source: GString);
 
-    /// Emitted when 1 kHz sampling of the controllers stops, because the XR session ended or was
-    /// lost. Until the next XR session, nodes with a [member SyncedNode.tracker] are sampled once
-    /// per frame from the remaining sources.
+    /// Emitted when that thread stops, because the XR session has ended, or because its samples
+    /// fail or contradict Godot's trackers. Until [signal capture_started], nodes with a
+    /// [member SyncedNode.tracker] are sampled once per frame.
     #[signal]
     pub(crate) fn capture_lost(message: GString);
 

@@ -47,6 +47,12 @@ impl SyncedSpawner {
         crate::classes::rig_follower::SyncedRigFollower::new_gd().upcast()
     }
 
+    /// For the lobby's bare hands, likewise.
+    #[func(rename = _create_hand_pointer)]
+    fn create_hand_pointer(is_left: bool) -> Gd<RefCounted> {
+        crate::classes::hand_pointer::SyncedHandPointer::create(is_left).upcast()
+    }
+
     /// Spawns one of the [member spawnable_scenes] for every player. Returns the instance, which is
     /// added to the tree immediately. Returns `null` while connecting, or if the scene cannot be
     /// spawned. If `owned` is `true`, this player owns the instance; otherwise it is unowned.

@@ -105,8 +105,10 @@ pub(crate) struct SyncedVoice {
     gain_control: bool,
 
     /// If `true`, the game's own sound is removed from the microphone. Enable it for loudspeakers.
-    /// It adds 5 ms of delay.
+    /// It adds 5 ms of delay. On Android, the default is `true`, because standalone headsets have
+    /// open speakers. Only a script can disable it there.
     #[export]
+    #[init(val = cfg!(target_os = "android"))]
     echo_cancellation: bool,
 
     /// The bitrate of speech in bits per second, from `8000` to `48000`. Packet headers add about

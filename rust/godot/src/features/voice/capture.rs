@@ -1,32 +1,21 @@
 //! Reads the engine's microphone, and the master bus as the reference for echo cancellation.
 
 use godot::{
-    classes::{AudioEffectCapture, AudioServer, Os, ProjectSettings},
-    global::Error,
+    classes::{AudioEffectCapture, AudioServer, ProjectSettings},
     prelude::*,
 };
 use synced_protocol::time::Micros;
 
 use super::{
-    microphone::{Delivery, InputDevice, Microphone, MicrophoneFault, Platform},
+    input::{Input, MicrophoneFault},
     worker::{Speaking, Worker},
 };
 
 /// The project setting without which the engine opens no microphone.
 pub(crate) const INPUT_SETTING: &str = "audio/driver/enable_input";
-const ANDROID_PERMISSION: &str = "android.permission.RECORD_AUDIO";
 const MASTER_BUS: i32 = 0;
-/// The interval at which the selected device and the master bus are checked for changes.
+/// The interval at which that setting and the master bus are checked for changes.
 const CHECK_INTERVAL: Micros = Micros::from_millis(500);
-
-/// How a read finds out that the input device has changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum DeviceCheck {
-    /// Only the length of the engine's buffer is compared.
-    BufferLength,
-    /// The name of the device is compared too.
-    Name,
-}
 
 pub(crate) fn is_input_enabled() -> bool {
     ProjectSettings::singleton()
@@ -34,146 +23,76 @@ pub(crate) fn is_input_enabled() -> bool {
         .booleanize()
 }
 
-/// The game's one microphone. It stays open, because Android's driver may not start twice.
-#[derive(Debug)]
+/// The game's one microphone. It stays open, because opening it again would cut off words.
+#[derive(Debug, Default)]
 pub(super) struct Capture {
-    microphone: Microphone,
-    /// The length of the engine's ring buffer, in frames, and the selected device.
-    format: Option<(i32, GString)>,
+    /// Started when the player first speaks.
+    input: Option<Input>,
+    fault: Option<MicrophoneFault>,
+    block: Vec<Vector2>,
     check_at: Micros,
     echo: Option<EchoReference>,
 }
 
-impl Default for Capture {
-    fn default() -> Self {
-        Self {
-            microphone: Microphone::new(Platform::CURRENT),
-            format: None,
-            check_at: Micros::ZERO,
-            echo: None,
-        }
-    }
-}
-
 impl Capture {
     pub(super) const fn fault(&self) -> Option<MicrophoneFault> {
-        self.microphone.fault()
+        self.fault
     }
 
-    pub(super) const fn resumed(&mut self) {
-        self.microphone.resumed();
+    pub(super) fn resumed(&self) {
+        self.input.iter().for_each(Input::resumed);
     }
 
     /// Passes the samples since the last frame to the voice thread.
-    pub(super) fn run(
-        &mut self,
-        worker: &mut Worker,
-        speaking: Speaking,
-        now: Micros,
-        elapsed: Micros,
-    ) {
+    pub(super) fn run(&mut self, worker: &mut Worker, speaking: Speaking, now: Micros) {
         let is_check_due = now >= self.check_at;
         if is_check_due {
             self.check_at = now + CHECK_INTERVAL;
+            self.start();
         }
-        let mut server = AudioServer::singleton();
-        if speaking.settings.echo_cancellation && self.microphone.is_open() {
+        let Some(input) = &mut self.input else {
+            return;
+        };
+        let status = input.listen(&mut self.block);
+        // Until the thread has examined the microphone, an earlier fault has not ended.
+        if status.rate.is_some() || status.fault.is_some() {
+            self.fault = status.fault;
+        }
+        if speaking.settings.echo_cancellation && status.rate.is_some() {
             let echo = self.echo.get_or_insert_with(EchoReference::new);
             if is_check_due {
                 echo.attach();
             }
-            worker.echo(echo.read().as_slice(), server.get_mix_rate() as u32);
+            let rate = AudioServer::singleton().get_mix_rate() as u32;
+            worker.echo(echo.read().as_slice(), rate);
         } else {
             self.echo = None;
         }
-        let check = if is_check_due {
-            DeviceCheck::Name
-        } else {
-            DeviceCheck::BufferLength
-        };
-        let samples = self.read(&mut server, check);
-        let samples = samples.as_slice();
-        let delivery = if samples.is_empty() {
-            Delivery::Nothing
-        } else {
-            worker.capture(samples, server.get_input_mix_rate() as u32, now, speaking);
-            if samples.iter().all(|sample| *sample == Vector2::ZERO) {
-                Delivery::Zeros
-            } else {
-                Delivery::Sound
-            }
-        };
-        self.microphone.update(&mut server, elapsed, delivery);
+        if let Some(rate) = status.rate.filter(|_| !self.block.is_empty()) {
+            worker.capture(&self.block, rate, now, speaking);
+        }
     }
 
-    /// Discards the samples since the last frame, so that they are not sent later.
-    pub(super) fn skip(&mut self) {
+    /// Stops reading until the next run, so that nothing from this time is sent later.
+    pub(super) fn pause(&mut self) {
         self.echo = None;
-        if self.microphone.is_open() {
-            self.read(&mut AudioServer::singleton(), DeviceCheck::BufferLength);
+        if let Some(input) = &mut self.input {
+            input.set_listening(false);
         }
     }
 
-    fn read(&mut self, server: &mut Gd<AudioServer>, check: DeviceCheck) -> PackedVector2Array {
-        if !self.microphone.is_open() {
-            self.format = None;
-            return PackedVector2Array::new();
+    fn start(&mut self) {
+        if self.input.is_some() {
+            return;
         }
-        // The engine would read beyond the end of a ring buffer that has become shorter.
-        let length = server.get_input_buffer_length_frames();
-        let format = self
-            .format
-            .get_or_insert_with(|| (length, server.get_input_device()));
-        if format.0 != length
-            || (check == DeviceCheck::Name && format.1 != server.get_input_device())
-        {
-            self.format = None;
-            self.microphone.device_changed(server);
-            return PackedVector2Array::new();
+        if is_input_enabled() {
+            self.input = Input::start().ok();
+            if self.input.is_none() {
+                self.fault = Some(MicrophoneFault::NoDevice);
+            }
+        } else {
+            self.fault = Some(MicrophoneFault::InputDisabled);
         }
-        match server.get_input_frames_available() {
-            ..=0 => PackedVector2Array::new(),
-            frames => server.get_input_frames(frames),
-        }
-    }
-}
-
-impl InputDevice for Gd<AudioServer> {
-    fn is_enabled(&self) -> bool {
-        is_input_enabled()
-    }
-
-    fn has_permission(&self) -> bool {
-        let granted = Os::singleton().get_granted_permissions();
-        granted.as_slice().contains(&ANDROID_PERMISSION.into())
-    }
-
-    fn request_permission(&mut self) {
-        Os::singleton().request_permission("RECORD_AUDIO");
-    }
-
-    fn devices(&self) -> Vec<String> {
-        let list = self.get_input_device_list();
-        let mut names: Vec<_> = list.as_slice().iter().map(GString::to_string).collect();
-        // Every driver lists "Default", and Android's lists nothing else.
-        if names.len() <= 1 && Platform::CURRENT != Platform::Android {
-            return Vec::new();
-        }
-        names.push(self.get_input_device().to_string());
-        names
-    }
-
-    fn open(&mut self) -> bool {
-        let has_opened = self.set_input_device_active(true) == Error::OK;
-        if !has_opened {
-            // The engine would regard the device as open, and ignore the next attempt.
-            self.close();
-        }
-        has_opened
-    }
-
-    fn close(&mut self) {
-        self.set_input_device_active(false);
     }
 }
 

@@ -5,13 +5,14 @@
 //! microphone, echo      --|-> Sender  ------------|-> server
 //! audio players, volumes -|-> Playout per speaker |<- server
 //! ```
+//! The microphone's samples come from a thread of their own, in `input`.
 //! The voice thread writes to the audio players' generators, so a long frame does not affect them.
 
 mod capture;
 mod data;
 mod ears;
+mod input;
 mod listening;
-mod microphone;
 mod output;
 mod pass;
 mod stream;
@@ -20,7 +21,7 @@ mod voices;
 mod worker;
 
 pub(crate) use capture::{INPUT_SETTING, is_input_enabled};
+pub(crate) use input::MicrophoneFault;
 pub(crate) use listening::Listening;
-pub(crate) use microphone::MicrophoneFault;
 pub(crate) use pass::VoicePass;
 pub(crate) use voices::{VoiceClass, VoiceConfig, VoiceHandle, VoiceStatus, Voices};

@@ -6,7 +6,6 @@ use godot::{
 };
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    time::Micros,
     voice::{Scope, Source},
 };
 use synced_transport::clock;
@@ -15,8 +14,8 @@ use synced_voice::Activation;
 use super::{
     capture::Capture,
     data,
+    input::MicrophoneFault,
     listening::Listening,
-    microphone::MicrophoneFault,
     output::{Output, Placement},
     stream::StreamControl,
     voices::{VoiceHandle, VoiceStatus, Voices},
@@ -46,7 +45,6 @@ pub(crate) struct VoicePass {
     known_action: StringName,
     logged: Vec<MicrophoneFault>,
     speakers: Vec<Speaker>,
-    ran_at: Micros,
     active: Vec<(InstanceId, VoiceStatus)>,
     changed: Vec<(VoiceHandle, VoiceStatus)>,
 }
@@ -59,9 +57,12 @@ struct Speaker {
 
 impl VoicePass {
     /// Handles the application's being paused, or its return to the foreground.
-    pub(crate) const fn set_suspended(&mut self, is_suspended: bool) {
+    pub(crate) fn set_suspended(&mut self, is_suspended: bool) {
         self.is_suspended = is_suspended;
-        if !is_suspended {
+        if is_suspended {
+            // Android runs no frame while the game is paused.
+            self.capture.pause();
+        } else {
             self.capture.resumed();
         }
     }
@@ -83,8 +84,6 @@ impl VoicePass {
         if !is_used && self.worker.is_none() {
             return;
         }
-        let now = clock::now();
-        let elapsed = now - std::mem::replace(&mut self.ran_at, now);
         if online.is_some() {
             self.start_worker();
         }
@@ -101,8 +100,8 @@ impl VoicePass {
         }
         let is_muted = voices.borrow().is_microphone_muted();
         match own.filter(|_| !self.is_suspended) {
-            Some((voice, node)) => self.speak(&voice, node, is_muted, elapsed),
-            None => self.capture.skip(),
+            Some((voice, node)) => self.speak(&voice, node, is_muted),
+            None => self.capture.pause(),
         }
         self.receive();
         self.play(session, voices, |state, player| {
@@ -161,13 +160,7 @@ impl VoicePass {
         }
     }
 
-    fn speak(
-        &mut self,
-        voice: &VoiceHandle,
-        node: Option<NodeId>,
-        is_muted: bool,
-        elapsed: Micros,
-    ) {
+    fn speak(&mut self, voice: &VoiceHandle, node: Option<NodeId>, is_muted: bool) {
         let config = voice.class().config();
         // A radio also reaches the players who do not see the speaker.
         let is_unlimited_radio = config.scope != Scope::Room && config.range_m == 0;
@@ -187,7 +180,7 @@ impl VoicePass {
         let Some(worker) = &mut self.worker else {
             return;
         };
-        self.capture.run(worker, speaking, clock::now(), elapsed);
+        self.capture.run(worker, speaking, clock::now());
         let fault = self.capture.fault();
         let status = VoiceStatus {
             fault,

@@ -7,7 +7,7 @@ use synced_protocol::{
 };
 use synced_voice::SenderSettings;
 
-use super::microphone::MicrophoneFault;
+use super::input::MicrophoneFault;
 use crate::{
     engine::{handle::Handle, hierarchy},
     state::SessionState,

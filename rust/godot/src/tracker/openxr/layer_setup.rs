@@ -17,7 +17,7 @@ use synced_capture::openxr::LAYER_NAME;
 const SETTING: &str = "synced_node/openxr/actions_at_1khz";
 
 /// Adds the setting to the project settings.
-pub(crate) fn add_setting() {
+pub(super) fn add_setting() {
     let mut settings = ProjectSettings::singleton();
     if !settings.has_setting(SETTING) {
         settings.set_setting(SETTING, &false.to_variant());

@@ -6,6 +6,7 @@
 //! ```
 
 mod capture_manager;
+mod capture_rate;
 mod headset;
 mod layer_setup;
 mod wrapper;
@@ -13,42 +14,45 @@ mod wrapper;
 use synced_capture::{SampleWriter, TrackerTarget, openxr::HandPose};
 use synced_protocol::{input::Controls, time::Micros};
 
-pub(crate) use capture_manager::CaptureEvent;
+pub(crate) use capture_manager::{CaptureEvent, Purpose};
 pub(crate) use headset::is_unattended;
-pub(crate) use layer_setup::add_setting;
 pub(crate) use wrapper::register;
 
 /// Keeps a controller sampled until it is dropped.
 #[derive(Debug)]
 pub(crate) struct OpenXrSubscription {
-    id: u64,
+    /// `None` if the thread could not be started.
+    id: Option<u64>,
     /// The controls last sent to the thread.
     controls: Controls,
 }
 
 impl OpenXrSubscription {
-    /// Starts sampling a controller into its ring buffers.
+    /// Starts sampling a controller into its ring buffers. If that fails, the result is not
+    /// [alive](Self::is_alive).
     pub(crate) fn new(
         target: TrackerTarget,
         pose: HandPose,
-        outlets: SampleWriter,
-    ) -> Option<Self> {
-        let id = capture_manager::with(|manager| manager.add(target, pose, outlets))?;
-        Some(Self {
-            id,
-            controls: Controls::default(),
-        })
+        purpose: Purpose,
+        writer: SampleWriter,
+    ) -> Self {
+        Self {
+            id: capture_manager::with(|manager| manager.add(target, pose, purpose, writer)),
+            controls: purpose.controls(),
+        }
     }
 
-    /// Whether the controller is still sampled. False once the session has ended.
+    /// Whether the controller is still sampled. False after a fault, or once the session has
+    /// ended.
     pub(crate) fn is_alive(&self) -> bool {
-        capture_manager::with(|manager| manager.has(self.id))
+        (self.id).is_some_and(|id| capture_manager::with(|manager| manager.has(id)))
     }
 
     /// Sets the buttons and axes of the next samples.
     pub(crate) fn set_controls(&mut self, controls: Controls) {
         if self.controls != controls
-            && capture_manager::with(|manager| manager.controls(self.id, controls))
+            && let Some(id) = self.id
+            && capture_manager::with(|manager| manager.controls(id, controls))
         {
             self.controls = controls;
         }
@@ -57,8 +61,31 @@ impl OpenXrSubscription {
 
 impl Drop for OpenXrSubscription {
     fn drop(&mut self) {
-        capture_manager::with(|manager| manager.remove(self.id));
+        if let Some(id) = self.id {
+            capture_manager::with(|manager| manager.remove(id));
+        }
     }
+}
+
+/// Adds the project settings of the capture.
+pub(crate) fn add_settings() {
+    capture_rate::add_setting();
+    layer_setup::add_setting();
+}
+
+/// Stops the thread for all controllers, until the next attempt is due.
+pub(crate) fn fall_back(reason: &str) {
+    capture_manager::with(|manager| manager.fall_back(reason));
+}
+
+/// Whether the thread has had a fault in this OpenXR session.
+pub(crate) fn has_failed() -> bool {
+    capture_manager::with(|manager| manager.has_failed())
+}
+
+/// How often the thread was stopped because of a fault, and the last reason.
+pub(crate) fn fallbacks() -> (u64, String) {
+    capture_manager::with(|manager| manager.fallbacks())
 }
 
 /// Whether a controller's pose can be sampled now.

@@ -26,8 +26,10 @@ impl SyncedSessionDebug {
     /// `skipped` count the deadlines met and missed, `failures` counts failed runtime calls, and
     /// `processor_usec` is the thread's CPU time. `trackers` has an entry for each controller, by
     /// name, with its number of `samples`, the samples that repeat the previous pose (`repeats`),
-    /// how often tracking was lost (`losses`), and the fill level and overflows of its ring
-    /// buffers.
+    /// how often tracking was lost (`losses`), the samples whose velocities were estimated because
+    /// the runtime's contradict its poses (`wrong_velocities`), `is_on_openxr_thread`, and the fill
+    /// level and overflows of its ring buffers. `fallbacks` counts how often the OpenXR thread was
+    /// given up for Godot's trackers, and `fallback_reason` is the last reason.
     #[func]
     fn get_stats(&self) -> VarDictionary {
         statistics::dictionary(&context::state().borrow())

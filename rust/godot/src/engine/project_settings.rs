@@ -6,7 +6,7 @@ use godot::{classes::ProjectSettings, prelude::*};
 const HINT_RANGE: i64 = 1;
 
 /// Adds an advanced setting of the type of `default`. `range` is the hint for the editor.
-pub(super) fn add_number(setting: &str, default: &Variant, range: &str) {
+pub(crate) fn add_number(setting: &str, default: &Variant, range: &str) {
     let mut settings = ProjectSettings::singleton();
     if !settings.has_setting(setting) {
         settings.set_setting(setting, default);

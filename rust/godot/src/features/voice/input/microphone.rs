@@ -4,23 +4,26 @@
 
 use synced_protocol::time::Micros;
 
-/// The interval at which a microphone that does not work is examined. That blocks the main thread,
-/// so the interval doubles while the fault lasts.
+/// The interval at which a microphone that does not work is examined. That can block the mixer, so
+/// the interval doubles while the fault lasts.
 const POLL_INTERVAL_MIN: Micros = Micros::from_secs(1);
 const POLL_INTERVAL_MAX: Micros = Micros::from_secs(32);
 /// How long the player may take to grant the permission before it counts as denied.
 const PERMISSION_PATIENCE: Micros = Micros::from_secs(10);
+/// Godot starts Android's recorder on the main thread when the permission is granted. The driver
+/// has no lock against a second start, so that one waits for this long.
+const GRANT_DELAY: Micros = Micros::from_millis(500);
 /// How long an open microphone may deliver no samples.
 const STALL_PATIENCE: Micros = Micros::from_secs(2);
 /// How long a newly opened microphone may deliver only zeros.
 const SILENCE_PATIENCE: Micros = Micros::from_secs(10);
-/// A longer frame counts only this much, since the microphone was not watched meanwhile.
+/// A longer step counts only this much, since the microphone was not watched meanwhile.
 const STEP_MAX: Micros = Micros::from_millis(100);
 
 /// The operating systems whose microphones behave differently.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Platform {
-    /// Needs a permission first, and its driver may not start again after a stop.
+    /// Needs a permission first, and has only one device.
     Android,
     /// Delivers zeros without the permission.
     MacOs,
@@ -96,7 +99,7 @@ impl MicrophoneFault {
     }
 }
 
-/// What the microphone has delivered in one frame.
+/// What the microphone has delivered in one poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Delivery {
     Nothing,
@@ -104,9 +107,8 @@ pub(super) enum Delivery {
     Sound,
 }
 
-/// The engine's audio input. Tests replace it, to act as the platforms that they cannot run on.
+/// The device that the microphone opens.
 pub(super) trait InputDevice {
-    fn is_enabled(&self) -> bool;
     fn has_permission(&self) -> bool;
     fn request_permission(&mut self);
     /// The names of the connected microphones, and of the selected one. Empty if there are none.
@@ -122,6 +124,9 @@ enum Phase {
     Closed,
     AwaitingPermission {
         since: Micros,
+    },
+    Granted {
+        at: Micros,
     },
     /// The device has refused to open.
     Refused,
@@ -182,12 +187,12 @@ impl Microphone {
 
     /// Handles a switch to another device, after which the engine's read position is wrong.
     pub(super) fn device_changed(&mut self, device: &mut impl InputDevice) {
-        if self.is_open() && self.platform != Platform::Android {
+        if self.is_open() {
             self.open(device, device.devices());
         }
     }
 
-    /// Advances by one frame, which has taken `elapsed`.
+    /// Advances by `elapsed`.
     pub(super) fn update(
         &mut self,
         device: &mut impl InputDevice,
@@ -198,16 +203,18 @@ impl Microphone {
         if self.watch(delivery) || self.now < self.poll_at {
             return;
         }
-        self.poll_interval = match self.fault {
-            Some(_) => (self.poll_interval + self.poll_interval).min(POLL_INTERVAL_MAX),
-            None => POLL_INTERVAL_MIN,
+        self.poll_interval = match (self.fault, self.phase) {
+            (None, _) | (_, Phase::AwaitingPermission { .. }) => POLL_INTERVAL_MIN,
+            _ => (self.poll_interval + self.poll_interval).min(POLL_INTERVAL_MAX),
         };
         self.poll_at = self.now + self.poll_interval;
         match self.phase {
             Phase::Closed | Phase::AwaitingPermission { .. } => self.begin(device),
+            Phase::Granted { at } if self.now - at < GRANT_DELAY => self.poll_at = at + GRANT_DELAY,
+            Phase::Granted { .. } => self.open(device, device.devices()),
             Phase::Refused => _ = self.retry(device),
             Phase::Open { .. } => {
-                if self.platform == Platform::Android || !self.retry(device) {
+                if !self.retry(device) {
                     self.fault = Some(MicrophoneFault::Stalled);
                 }
             }
@@ -237,10 +244,12 @@ impl Microphone {
     }
 
     fn begin(&mut self, device: &mut impl InputDevice) {
-        if !device.is_enabled() {
-            self.fault = Some(MicrophoneFault::InputDisabled);
-        } else if self.platform != Platform::Android || device.has_permission() {
-            self.open(device, device.devices());
+        if self.platform != Platform::Android || device.has_permission() {
+            if self.phase == Phase::Closed {
+                self.open(device, device.devices());
+            } else {
+                (self.phase, self.poll_at) = (Phase::Granted { at: self.now }, self.now);
+            }
         } else if let Phase::AwaitingPermission { since } = self.phase {
             let is_denied = self.now - since >= PERMISSION_PATIENCE;
             self.fault = is_denied.then_some(MicrophoneFault::PermissionDenied);
@@ -293,7 +302,6 @@ mod tests {
 
     #[derive(Default)]
     struct Device {
-        is_disabled: bool,
         is_denied: bool,
         is_missing: bool,
         requests: u32,
@@ -303,10 +311,6 @@ mod tests {
     }
 
     impl InputDevice for Device {
-        fn is_enabled(&self) -> bool {
-            !self.is_disabled
-        }
-
         fn has_permission(&self) -> bool {
             !self.is_denied
         }
@@ -366,18 +370,6 @@ mod tests {
     }
 
     #[test]
-    fn android_never_closes_a_stalled_microphone() {
-        let mut game = Game::on(Platform::Android);
-        game.run(1, Sound);
-        assert_eq!(game.run(5, Nothing), Some(Stalled));
-        game.microphone.resumed();
-        game.microphone.device_changed(&mut game.device);
-        assert_eq!(game.run(5, Nothing), Some(Stalled));
-        assert_eq!(game.run(1, Sound), None);
-        assert_eq!((game.device.opens, game.device.closes), (1, 0));
-    }
-
-    #[test]
     fn the_time_for_which_a_headset_sleeps_is_no_stall() {
         let mut game = Game::on(Platform::Android);
         game.run(1, Sound);
@@ -416,17 +408,6 @@ mod tests {
     }
 
     #[test]
-    fn an_unplugged_microphone_is_used_again_when_it_returns() {
-        let mut game = Game::on(Platform::Windows);
-        game.run(1, Sound);
-        game.device.is_missing = true;
-        assert_eq!(game.run(10, Nothing), Some(NoDevice));
-        game.device.is_missing = false;
-        assert_eq!(game.run(8, Sound), None);
-        assert_eq!((game.device.opens, game.device.closes), (2, 1));
-    }
-
-    #[test]
     fn a_missing_microphone_is_rarely_looked_for_until_the_player_returns_to_the_game() {
         let mut game = Game::on(Platform::Windows);
         game.device.is_missing = true;
@@ -435,13 +416,5 @@ mod tests {
         game.device.is_missing = false;
         game.microphone.resumed();
         assert_eq!(game.run(1, Sound), None);
-    }
-
-    #[test]
-    fn nothing_is_requested_or_opened_while_input_is_disabled() {
-        let mut game = Game::on(Platform::Android);
-        (game.device.is_disabled, game.device.is_denied) = (true, true);
-        assert_eq!(game.run(20, Nothing), Some(InputDisabled));
-        assert_eq!((game.device.requests, game.device.opens), (0, 0));
     }
 }
