@@ -6,6 +6,7 @@
 mod capture;
 mod display;
 mod endings;
+mod faults;
 mod feeding;
 mod fixture;
 mod headset_check;

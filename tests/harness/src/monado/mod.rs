@@ -1,5 +1,7 @@
 //! Runs the Monado OpenXR runtime without a headset, and starts players that use it.
 
+mod faulty_runtime;
+
 use std::{
     path::{Path, PathBuf},
     process::Command,
@@ -17,6 +19,8 @@ use crate::{
     ports::free_tcp_port,
     process::Process,
 };
+
+pub use faulty_runtime::{FaultyRuntime, RuntimeFault};
 
 /// The Godot project for players with a headset.
 pub const PROJECT: &str = "tests/godot/xr";
@@ -44,6 +48,7 @@ pub struct Monado {
     service: Process,
     /// The folder of the service's socket.
     home: TempDir,
+    faults: Option<FaultyRuntime>,
 }
 
 impl MonadoRuntime {
@@ -72,6 +77,7 @@ impl MonadoRuntime {
                         home,
                         port,
                         starts: 1,
+                        faults: None,
                         service,
                     });
                 }
@@ -90,6 +96,16 @@ impl Monado {
     /// Fails if the service's remote driver cannot be reached.
     pub fn feed(&self, motions: Motions, rate_hz: u32) -> Outcome<Feeder> {
         Feeder::start(self.port, motions, rate_hz)
+    }
+
+    /// Puts a faulty runtime in front of this one, for the players that start afterward.
+    ///
+    /// # Errors
+    /// Fails if it does not compile.
+    pub fn add_faults(&mut self) -> Outcome<FaultyRuntime> {
+        let monado = self.runtime.folder.join("libraries/libopenxr_monado.so");
+        let runtime = FaultyRuntime::build(&self.folder, monado)?;
+        Ok(self.faults.insert(runtime).clone())
     }
 
     /// Starts a player that uses this runtime's headset. The player's files are stored under
@@ -113,6 +129,9 @@ impl Monado {
             "XR_RUNTIME_JSON",
             self.runtime.folder.join("openxr_runtime.json"),
         );
+        self.faults
+            .iter()
+            .for_each(|faults| faults.attach(&mut command));
         Ok(command)
     }
 
