@@ -126,6 +126,7 @@ public record SyncedLobby3D(StaticBody3D Native)
     public SyncedLobby Lobby { get => Native.Get("lobby").As<PanelContainer>() is { } native ? new(native) : null; set => Native.Set("lobby", value?.Native); }
     public void PointerEvent(GodotObject @event) => Native.Call("pointer_event", @event);
     public void Popup() => Native.Call("popup");
+    public event System.Action MenuPressed { add => Native.Connect("menu_pressed", Callable.From(value)); remove => Native.Disconnect("menu_pressed", Callable.From(value)); }
 }
 
 public record SyncedMultiplayerPeer(MultiplayerPeerExtension Native)

@@ -1,6 +1,10 @@
 extends StaticBody3D
 ## Shows the lobby on a panel in 3D. It reacts to the mouse, to the rays of [member controllers],
-## and to the pointer of Godot XR Tools. Hide the node to disable it.
+## to bare hands, and to the pointer of Godot XR Tools. Hide the node to disable it.
+
+## Emitted when the player asks for the menu, also while the panel is hidden: with the menu button of
+## one of the [member controllers], or by pinching with a bare left hand whose palm faces the head.
+signal menu_pressed
 
 ## The type of [member lobby].
 const Lobby := preload("lobby.gd")
@@ -23,6 +27,11 @@ const _POPUP_LEEWAY := 0.5
 
 ## The controller that points. A click with another controller makes that one point.
 var _controller: XRController3D
+## The extension's [code]SyncedHandPointer[/code] of the left and the right hand.
+var _hands := [SyncedSpawner._create_hand_pointer(true), SyncedSpawner._create_hand_pointer(false)]
+## The bare hand that points in place of the controller, or null.
+var _hand: RefCounted
+var _had_controller := false
 var _pixel := _NOWHERE
 var _is_pressed := false
 var _is_popup := false:
@@ -53,17 +62,26 @@ func _ready() -> void:
 
 
 func _process(delta: float) -> void:
+	for hand: RefCounted in _hands:
+		_follow_hand(hand)
+	if _has_controller() != _had_controller and not _is_pressed:
+		_had_controller = not _had_controller
+		if _had_controller:
+			_hand = null
+	if not is_visible_in_tree():
+		return
 	var camera := get_viewport().get_camera_3d()
 	if _is_popup and camera and to_local(camera.global_position).distance_to(_POPUP_HEAD) > _POPUP_LEEWAY:
 		popup()
-	var hit: Variant = _controller_hit()
+	var from: Variant = _get_pointer()
+	var hit: Variant = _pointer_hit(from)
 	if hit != null or _ray.visible:
 		_move(hit)
 	_ray.visible = hit != null
 	if hit != null:
-		var from := _controller.global_transform.orthonormalized()
 		_ray.global_transform = from.scaled_local(Vector3(1, 1, maxf(from.origin.distance_to(hit), 0.001)))
-		_scroll(_controller.get_vector2(scroll_action).y, delta)
+		if _hand == null:
+			_scroll(_controller.get_vector2(scroll_action).y, delta)
 
 
 # This runs before the game's _unhandled_key_input(), so that typing does not trigger its keys.
@@ -104,21 +122,49 @@ func pointer_event(event: Object) -> void:
 
 
 func _on_button(action: String, controller: XRController3D, is_pressed: bool) -> void:
-	if action == click_action and is_visible_in_tree() and (is_pressed or controller == _controller):
+	# Some runtimes present a bare hand as a controller too, and a pinch must not count twice.
+	if _get_hand_of(controller).is_bare:
+		return
+	if action == "menu_button" and is_pressed:
+		menu_pressed.emit()
+	if action == click_action and is_visible_in_tree() and (is_pressed or (controller == _controller and _hand == null)):
 		_controller = controller
-		_move(_controller_hit())
+		_hand = null
+		_move(_pointer_hit(_get_pointer()))
 		_click(is_pressed)
+
+
+## Without a controller, the right hand points once it is bare. A pinch makes another hand point, but
+## does not click, because the player has not seen its ray yet.
+func _follow_hand(hand: RefCounted) -> void:
+	var was_bare: bool = hand.is_bare
+	var was_pinching: bool = hand.is_pinching
+	var was_menu_pressed: bool = hand.is_menu_pressed
+	hand.update()
+	# A hand that appears with a gesture has not made it now.
+	var has_pinched: bool = was_bare and hand.is_pinching and not was_pinching
+	if hand.is_bare and not was_bare and _hand == null and _is_pressed and hand == _get_hand_of(_controller):
+		_cancel_click()
+	if hand != _hand:
+		var is_preferred: bool = _hand == null or (hand == _hands[1] and not was_bare)
+		if hand.is_bare and not _is_pressed and (has_pinched or (is_preferred and not _has_controller())):
+			_hand = hand
+	elif is_visible_in_tree() and (has_pinched or (was_pinching and not hand.is_pinching)):
+		_move(_pointer_hit(_get_pointer()))
+		_click(has_pinched)
+	if hand == _hand and not hand.is_bare:
+		_hand = null
+	if was_bare and hand.is_menu_pressed and not was_menu_pressed:
+		menu_pressed.emit()
 
 
 func _on_visibility_changed() -> void:
 	var is_shown := is_visible_in_tree()
 	if _is_pressed and not is_shown:
-		_pixel = _NOWHERE
-		_click(false)
+		_cancel_click()
 	if _is_popup and not visible:
 		_is_popup = false
 	lobby.visible = is_shown
-	set_process(is_shown)
 	set_process_shortcut_input(is_shown)
 	set_process_unhandled_input(is_shown)
 	$Shape.set_deferred("disabled", not is_shown)
@@ -134,10 +180,29 @@ func _scroll(tilt: float, delta: float) -> void:
 		control.scroll_vertical -= roundi(tilt * _SCROLL_PIXELS_PER_SECOND * delta)
 
 
-func _controller_hit() -> Variant:
-	if not is_instance_valid(_controller) or not _controller.get_is_active():
-		return null
-	return _hit(_controller.global_position, -_controller.global_basis.z)
+## Returns the global transform of the hand or the controller that points, or null.
+func _get_pointer() -> Variant:
+	if _hand != null:
+		return (XRServer.world_origin * (_hand.aim as Transform3D)).orthonormalized() if _hand.is_bare else null
+	return _controller.global_transform.orthonormalized() if _has_controller() else null
+
+
+## Godot keeps a controller active after it has been put down.
+func _has_controller() -> bool:
+	return is_instance_valid(_controller) and _controller.get_is_active() and not _get_hand_of(_controller).is_bare
+
+
+func _get_hand_of(controller: XRController3D) -> RefCounted:
+	return _hands[0 if is_instance_valid(controller) and controller.tracker == &"left_hand" else 1]
+
+
+func _cancel_click() -> void:
+	_pixel = _NOWHERE
+	_click(false)
+
+
+func _pointer_hit(pointer: Variant) -> Variant:
+	return _hit(pointer.origin, -pointer.basis.z) if pointer != null else null
 
 
 ## Returns the global point at which a ray hits the front of the panel, or null. A drag continues

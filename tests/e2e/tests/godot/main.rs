@@ -81,6 +81,7 @@ mod shared_physics;
 mod single_player;
 mod spawn_poses;
 mod stale_bodies;
+mod standalone_headsets;
 mod testing;
 mod tokens;
 mod tracker;

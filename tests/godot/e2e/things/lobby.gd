@@ -6,8 +6,10 @@ class PointerEvent:
 	var event_type: int
 	var position: Vector3
 
-## "mouse", "controller" or "xr_tools".
+## "mouse", "controller", "hand" or "xr_tools".
 var device := "mouse"
+## An instance of bare_hand.gd, below a head at 1.6 m.
+var hand: Node
 
 var _tracker := XRControllerTracker.new()
 
@@ -81,6 +83,10 @@ func _point(pixel: Vector2, is_pressed: bool) -> void:
 			var pose := Transform3D(Basis(), Vector3(0.2, -0.3, -0.3)).looking_at(point)
 			_tracker.set_pose(&"default", pose, Vector3.ZERO, Vector3.ZERO, XRPose.XR_TRACKING_CONFIDENCE_HIGH)
 			_tracker.set_input(&"trigger_click", is_pressed)
+		"hand":
+			var shoulder := Vector3(0.15, 1.45, 0.1)
+			await hand.place(Transform3D(Basis(Vector3.UP, PI), shoulder.move_toward(point, 0.5)))
+			await hand.gesture(false, is_pressed)
 		"xr_tools":
 			var event := PointerEvent.new()
 			event.event_type = 2 if is_pressed else 3
