@@ -30,12 +30,15 @@ func watch() -> void:
 		_costs_usec.append(seconds * 1e6)
 
 
-## [param refresh_hz] is 0 if the runtime does not report it.
-func judge(report: Report, refresh_hz: float) -> void:
+## Returns the length of a frame. [param refresh_hz] is 0 if the runtime does not report it.
+func get_budget_usec(refresh_hz: float) -> float:
+	return 1e6 / refresh_hz if refresh_hz > 0.0 else Report.percentile(_intervals_usec, 0.5)
+
+
+func judge(report: Report, budget: float) -> void:
 	if _costs_usec.is_empty():
 		report.add(Report.SKIP, "Frame cost", "needs a tracked controller or a microphone")
 		return
-	var budget := 1e6 / refresh_hz if refresh_hz > 0.0 else Report.percentile(_intervals_usec, 0.5)
 	var cost := Report.percentile(_costs_usec, 0.99)
 	var result := "%.2f ms of a frame's %.1f ms (p99)" % [cost / 1e3, budget / 1e3]
 	if cost <= BUDGET_SHARE_MAX * budget:
@@ -46,4 +49,4 @@ func judge(report: Report, refresh_hz: float) -> void:
 	report.add_figure("Frames measured", str(_costs_usec.size()))
 	report.add_figure("Addon on the main thread", Report.spread(_costs_usec))
 	report.add_figure("Between frames", Report.spread(_intervals_usec))
-	report.add_figure("Budget", "%.2f ms, from the %s" % [budget / 1e3, "refresh rate" if refresh_hz > 0.0 else "median frame"])
+	report.add_figure("Budget", "%.2f ms" % (budget / 1e3))

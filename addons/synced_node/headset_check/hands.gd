@@ -6,7 +6,8 @@ const Report := preload("report.gd")
 
 const HANDS: Array[String] = ["left_hand", "right_hand"]
 const POSES: Array[StringName] = [&"grip", &"default"]
-const RATE_HZ_MIN := 900.0
+const RATE_SETTING := "synced_node/openxr/capture_rate_hz"
+const RATE_SHARE_MIN := 0.9
 ## The limit for the 99th percentile. Without other players, samples are sent every 10 ms.
 const SENT_AGE_USEC_MAX := 20_000
 ## A hand that stays within a box with this diagonal has not been moved, in meters.
@@ -32,6 +33,20 @@ func _init(origin: XROrigin3D) -> void:
 ## Returns the number of hands that Godot has a pose for.
 static func count_tracked() -> int:
 	return HANDS.filter(_is_tracked).size()
+
+
+## Reports what the addon has had to correct since the game started.
+static func judge_fallbacks(report: Report) -> void:
+	var capture: Dictionary = SyncedSession.debug.get_stats().capture
+	var has_wrong_velocities: bool = capture.trackers.values().any(
+			func(tracker: Dictionary) -> bool: return 2 * tracker.wrong_velocities > tracker.samples)
+	var advice := "Hands work despite this fault of the runtime. Please send this report to the addon's authors."
+	if capture.fallbacks > 0:
+		report.add(Report.WARN, "Fallbacks", "%d to Godot's tracker, because %s" % [capture.fallbacks, capture.fallback_reason], advice)
+	elif has_wrong_velocities:
+		report.add(Report.WARN, "Fallbacks", "velocities are estimated, because the runtime's contradict its poses", advice)
+	else:
+		report.add(Report.PASS, "Fallbacks", "none")
 
 
 ## Starts the sampling.
@@ -69,6 +84,7 @@ func judge(report: Report) -> void:
 
 
 func _judge_rate(report: Report, capture: Dictionary, seconds: float) -> void:
+	var wanted_hz: float = ProjectSettings.get_setting_with_override(RATE_SETTING)
 	var has_thread: bool = capture.source == "openxr"
 	report.add_section("Capture (%.1f s)" % seconds)
 	report.add_figure("Source", capture.source)
@@ -94,14 +110,16 @@ func _judge_rate(report: Report, capture: Dictionary, seconds: float) -> void:
 	var result := "%.0f Hz, %d ticks skipped" % [slowest_hz, _growth(_before, capture, "skipped")]
 	if _ages_usec.is_empty():
 		report.add(Report.FAIL, "Capture rate", "no hand was sampled", "Keep the controllers in view. If you did, see the log for a warning.")
-	elif not has_thread or not capture.trackers.has_all(_bounds.keys()):
+	elif wanted_hz <= 0.0:
+		report.add(Report.PASS, "Capture rate", "once per frame, as the project's setting demands")
+	elif not _bounds.keys().all(func(hand: String) -> bool: return later.get(hand, {}).get("is_on_openxr_thread", false)):
 		report.add(Report.WARN, "Capture rate", "once per frame",
-				"Hands work, but not at 1 kHz. Use controllers instead of bare hands. If you did, see the log for a warning.")
+				"Hands work, but are sampled less often. Use controllers instead of bare hands. If you did, see Fallbacks.")
 	elif not HANDS.all(_has_moved):
 		report.add(Report.WARN, "Capture rate", result, "A hand did not move. Run the check again, and move both hands during step 1.")
-	elif slowest_hz < RATE_HZ_MIN:
+	elif slowest_hz < RATE_SHARE_MIN * wanted_hz:
 		report.add(Report.WARN, "Capture rate", result,
-				"It should be near 1000 Hz. Keep the controllers in view, close other programs, and turn off power saving.")
+				"It should be near %d Hz. Keep the controllers in view, close other programs, and turn off power saving." % wanted_hz)
 	else:
 		report.add(Report.PASS, "Capture rate", result)
 

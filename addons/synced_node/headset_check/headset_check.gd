@@ -7,6 +7,7 @@ extends Node3D
 const _Frames := preload("frames.gd")
 const _Hands := preload("hands.gd")
 const _Microphone := preload("microphone.gd")
+const _Party := preload("party.gd")
 const _Report := preload("report.gd")
 
 const _REPORT_FILE := "user://headset_check.txt"
@@ -103,7 +104,7 @@ func _host() -> bool:
 
 
 func _measure(hands: _Hands, microphone: _Microphone) -> void:
-	await _request_permission()
+	var is_first_launch := await _request_permission()
 	# Already now, because a microphone is known to be silent only after 10 s.
 	microphone.open()
 	if get_viewport().use_xr and _Hands.count_tracked() > 0:
@@ -112,8 +113,13 @@ func _measure(hands: _Hands, microphone: _Microphone) -> void:
 		_report.add(_Report.SKIP, "Capture rate", "needs a tracked controller")
 		_report.add(_Report.SKIP, "Age of hands", "needs a tracked controller")
 	await _measure_microphone(microphone)
+	if OS.has_feature("android") and _Microphone.is_enabled():
+		microphone.judge_first_launch(_report, is_first_launch)
 	if get_viewport().use_xr:
-		_frames.judge(_report, _openxr.get(&"display_refresh_rate"))
+		var budget_usec := _frames.get_budget_usec(_openxr.get(&"display_refresh_rate"))
+		_frames.judge(_report, budget_usec)
+		await _measure_party(budget_usec)
+		_Hands.judge_fallbacks(_report)
 	else:
 		_report.add(_Report.SKIP, "Frame cost", "needs a headset")
 	if _was_interrupted:
@@ -121,19 +127,21 @@ func _measure(hands: _Hands, microphone: _Microphone) -> void:
 				"Run the check again. Keep the headset on, and the system's menu closed.")
 
 
-## The system's prompt takes the focus, so it must not appear during a measurement.
-func _request_permission() -> void:
+## The system's prompt takes the focus, so it must not appear during a measurement. Returns
+## whether the player was asked.
+func _request_permission() -> bool:
 	if not OS.has_feature("android") or not _Microphone.is_enabled() or OS.request_permission(_RECORD_AUDIO):
-		return
+		return false
 	var answers: Array[bool] = []
 	get_tree().on_request_permissions_result.connect(
 			func(_permission: String, is_granted: bool) -> void: answers.append(is_granted), CONNECT_ONE_SHOT)
 	await _wait("Allow the use of the microphone.", func() -> bool: return not answers.is_empty(), patience_seconds)
 	await _wait("Pick up both controllers.", _has_controllers, _LEAD_SECONDS)
+	return true
 
 
 func _measure_hands(hands: _Hands) -> void:
-	var instruction := "Step 1 of 2\n\nMove both hands in large circles in front of you."
+	var instruction := "Step 1 of 3\n\nMove both hands in large circles in front of you."
 	hands.take()
 	await _wait(instruction, hands.is_sampled, patience_seconds)
 	await _wait(instruction, func() -> bool: return false, _LEAD_SECONDS)
@@ -143,13 +151,25 @@ func _measure_hands(hands: _Hands) -> void:
 
 
 func _measure_microphone(microphone: _Microphone) -> void:
-	var instruction := "Step 2 of 2\n\nCount aloud in your normal voice. Nothing is recorded."
+	var instruction := "Step 2 of 3\n\nCount aloud in your normal voice. Nothing is recorded."
 	# The voice tries to open the microphone at the end of its first frame.
 	await _next_frame()
 	if microphone.is_available():
 		await _step(instruction, microphone.watch)
 		await _wait(instruction + "\n\nNothing has been heard yet.", microphone.watch_for_result, step_seconds)
 	microphone.judge(_report)
+
+
+func _measure_party(budget_usec: float) -> void:
+	var instruction := "Step 3 of 3\n\nWait while a party game is measured."
+	var party := _Party.new()
+	party.name = "Party"
+	add_child(party)
+	await _wait(instruction, func() -> bool: return false, _LEAD_SECONDS)
+	party.begin()
+	await _step(instruction, func() -> void: pass)
+	party.judge(_report, budget_usec)
+	party.queue_free()
 
 
 ## Shows a countdown, and calls [param watch] in every frame.

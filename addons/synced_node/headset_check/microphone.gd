@@ -13,6 +13,7 @@ const SPEECH_FRAMES_MIN := 10
 var _parent: Node3D
 var _voice: SyncedVoice
 var _message := ""
+var _error := ""
 var _frames := 0
 ## The level in each frame with speech.
 var _levels := PackedFloat64Array()
@@ -55,13 +56,13 @@ func watch_for_result() -> bool:
 
 
 func judge(report: Report) -> void:
-	var error := _voice.get_microphone_error()
+	_error = _voice.get_microphone_error()
 	# The loud parts of speech, without the pauses between its words.
 	var level := Report.percentile(_levels, 0.9)
 	var dbfs := lerpf(LOWEST_DBFS, HIGHEST_DBFS, level)
 	var result := "speech at %.0f dBFS%s" % [dbfs, " or more" if level >= 1.0 else " or less" if level <= 0.0 else ""]
-	if error:
-		report.add(Report.FAIL, "Microphone", error, _message)
+	if _error:
+		report.add(Report.FAIL, "Microphone", _error, _message)
 	elif _levels.size() < SPEECH_FRAMES_MIN:
 		report.add(Report.FAIL, "Microphone", "no speech was heard",
 				"Make the headset's microphone the system's default input, unmute it, and speak during step 2.")
@@ -75,3 +76,18 @@ func judge(report: Report) -> void:
 		report.add_figure("Input rate", "%.0f Hz" % AudioServer.get_input_mix_rate())
 		report.add_figure("Frames with speech", "%d of %d" % [_levels.size(), _frames])
 	_voice.queue_free()
+
+
+## On Android, Godot starts the recorder by itself when the permission is granted. Call this after
+## [method judge].
+func judge_first_launch(report: Report, was_asked: bool) -> void:
+	var subject := "First launch"
+	if not was_asked:
+		report.add(Report.SKIP, subject, "the microphone was allowed before this run", "Uninstall the game, and run the check again.")
+	elif _error == "permission_denied":
+		report.add(Report.SKIP, subject, "the microphone was not allowed")
+	elif _error:
+		report.add(Report.FAIL, subject, "the microphone did not work once it was allowed (%s)" % _error,
+				"Run the check again. If the microphone works then, please send both reports to the addon's authors.")
+	else:
+		report.add(Report.PASS, subject, "the microphone worked as soon as it was allowed")

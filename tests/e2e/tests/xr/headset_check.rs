@@ -3,8 +3,16 @@
 use std::{fs, time::Duration};
 
 use synced_harness::{
-    Failure, Outcome, feeder::Motions, folder, godot::Godot, godot_log, monado, player::Player,
-    print_uncaptured, process::Process, voice::SoundServer,
+    Failure, Outcome,
+    feeder::Motions,
+    folder,
+    godot::Godot,
+    godot_log,
+    monado::{self, RuntimeFault},
+    player::Player,
+    print_uncaptured,
+    process::Process,
+    voice::SoundServer,
 };
 
 use crate::fixture::XrFixture;
@@ -15,7 +23,8 @@ const TIME_MAX: Duration = Duration::from_secs(120);
 
 #[test]
 fn the_check_measures_hands_frames_and_speech() -> Outcome {
-    let fixture = XrFixture::begin("xr-headset-check", Motions::circles(600.0))?;
+    let mut fixture = XrFixture::begin("xr-headset-check", Motions::circles(600.0))?;
+    let runtime = fixture.monado.add_faults()?;
     let sound = SoundServer::start(&fixture.folder)?;
     sound.plug_in("anns_microphone")?;
     let home = fixture.folder.join("ann");
@@ -33,6 +42,8 @@ fn the_check_measures_hands_frames_and_speech() -> Outcome {
     ))?;
     let text = "player.get_node(\"HeadsetCheck/Text\").text";
     ann.until_within(TIME_MAX, &format!("\"Move both hands\" in {text}"))?;
+    ann.until_within(TIME_MAX, &format!("\"Step 3\" in {text}"))?;
+    runtime.set(RuntimeFault::NoTime)?;
     ann.until_within(TIME_MAX, &format!("{ENDING:?} in {text}"))?;
     let shown: String = ann.get(text)?;
     ann.quit()?;
@@ -59,6 +70,9 @@ fn the_check_measures_hands_frames_and_speech() -> Outcome {
         "Capture rate:",
         "Age of hands:",
         "Frame cost:",
+        "Party cost:",
+        "Time for avatars:",
+        "Time for bodies:",
         "Ticks:",
         "left_hand:",
         "right_hand:",
@@ -70,6 +84,8 @@ fn the_check_measures_hands_frames_and_speech() -> Outcome {
     }
     let dbfs = number(&report, "Microphone:");
     assert!((-30.0..=-15.0).contains(&dbfs), "{report}");
+    assert!(figure(&report, "WARN  Fallbacks:").ends_with("XR_ERROR_FUNCTION_UNSUPPORTED"));
+    assert!(report.contains("4 humanoids and 325 synced"), "{report}");
     assert_eq!(figure(&report, "Source:"), "openxr");
     assert_eq!(figure(&report, "SyncedNode:"), env!("CARGO_PKG_VERSION"));
     assert!(figure(&report, "OpenXR runtime:").contains("Monado"));
