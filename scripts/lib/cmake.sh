@@ -12,6 +12,7 @@ cmake_require() {
   local set DEBIAN_ARCHITECTURE='' DEBIAN_INSTEAD="install cmake and ninja or make, which compile libopus"
   # On Windows, CMake uses Visual Studio's build tool.
   if have cmake && { have ninja || have make || [ "${OS:-}" = Windows_NT ]; }; then return; fi
+  [ "${OS:-}" != Windows_NT ] || fail "CMake is missing, which compiles libopus" "install it from https://cmake.org, and open Git Bash again"
   set=$(debian_set cmake "$CMAKE_RECIPE" 400 cmake_finish cmake ninja-build) || exit 1
   export PATH=$set/bin:$PATH
 }

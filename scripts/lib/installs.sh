@@ -18,6 +18,22 @@ installs_check() {
   diff -r --exclude bin "$ADDON" "$installed" >&2 || fail "scripts/install did not copy the addon"
   installs_expect 0 "is up to date" "$project"
 
+  if [ -f "$ADDON/bin/android.arm64/libsynced_node.so" ]; then
+    installs_expect 0 "updated" --quest "$project"
+    diff -r "$ADDON/bin/android.arm64" "$installed/bin/android.arm64" >&2 || fail "--quest did not copy its library"
+    installs_expect 0 "scripts/install --quest builds it" "$project"
+    rm -r "$previous"*
+  else
+    installs_expect 1 "has no library for android" --quest "$project"
+  fi
+
+  # Git Bash does not run under Wine, so only its name of the system is imitated.
+  mkdir "$INSTALLS/git-bash"
+  printf '#!/bin/sh\nif [ "$1" = -s ]; then echo MINGW64_NT-10.0; else echo x86_64; fi\n' >"$INSTALLS/git-bash/uname"
+  chmod +x "$INSTALLS/git-bash/uname"
+  [[ $(PATH=$INSTALLS/git-bash:$PATH "$REPOSITORY/scripts/install" --quest "$project" 2>&1) = *"in WSL"* ]] ||
+    fail "scripts/install --quest does not send a user of Git Bash to WSL"
+
   mkdir "$installed/bin/other" "$project/addons/other"
   touch "$installed/old.gd"
   installs_expect 0 "the library for other was removed" "$project"

@@ -8,7 +8,8 @@ NEXTEST_VERSION=0.9.143
 
 tools_require_compilers() {
   have cargo || fail "cargo is missing" "install Rust, see https://rustup.rs"
-  have "${CC:-cc}" || fail "a C compiler is missing, which the ring crate needs" \
+  # On Windows, Cargo finds Visual Studio's compiler by itself.
+  [ "${OS:-}" = Windows_NT ] || have "${CC:-cc}" || fail "a C compiler is missing, which the ring crate needs" \
     "install gcc or clang (build-essential on Debian and Ubuntu), or set CC to one"
 }
 
