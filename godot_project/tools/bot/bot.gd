@@ -126,7 +126,8 @@ func _enter_directly(port: int) -> void:
 
 
 func _enter_over_carrier(port: int) -> void:
-	var peer := ENetMultiplayerPeer.new()
+	# By name, because the tests' build of Godot for Windows has no ENet.
+	var peer: Variant = ClassDB.instantiate(&"ENetMultiplayerPeer")
 	if number == 1:
 		peer.set_bind_ip("127.0.0.1")
 		peer.create_server(port)
@@ -134,9 +135,9 @@ func _enter_over_carrier(port: int) -> void:
 	else:
 		peer.create_client("127.0.0.1", port)
 		SyncedSession.connect_to_server("", {carrier = peer, allow_unverified = true})
-	var connection := peer.host
+	var connection: Variant = peer.host
 	peer.peer_connected.connect(func(_id: int) -> void:
-		for remote in connection.get_peers():
+		for remote: Variant in connection.get_peers():
 			remote.throttle_configure(5000, 2, 0)
 			remote.set_timeout(32, 30_000, 30_000))
 
