@@ -121,14 +121,17 @@ fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> 
     ann.run(&format!(r#"{animation}.play("attack")"#))?;
     ben.until(&format!(r#"{animation}.current_animation == "attack""#))?;
     // Ben's attack animation ends in a frame that began before Ann's jump was confirmed.
+    let stalled = session.folder().join("ben-has-stalled");
     let file = session.folder().join("ann-has-jumped");
     ben.run(&format!(
         r#"var stall := func() -> void:
+	FileAccess.open({stalled:?}, FileAccess.WRITE).close()
 	while not FileAccess.file_exists({file:?}): OS.delay_msec(5)
 	{animation}.advance(11.0)
 var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT)
 world.add_child(hook); hook.start(0.001)"#
     ))?;
+    ann.until(&format!("FileAccess.file_exists({stalled:?})"))?;
     ann.run(&format!(r#"{animation}.play("jump"); await seconds(0.1)"#))?;
     ann.until("is_settled()")?;
     std::fs::write(&file, "").map_err(Failure::of(file.display()))?;
