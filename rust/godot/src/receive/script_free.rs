@@ -133,14 +133,12 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         return;
     };
     let is_body = property.is_body();
-    let is_first = !is_tracked && state.arrivals.streamed(at.node, stamp);
+    if !is_tracked {
+        state.arrivals.streamed(at.node, stamp);
+    }
     // A recording's bodies are not simulated, and play their states like any other value.
     let motion = if let (&Value::Body(body), false) = (&value, state.connection.is_replaying()) {
-        if is_first {
-            BodyMotion::Teleported(body)
-        } else {
-            BodyMotion::Simulated(body)
-        }
+        BodyMotion::Simulated(body)
     } else {
         if let Some(live) = property.live_mut() {
             live.left_to_others();

@@ -3,12 +3,12 @@
 //! Its confirmed pose is where it last rested. If it is moving, only its stream tells where it is,
 //! and no area may detect it until then.
 
-use synced_physics::Velocities;
+use synced_physics::{BodyEvent, Velocities};
 use synced_protocol::id::{LogIndex, NodeId, PlayerId};
 use synced_transport::clock;
 
 use crate::{
-    engine::{rigid_body::RigidBody, viewpoint},
+    engine::viewpoint,
     state::{SceneNode, SessionState, StreamDue},
 };
 
@@ -53,23 +53,27 @@ pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3
     // A resting node sends nothing, and its load would fall during the wait. A snapshot needs no
     // wait, and at the edge of the range, bodies are put back if they slip.
     let keeps_load = is_in_snapshot || known.visibility().radius_cm > 0;
-    if let Some(mut body) = RigidBody::of(node.root()).filter(|_| node.body().is_some()) {
+    let (root, is_owned) = (node.root().clone(), known.owner() != PlayerId::SERVER);
+    if let Some(shared) = state.scene.get_mut(id).and_then(SceneNode::body_mut) {
+        if is_streamed {
+            shared.handle(BodyEvent::Arrived);
+        }
         // The velocity is that of the spawn, or of the time before the session.
-        body.set_velocities(Velocities::default());
+        shared.engine_body().set_velocities(Velocities::default());
         // An owned body may well be resting.
-        if known.owner() != PlayerId::SERVER && !keeps_load && !was_moving {
+        if is_owned && !keeps_load && !was_moving {
             return;
         }
     }
     if is_streamed {
         // The player may be standing on a platform that was already at this place.
-        let with_platforms = was_moving || keeps_load && before != viewpoint::position(node.root());
+        let with_platforms = was_moving || keeps_load && before != viewpoint::position(&root);
         let due = if is_in_snapshot {
             StreamDue::AtJoin
         } else {
             StreamDue::IfMoving
         };
-        state.arrivals.add(id, node.root(), due, with_platforms);
+        state.arrivals.add(id, &root, due, with_platforms);
     }
 }
 

@@ -19,7 +19,7 @@ impl Body {
     /// Applies the stream. Returns `false` if the body rests, and there is nothing to apply.
     pub(super) fn follow(&mut self, step: &mut Step<'_>) -> bool {
         self.detect_ride(step);
-        if self.ride_lead_s.is_none() && self.follow_flight(step) {
+        if self.ride_lead_s.is_none() && !self.is_arriving && self.follow_flight(step) {
             return true;
         }
         let time_scale = step.tick.simulated.as_secs_f64() / step.tick.length.as_secs_f64();
@@ -30,6 +30,7 @@ impl Body {
         } else {
             self.received.take_until(step.shown_at, time_scale)
         };
+        let is_first = motion.is_some() && std::mem::take(&mut self.is_arriving);
         match motion {
             Some(BodyMotion::Held) => {
                 self.leave_rest();
@@ -42,7 +43,7 @@ impl Body {
                 }
                 self.sensed.mode = Mode::Frozen;
             }
-            Some(BodyMotion::Simulated(remote)) => {
+            Some(BodyMotion::Simulated(remote)) if !is_first => {
                 let remote = self.ride(remote, step);
                 let was_held = self.holder == Some(Holder::Stream);
                 let local = self.accept(&remote, step);
@@ -54,7 +55,7 @@ impl Body {
                     self.set_velocities(&remote, step);
                 }
             }
-            Some(BodyMotion::Teleported(remote)) => {
+            Some(BodyMotion::Simulated(remote) | BodyMotion::Teleported(remote)) => {
                 let remote = self.ride(remote, step);
                 let local = self.accept(&remote, step);
                 self.jump_to(&remote, BodyOffset::between(&local, &remote), step);

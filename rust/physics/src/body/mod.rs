@@ -56,6 +56,9 @@ pub struct BodyConfig {
 /// Something that happens to a body between two ticks.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum BodyEvent {
+    /// This player has got the body late, while another player moves it. The confirmed pose is only
+    /// where it last rested.
+    Arrived,
     /// The log has another player's resting pose, which supersedes the earlier stream.
     Confirmed,
     /// The log has another player's teleport.
@@ -124,6 +127,9 @@ pub struct Body {
     mover_changed_at: Micros,
     /// Whether the local motion continues from before a stall of this game.
     is_stale: bool,
+    /// Whether the body has [arrived](BodyEvent::Arrived), and its place is still unknown. There is
+    /// no motion to keep smooth, so its first state is placed and not corrected.
+    is_arriving: bool,
     sensed: Sensed,
     pushes: LocalPushes,
     rivalry: Rivalry,
@@ -195,6 +201,7 @@ impl Body {
             mover: Mover::Nobody,
             mover_changed_at: Micros::ZERO,
             is_stale: false,
+            is_arriving: false,
             sensed: Sensed {
                 mode,
                 state: None,
@@ -222,6 +229,7 @@ impl Body {
     pub fn handle(&mut self, event: BodyEvent) {
         self.displacement = None;
         match event {
+            BodyEvent::Arrived => self.is_arriving = true,
             BodyEvent::Confirmed => {
                 self.received.clear();
                 self.motion = Motion::SETTLING;
@@ -387,6 +395,7 @@ impl Body {
         let former = std::mem::replace(&mut self.mover, mover);
         self.mover_changed_at = now;
         self.displacement = None;
+        self.is_arriving &= mover != Mover::Me;
         if former == Mover::Me {
             self.rivalry.lost_at = now;
             self.mark = TeleportMark::default();

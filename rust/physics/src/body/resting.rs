@@ -78,7 +78,11 @@ impl Body {
                 is_undone: true,
                 ..moved
             });
+        let is_first = self.is_arriving;
+        // An owner's stream may still follow, and tell that the body is elsewhere.
+        self.is_arriving &= matches!(self.mover, Mover::Owner(_));
         let from = match self.motion {
+            Motion::Settling { .. } if is_first => *confirmed,
             // A long correction would push other bodies out of their resting poses.
             Motion::Settling { attempts }
                 if self.is_dynamic() && attempts < SETTLING_ATTEMPTS && !offset.is_far() =>
@@ -184,25 +188,43 @@ mod tests {
     use super::*;
     use crate::{BodyConfig, BodyEvent, Mode};
 
-    /// Whether a script is blamed for a body that has moved in its sleep, in meters and radians.
-    fn is_blamed(distance: f32, angle: f32) -> bool {
-        let pose = |x, angle| BodyState {
+    const TICK: Micros = Micros::from_millis(16);
+
+    fn pose(x: f32, angle: f32) -> BodyState {
+        BodyState {
             position: [x, 0.0, 0.0],
             rotation: Quat::from_rotation_y(angle).to_array(),
             ..BodyState::default()
-        };
+        }
+    }
+
+    fn sleeping_body() -> Body {
         let config = BodyConfig {
             property: PropertyId(0),
             is_vehicle: false,
             hides_latency: false,
             confirms_contacts: false,
         };
-        let tick = Micros::from_millis(16);
-        let mut body = Body::new(config, Mode::Asleep);
+        Body::new(config, Mode::Asleep)
+    }
+
+    #[test]
+    fn only_the_first_pose_of_a_body_that_has_arrived_is_placed_at_once() {
+        let mut body = sleeping_body();
+        body.handle(BodyEvent::Arrived);
+        for expected in [Placement::Exact, Placement::Later] {
+            body.handle(BodyEvent::Confirmed);
+            assert_eq!(body.place(&pose(0.6, 0.0), &pose(0.0, 0.0), TICK), expected);
+        }
+    }
+
+    /// Whether a script is blamed for a body that has moved in its sleep, in meters and radians.
+    fn is_blamed(distance: f32, angle: f32) -> bool {
+        let mut body = sleeping_body();
         body.handle(BodyEvent::MovedInSleep { at: Micros::ZERO });
-        let placement = body.place(&pose(distance, angle), &pose(0.0, 0.0), tick);
+        let placement = body.place(&pose(distance, angle), &pose(0.0, 0.0), TICK);
         assert_eq!(placement, Placement::Exact);
-        body.take_undone_move(tick, Micros::ZERO)
+        body.take_undone_move(TICK, Micros::ZERO)
     }
 
     #[test]

@@ -326,6 +326,42 @@ fn a_body_with_synced_freeze_falls_when_its_holder_is_killed() -> Outcome {
     session.end([ben])
 }
 
+/// A correction would move the ball by a few centimeters in each tick.
+#[test]
+fn a_late_joiner_gets_a_slow_body_in_one_step() -> Outcome {
+    let session = GameSession::begin("physics-late-slide")?;
+    let [mut ann] = session.join_all(["ann"], "tower")?;
+    let mut ben = session.open("ben", "tower")?;
+    for player in [&mut ann, &mut ben] {
+        player.run("thing(\"Ball\").gravity_scale = 0.0")?;
+    }
+    wait_for_identical_rest(std::slice::from_mut(&mut ann))?;
+    // The ball circles, so that it stays too near its confirmed pose for a large error's jump.
+    ann.run(
+        "var ball: Node3D = thing(\"Ball\")
+var center := ball.position + Vector3.UP * 0.7
+player.get_tree().physics_frame.connect(func():
+	var angle := Engine.get_physics_frames() / 30.0
+	ball.sleeping = false
+	ball.linear_velocity = 3.0 * (center + 0.2 * Vector3(cos(angle), 0, sin(angle)) - ball.position))
+while ball.position.y < center.y - 0.05: await player.get_tree().physics_frame",
+    )?;
+    ben.run(
+        "world.set_meta(\"heights\", [])
+player.get_tree().physics_frame.connect(func():
+	world.get_meta(\"heights\").append(thing(\"Ball\").position.y))",
+    )?;
+    session.connect(&mut ben)?;
+    let height: f64 = ann.get("thing(\"Ball\").position.y")?;
+    ben.until(&format!(
+        "absf(thing(\"Ball\").position.y - {height}) < 0.1"
+    ))?;
+    let mut heights: Vec<f64> = ben.get("world.get_meta(\"heights\")")?;
+    heights.retain(|y| (0.2..0.5).contains(&(height - y)));
+    assert!(heights.is_empty(), "on the way to {height}: {heights:?}");
+    session.end([ann, ben])
+}
+
 #[test]
 fn an_arrow_frozen_on_impact_stays_in_place_for_late_joiners_too() -> Outcome {
     let session = GameSession::begin("physics-arrow")?;

@@ -78,15 +78,12 @@ impl Arrivals {
             .is_some_and(|at| now.since(*at) < MOVING_TIME)
     }
 
-    /// Records a streamed value. Returns whether the node has been waiting for it.
-    pub(crate) fn streamed(&mut self, id: NodeId, stamp: Micros) -> bool {
-        let waiting = self
-            .waiting
-            .get_mut(&id)
-            .filter(|arrival| arrival.first.is_none());
-        let Some(arrival) = waiting else { return false };
-        (arrival.first, arrival.ticks_left) = (Some(stamp), TICKS_MAX);
-        true
+    /// Records a streamed value.
+    pub(crate) fn streamed(&mut self, id: NodeId, stamp: Micros) {
+        let waiting = self.waiting.get_mut(&id);
+        if let Some(arrival) = waiting.filter(|arrival| arrival.first.is_none()) {
+            (arrival.first, arrival.ticks_left) = (Some(stamp), TICKS_MAX);
+        }
     }
 
     /// Counts a tick. `shown_at` returns a node's playout time, if another player still moves it.
