@@ -51,4 +51,6 @@ pub use received_motion::BodyMotion;
 pub use scene::{AnchorKind, AnchorNode, BodyMut, Collider, Request, Scene};
 pub use smooth_tick_clock::SmoothTickClock;
 pub use takeover::SimulatorActivity;
-pub use thresholds::{PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION, VIEW_EDGE_M};
+pub use thresholds::{
+    CARRIED_REST_TIME_MAX, PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION, VIEW_EDGE_M,
+};

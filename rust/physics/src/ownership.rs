@@ -21,6 +21,8 @@ pub struct NodeOwnership {
     announcer: Option<PlayerId>,
     /// Whether this player streams the node's live properties while it is unowned.
     stands_in: bool,
+    /// Whether this player's script has moved the frozen body since physics or another player did.
+    carries: bool,
 }
 
 /// The player who moves a physics body.
@@ -65,6 +67,7 @@ impl NodeOwnership {
             claimed: None,
             announcer: None,
             stands_in: false,
+            carries: false,
         }
     }
 
@@ -158,6 +161,22 @@ impl NodeOwnership {
     /// Sets whether this player streams the node whenever it is unowned.
     pub const fn set_stands_in(&mut self, stands_in: bool) {
         self.stands_in = stands_in;
+    }
+
+    /// Whether this player is the authority of the unowned body, and moves it while it is frozen.
+    /// It then streams and confirms the pose as an owner would, and claims the body to be relayed.
+    pub fn carries(&self, me: PlayerId) -> bool {
+        self.carries && self.stands_in() && matches!(self.mover(me), Mover::Me | Mover::Nobody)
+    }
+
+    /// Records that this player's script has moved the frozen body.
+    pub const fn carry(&mut self) {
+        self.carries = true;
+    }
+
+    /// Forgets [`Self::carry`] once physics or another player moves the body.
+    pub(crate) fn check_carrying(&mut self, me: PlayerId, is_dynamic: bool) {
+        self.carries = self.carries(me) && !is_dynamic;
     }
 
     /// Whether this player's request for the ownership is pending.

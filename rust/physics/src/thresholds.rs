@@ -187,6 +187,9 @@ pub(crate) const GLIDE_RAD_S: f32 = 6.0;
 pub(crate) const SLIP_TIME_MAX: Micros = Micros::from_millis(500);
 /// Resting bodies are put to sleep at this interval, because engines keep some of them awake.
 pub(crate) const SLEEP_INTERVAL: Micros = Micros::from_secs(1);
+/// The longest rest time of a frozen body that its authority moves. Its pose must be confirmed
+/// before the other players take the silent body over.
+pub const CARRIED_REST_TIME_MAX: Micros = Micros(SILENCE_MAX.0 / 2);
 
 // Dormant bodies, which no tick visits.
 

@@ -115,8 +115,7 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         }
         return;
     };
-    let sender = node.sender();
-    let sender = sender.unwrap_or_default();
+    let senders = [false, true].map(|is_body| node.sender_of(is_body).unwrap_or_default());
     // The former simulator does not know of the touch yet.
     if matches!(value, Value::Body(_))
         && node
@@ -133,6 +132,7 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         return;
     };
     let is_body = property.is_body();
+    let sender = senders[usize::from(is_body)];
     if !is_tracked {
         state.arrivals.streamed(at.node, stamp);
     }

@@ -94,7 +94,11 @@ pub(crate) fn confirm_value(
     state.references.add(at, &value, &state.directory);
     let is_other = confirmed.replace(value, version);
     let node = state.scene.get_mut(at.node)?;
-    let is_held = node.is_streamed_by(me);
+    let property = node
+        .binding()?
+        .properties()
+        .get(usize::from(at.property.0))?;
+    let is_held = node.streams(me, property.is_body());
     // If this player has requested the node, the former owner's last write is older than the local
     // writes.
     let is_older = node.ownership().is_some_and(NodeOwnership::is_requested);

@@ -123,7 +123,7 @@ fn read_streamed(session: &SessionHandle, at: PropertyKey) -> Option<EngineValue
             .binding()?
             .properties()
             .get(usize::from(at.property.0))?;
-        let is_held = node.is_streamed_by(state.connection.me());
+        let is_held = node.streams(state.connection.me(), property.is_body());
         // The addon itself moves these between two playouts.
         let is_placed = property.is_suspended()
             || property.target().moves_platform()

@@ -6,7 +6,7 @@
 
 use godot::prelude::*;
 use smallvec::SmallVec;
-use synced_physics::BodyEvent;
+use synced_physics::{BodyEvent, CARRIED_REST_TIME_MAX, Mover};
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
     limits::MAX_TREE_DEPTH,
@@ -17,7 +17,7 @@ use synced_protocol::{
 use synced_transport::clock;
 use synced_world::Proposer;
 
-use super::jumps;
+use super::{jumps, teleport};
 use crate::{
     engine::{
         difference,
@@ -63,9 +63,11 @@ pub(crate) struct ChangeDetector {
     has_warned: bool,
 }
 
-/// The results of a comparison. The first four lists are drained after each node.
+/// The results of a comparison. The first five fields are drained after each node.
 #[derive(Debug, Default)]
 struct Findings {
+    /// Whether this player has moved the frozen body as its authority, and has yet to claim it.
+    is_carried: bool,
     changed: Vec<(PropertyId, Value)>,
     /// Effects that have ended locally, each with the version of the write that started it.
     ended: Vec<(PropertyId, Value, LogIndex)>,
@@ -126,6 +128,8 @@ struct WriteRights {
     needs_role: bool,
     is_held: bool,
     is_owner: bool,
+    /// Who moves the node's body, if it is unowned and this player is its authority.
+    governed: Option<Mover>,
     /// Whether this player simulates the node's body, which is streamed separately.
     is_simulated: bool,
     /// Whether local physics is moving the node's body, regardless of who has authority.
@@ -312,11 +316,13 @@ type Reading<'a> = Option<&'a Option<EngineValue>>;
 
 impl WriteRights {
     fn of(node: &SceneNode, me: Proposer<'_>) -> Option<Self> {
-        let ownership = node.ownership()?;
+        let (ownership, rest_time) = (node.ownership()?, node.config().rest_time);
+        let is_carried = ownership.carries(me.player);
         Some(Self {
             may_write: node.is_writable_by(me),
             needs_role: matches!(node.config().policy.write, Access::Role(_)),
-            is_held: node.is_streamed_by(me.player),
+            is_held: node.is_streamed_by(me.player) && (!is_carried || node.is_body_frozen()),
+            governed: ownership.stands_in().then(|| ownership.mover(me.player)),
             is_owner: ownership.is_owned_by(me.player) || ownership.stands_in(),
             is_simulated: node
                 .body()
@@ -325,15 +331,22 @@ impl WriteRights {
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),
             is_placed: node.body().is_some_and(|body| body.logic().is_placed()),
-            rest_time: node.config().rest_time,
+            rest_time: if is_carried {
+                rest_time.min(CARRIED_REST_TIME_MAX)
+            } else {
+                rest_time
+            },
             polls_changes: node.config().polls_changes,
         })
     }
 
     /// Whether this player streams a live property.
     const fn holds(&self, property: &SyncedProperty) -> bool {
+        if !property.is_body() {
+            return self.is_held || self.governed.is_some();
+        }
         // A script may have frozen the body since the last physics tick.
-        self.is_held && !(property.is_body() && self.is_simulated && !self.is_frozen)
+        self.is_held && (!self.is_simulated || self.is_frozen)
     }
 
     /// Returns what has to be watched of an idle node, unless it moves or a value was not read.
@@ -440,8 +453,14 @@ impl Comparison<'_> {
                 self.compare_live(live, at, value, is_body, found)
             }
             PropertyState::Live(live) if is_body && rights.is_frozen && live.is_moved_to(value) => {
-                let (value, is_moved_again) = live.set_back();
-                found.revert(watched, value);
+                let (rest, is_moved_again) = live.set_back();
+                // Physics may have moved the copy of a body that another player simulates.
+                let is_scripted = |mover| is_moved_again || !matches!(mover, Mover::Simulator(_));
+                if rights.governed.is_some_and(is_scripted) {
+                    found.is_carried = true;
+                    return self.compare_live(live, at, value, is_body, found);
+                }
+                found.revert(watched, rest);
                 if is_moved_again {
                     found.refused.push(self.refused(at, WriteRefusal::NotOwned));
                 }
@@ -540,6 +559,7 @@ impl Comparison<'_> {
         }
         match live.read(value, self.frame, rest_time) {
             LiveChange::Changed(stamp) if is_owner || is_body => {
+                found.is_carried |= is_body && self.rights.governed == Some(Mover::Nobody);
                 match variant::to_live_value(value, self.directory) {
                     Ok(value) => found.streamed.push((at.property, stamp, value)),
                     Err(fault) => found.refused.push(RefusedWrite {
@@ -571,6 +591,9 @@ impl Findings {
     }
 
     fn send(&mut self, state: &mut SessionState, node: NodeId) {
+        if std::mem::take(&mut self.is_carried) {
+            teleport::claim(state, node);
+        }
         if !self.settled.is_empty() {
             confirm::propose_settled(state, node, std::mem::take(&mut self.settled));
             if confirm::is_at_rest(state, node)

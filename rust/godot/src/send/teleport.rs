@@ -39,7 +39,7 @@ pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) -> Option<Ins
 }
 
 /// Returns `false` if this player may not move the node.
-fn mark(state: &mut SessionState, id: NodeId) -> bool {
+pub(crate) fn mark(state: &mut SessionState, id: NodeId) -> bool {
     let me = state.connection.me();
     let Some(node) = state.scene.get_mut(id).filter(|node| node.is_alive()) else {
         return true;
@@ -49,7 +49,8 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
     let is_free = node.ownership().map(|ownership| ownership.owner()) == Some(PlayerId::SERVER);
     let is_loose = node.body().is_some_and(|body| !body.is_held_still());
     let is_claimed = !is_held && is_free && is_loose;
-    if !is_held && !is_claimed {
+    let is_carried = node.is_body_frozen() && node.ownership().is_some_and(|it| it.stands_in());
+    if !is_held && !is_claimed && !is_carried {
         return false;
     }
     node.teleported();
@@ -57,11 +58,20 @@ fn mark(state: &mut SessionState, id: NodeId) -> bool {
     // The pose of a body that was flying until now is not read in every frame.
     state.scene.recheck(id);
     state.write_order.teleported(id);
-    if is_claimed {
-        let since = state.replicated.log_index();
-        let (nodes, claim) = (vec![id], SimulationClaim::Touch { since });
-        let change = OptimisticChange::Simulate(id, claim);
-        state.propose(Proposal::new(Mutation::Simulate { nodes, claim }, change));
+    if is_claimed || is_carried {
+        claim(state, id);
     }
     true
+}
+
+/// Claims an unowned body that a script has moved, because servers relay only its simulator's pose.
+pub(super) fn claim(state: &mut SessionState, id: NodeId) {
+    let node = state.scene.get_mut(id).filter(|node| node.is_body_frozen());
+    if let Some(binding) = node.and_then(|node| node.binding_mut()) {
+        binding.ownership_mut().carry();
+    }
+    let since = state.replicated.log_index();
+    let (nodes, claim) = (vec![id], SimulationClaim::Touch { since });
+    let change = OptimisticChange::Simulate(id, claim);
+    state.propose(Proposal::new(Mutation::Simulate { nodes, claim }, change));
 }

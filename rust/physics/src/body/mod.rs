@@ -105,6 +105,8 @@ pub enum Placement {
     Later,
     /// The body is moved by this offset, asleep, so that it passes what blocks its way.
     Glides(BodyOffset),
+    /// The body stays where its authority's script has put it, and is teleported there for all.
+    Kept,
 }
 
 /// What a body needs after its step.
@@ -125,6 +127,8 @@ pub struct Body {
     holder: Option<Holder>,
     mover: Mover,
     mover_changed_at: Micros,
+    /// Whether the body is unowned, and this player is its authority.
+    is_governed: bool,
     /// Whether the local motion continues from before a stall of this game.
     is_stale: bool,
     /// Whether the body has [arrived](BodyEvent::Arrived), and its place is still unknown. There is
@@ -200,6 +204,7 @@ impl Body {
             holder: None,
             mover: Mover::Nobody,
             mover_changed_at: Micros::ZERO,
+            is_governed: false,
             is_stale: false,
             is_arriving: false,
             sensed: Sensed {

@@ -71,6 +71,12 @@ impl Body {
         // engine has pushed out of an obstacle is near it.
         let is_scripted =
             offset.distance.length() > SEPARATION_M || offset.angle() > SCRIPTED_TURN_MIN_RAD;
+        if self.is_governed && self.displacement.take().is_some() {
+            // No engine pushes a frozen body out of an obstacle.
+            if is_scripted || (self.is_pinned() && !offset.is_unnoticed()) {
+                return Placement::Kept;
+            }
+        }
         self.displacement = self
             .displacement
             .filter(|moved| moved.is_undone || is_scripted)
@@ -142,6 +148,10 @@ impl Body {
         let explained_m = 2.0 * speed(after) * tick.simulated.as_secs_f64() as f32;
         if BodyOffset::between(before, after).distance.length() > SEPARATION_M + explained_m {
             self.note_displacement(tick.now);
+            if self.is_governed {
+                // The other players should not wait until the body falls asleep.
+                self.put_back();
+            }
         }
     }
 
@@ -215,6 +225,18 @@ mod tests {
         for expected in [Placement::Exact, Placement::Later] {
             body.handle(BodyEvent::Confirmed);
             assert_eq!(body.place(&pose(0.6, 0.0), &pose(0.0, 0.0), TICK), expected);
+        }
+    }
+
+    #[test]
+    fn a_move_by_the_authority_is_kept_unless_a_separation_explains_it() {
+        for (distance, expected) in [(0.5, Placement::Kept), (0.07, Placement::Exact)] {
+            let mut body = sleeping_body();
+            body.is_governed = true;
+            body.handle(BodyEvent::MovedInSleep { at: Micros::ZERO });
+            let placement = body.place(&pose(distance, 0.0), &pose(0.0, 0.0), TICK);
+            assert_eq!(placement, expected);
+            assert!(!body.take_undone_move(TICK, Micros::ZERO));
         }
     }
 

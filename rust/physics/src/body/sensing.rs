@@ -27,6 +27,7 @@ impl Body {
         contacts: &mut Vec<Contact>,
     ) -> bool {
         let (was_awake, mut before) = (self.is_awake(), None);
+        self.is_governed = ownership.stands_in();
         if self.holder == Some(Holder::Seat) {
             self.motion.take_flight();
         } else {
@@ -82,6 +83,10 @@ impl Body {
         if was_dynamic && self.is_pinned() && !is_own && self.motion.is_resting() {
             // A body gets its exact pose when it falls asleep, which this one no longer does.
             self.motion = Motion::SETTLING;
+            if self.is_governed {
+                // The script may have frozen the body in order to move it.
+                self.note_displacement(tick.now);
+            }
         }
         match self.sensed.mode {
             Mode::Asleep if !is_own && self.sensed.state.is_some() => None,

@@ -17,8 +17,9 @@ impl Body {
             self.wake(step);
         }
         let flight = self.motion.take_flight();
-        // An unowned body that the game has frozen counts as resting.
-        let is_stuck = self.is_pinned() && !step.ownership.is_held_by(step.tick.me);
+        // An unowned body that the game has frozen counts as resting, unless a script moves it.
+        let (ownership, me) = (step.ownership, step.tick.me);
+        let is_stuck = self.is_pinned() && !ownership.is_held_by(me) && !ownership.carries(me);
         if !self.is_dynamic() && !is_stuck {
             self.leave_rest();
             return None;

@@ -307,6 +307,7 @@ impl PhysicsPass {
                 deferred.invalid.push(id);
                 continue;
             }
+            ownership.check_carrying(me, body.is_dynamic());
             if let Some(state) = body.last_state()
                 && Contacts(&self.contacts[first..]).has_impact()
             {

@@ -273,7 +273,7 @@ impl World {
     }
 
     /// Whether the player may send this live value. Only the simulating player may stream the
-    /// motion of an unowned body.
+    /// motion of an unowned body, and only its authority the other values.
     #[must_use]
     pub fn may_stream_value(&self, player: PlayerId, node: &Node, property: PropertyId) -> bool {
         let lane = node.property(property).map(Property::lane);
@@ -282,7 +282,9 @@ impl World {
             Some(Lane::Body) if is_free_body => self
                 .proposer(player)
                 .is_some_and(|sender| sender.simulates(node)),
-            Some(Lane::Live) if is_free_body && node.simulator().player == player => false,
+            Some(Lane::Live) if is_free_body => self.proposer(player).is_some_and(|sender| {
+                self.is_sender(player, node) && sender.may_write(node).is_ok()
+            }),
             Some(lane) => lane.is_live() && self.may_stream(player, node),
             None => false,
         }

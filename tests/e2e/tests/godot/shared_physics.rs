@@ -427,6 +427,64 @@ for frame in 60:
 }
 
 #[test]
+fn the_authority_moves_an_unowned_body_whether_it_is_frozen_or_not() -> Outcome {
+    const BALL: &str = "thing(\"Ball\")";
+    let options = game_server().set("host_rights", true);
+    let session = GameSession::begin_with("physics-authority", &options)?;
+    let mut both = session.join_all(["ann", "ben"], "tower")?;
+    assert!(both[0].get::<bool>("synced(\"Ball\").is_authority()")?);
+    let mut moves_to = |x: f32, script: &str| {
+        for player in &mut both {
+            player.until(&format!("{BALL}.sleeping or {BALL}.freeze"))?;
+        }
+        wait_for_identical_rest(&mut both)?;
+        both[0].run(&format!("var ball: Node3D = {BALL}\n{script}"))?;
+        both[1].until(&format!("absf({BALL}.position.x - {x}) < 0.05"))?;
+        wait_for_identical_rest(&mut both)
+    };
+    moves_to(-3.0, "ball.position.x = -3")?;
+    moves_to(
+        -5.0,
+        "ball.freeze = true
+for frame in 40:
+	ball.position.x = -3.05 - 0.05 * frame
+	await player.get_tree().process_frame",
+    )?;
+    moves_to(-5.1, "ball.position.x = -5.1")?;
+    moves_to(-7.0, "ball.position.x = -7; synced(\"Ball\").teleport()")?;
+    moves_to(-8.0, "ball.position = Vector3(-8, 1, ball.position.z)")?;
+    both[0].run(&format!("{BALL}.freeze = false; {BALL}.sleeping = false"))?;
+    both[1].until(&format!("{BALL}.position.y < 0.2"))?;
+    assert_eq!(both[1].get::<u32>("synced(\"Ball\").get_owner_id()")?, 0);
+    session.end(both)
+}
+
+#[test]
+fn the_authority_streams_the_other_live_properties_of_an_unowned_body() -> Outcome {
+    let session = GameSession::begin_hosted("physics-authority-values")?;
+    let mut both = [session.open("ann", "tower")?, session.open("ben", "tower")?];
+    for player in &mut both {
+        player.run(
+            "player.remove_child(world)
+synced(\"Ball\").live_properties = PackedStringArray([\"transform\", \"mass\"])
+synced(\"Ball\").rest_time_msec = 60000
+player.add_child(world)",
+        )?;
+        session.connect(player)?;
+    }
+    // The long rest time leaves only the stream to carry the value, whoever simulates the body.
+    for (simulator, mass) in [(1, 2), (0, 3)] {
+        both[simulator].run(
+            "thing(\"Ball\").linear_velocity = Vector3.UP * 50; synced(\"Ball\").teleport()",
+        )?;
+        both[1 - simulator].until("thing(\"Ball\").linear_velocity.y > 20")?;
+        both[0].run(&format!("thing(\"Ball\").mass = {mass}"))?;
+        both[1].until(&format!("thing(\"Ball\").mass == {mass}"))?;
+    }
+    session.end(both)
+}
+
+#[test]
 fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
     let session = GameSession::begin("physics-scaled")?;
     let mut both = [session.open("ann", "tower")?, session.open("ben", "tower")?];

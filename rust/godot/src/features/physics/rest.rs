@@ -15,6 +15,7 @@ use crate::{
         variant,
     },
     scene::confirm,
+    send::teleport,
     state::{
         OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState,
         SyncedProperty,
@@ -118,6 +119,8 @@ pub(super) fn place(session: &SessionHandle, id: NodeId) {
             if body.is_alive() {
                 body.sleep_here();
             }
+        } else if placement == Placement::Kept {
+            session.with(|state| teleport::mark(state, id));
         }
         return;
     }

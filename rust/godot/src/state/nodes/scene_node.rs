@@ -9,6 +9,7 @@ use synced_client::teleport::TeleportMark;
 use synced_physics::{BodyEvent, BodyMut, Mover, NodeOwnership};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
+    mutation::Lane,
     value::Value,
 };
 use synced_world::Proposer;
@@ -288,27 +289,29 @@ impl SceneNode {
     }
 
     /// Whether this player is the source of the node's live properties: it holds the node, or is
-    /// the authority of the unowned node.
+    /// the authority of the unowned node. That of a body streams its pose only while it carries it.
     pub(crate) fn is_streamed_by(&self, me: PlayerId) -> bool {
-        self.ownership()
-            .is_some_and(|ownership| ownership.is_held_by(me) || ownership.stands_in())
+        self.streams(me, self.body.is_some())
+    }
+
+    /// The same for either the state of a body or the other live properties.
+    pub(crate) fn streams(&self, me: PlayerId, is_body: bool) -> bool {
+        self.ownership().is_some_and(|ownership| {
+            ownership.is_held_by(me) || ownership.carries(me) || (ownership.stands_in() && !is_body)
+        })
     }
 
     /// Whether its authority streams the node while it is unowned. A body has its own simulator,
     /// and a tracker needs an owner.
     pub(crate) fn has_plain_stream(&self) -> bool {
-        self.body.is_none()
-            && self.tracker.is_none()
-            && self
-                .config
-                .properties
-                .iter()
-                .any(|(_, lane)| lane.is_live())
+        let mut properties = self.config.properties.iter();
+        self.tracker.is_none() && properties.any(|(_, lane)| *lane == Lane::Live)
     }
 
     /// Records who the authority is while the node is unowned. Returns the previous one.
     pub(crate) fn set_stand_in(&mut self, player: PlayerId, me: PlayerId) -> Option<PlayerId> {
-        let stands_in = player == me && me != PlayerId::SERVER && self.has_plain_stream();
+        let has_stream = self.has_plain_stream() || self.body.is_some();
+        let stands_in = player == me && me != PlayerId::SERVER && has_stream;
         let binding = self.binding.as_mut()?;
         binding.ownership.set_stands_in(stands_in);
         Some(std::mem::replace(&mut binding.stand_in, player))
@@ -316,10 +319,15 @@ impl SceneNode {
 
     /// The player who streams the node, if it is bound.
     pub(crate) fn sender(&self) -> Option<PlayerId> {
+        self.sender_of(self.body.is_some())
+    }
+
+    /// The same for either the state of a body or the other live properties.
+    pub(crate) fn sender_of(&self, is_body: bool) -> Option<PlayerId> {
         let binding = self.binding()?;
-        Some(match binding.ownership.sender() {
-            PlayerId::SERVER if self.has_plain_stream() => binding.stand_in,
-            sender => sender,
+        Some(match binding.ownership.owner() {
+            PlayerId::SERVER if !is_body && self.has_plain_stream() => binding.stand_in,
+            _ => binding.ownership.sender(),
         })
     }
 

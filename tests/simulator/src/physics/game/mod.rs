@@ -265,7 +265,7 @@ impl Game {
                     Placement::Glides(offset) => {
                         sphere.sleep_at(sphere.position() + offset.distance)
                     }
-                    Placement::Later => {}
+                    Placement::Later | Placement::Kept => {}
                 }
             }
             ball.jump = sphere.position() - before;
