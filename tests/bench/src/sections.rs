@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// All sections.
-pub(crate) const ALL: [Section; 21] = [
+pub(crate) const ALL: [Section; 22] = [
     crowd::SECTION,
     godots::SECTION,
     single::SECTION,
@@ -26,6 +26,7 @@ pub(crate) const ALL: [Section; 21] = [
     headless::SECTION,
     apply::SECTION,
     frame::SECTION,
+    frame::hitches::SECTION,
     vr_crowd::SECTION,
     voice::SECTION,
     soak::SECTION,

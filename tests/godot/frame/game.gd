@@ -7,12 +7,19 @@ const SOCKETS := 20
 const ENET_TIMEOUT_MSEC := 300_000
 
 var is_host := false
+## The Unix time at which a watched node has last entered the view.
+var last_entry_time := 0.0
 
 var _networking: Networking
 var _scenes: Scenes
 var _session: Object
 var _avatars: Node
 var _level: Array[Node]
+var _level_paths: PackedStringArray
+var _entered: Node
+var _watch_stride := 1
+## The number of watched nodes of the entered level that have yet to enter the view.
+var _awaited := 0
 
 
 func _process(_delta: float) -> void:
@@ -69,6 +76,40 @@ func leave() -> void:
 		_session.leave()
 		while _session.get_state() != _session.STATE_OFFLINE:
 			await get_tree().process_frame
+	elif _networking == Networking.BUILT_IN:
+		multiplayer.multiplayer_peer.close()
+		multiplayer.multiplayer_peer = OfflineMultiplayerPeer.new()
+
+
+func delay_network(round_trip_msec: int) -> void:
+	_session.debug.set_network_conditions({round_trip_msec = round_trip_msec})
+
+
+## Builds three levels. [method is_level_ready] watches one in [param stride] of their nodes.
+func prepare_levels(count: int, stride: int) -> void:
+	_watch_stride = stride
+	for title: String in ["First", "Second", "Third"]:
+		_level_paths.append(_scenes.level(title, count).resource_path)
+	if _session:
+		ProjectSettings.set_setting("synced_node/levels/scenes", _level_paths)
+		_session.level_loader = _load_level
+
+
+## Takes only this player to a level.
+func enter_level(index: int) -> void:
+	_load_level(_level_paths[index])
+
+
+## With the addon, the host takes the guests along.
+func change_level(index: int) -> void:
+	if not _session:
+		enter_level(index)
+	elif is_host:
+		_session.change_level(_level_paths[index])
+
+
+func is_level_ready(index: int) -> bool:
+	return _entered.scene_file_path == _level_paths[index] and _awaited == 0
 
 
 ## Adds 100 bodies at rest and 10 in motion, 20 sockets, 200 props and 10 characters.
@@ -213,13 +254,36 @@ func count_bodies() -> int:
 	return get_tree().get_node_count_in_group(&"bodies")
 
 
-## With Godot's own multiplayer, only the host simulates bodies.
+func _load_level(path: String) -> void:
+	if _entered:
+		remove_child(_entered)
+		_entered.queue_free()
+	_entered = load(path).instantiate()
+	_awaited = 0
+	for group in _entered.get_children():
+		_freeze_for_guest(group)
+		for index in range(group.get_child_count() - 1, -1, -_watch_stride) if _session else []:
+			group.get_child(index).get_node("SyncedNode").entered_view.connect(_count_entry, CONNECT_ONE_SHOT)
+			_awaited += 1
+	add_child(_entered)
+
+
+func _count_entry() -> void:
+	_awaited -= 1
+	last_entry_time = Time.get_unix_time_from_system()
+
+
 func _open(scene: PackedScene) -> void:
 	var root := scene.instantiate()
+	_freeze_for_guest(root)
+	add_child(root)
+
+
+## With Godot's own multiplayer, only the host simulates bodies.
+func _freeze_for_guest(root: Node) -> void:
 	if _networking == Networking.BUILT_IN and not is_host:
 		for body: RigidBody3D in root.find_children("*", "RigidBody3D", false):
 			body.freeze = true
-	add_child(root)
 
 
 func _make_plain_avatar(id: int) -> Node:

@@ -6,6 +6,9 @@ var frame_msec := NAN
 ## The frames per second in that call.
 var fps := NAN
 
+var _worst_msec := 0.0
+var _frame_began_msec := 0.0
+
 
 func watch(seconds: float) -> void:
 	await get_tree().process_frame
@@ -17,6 +20,19 @@ func watch(seconds: float) -> void:
 	var frames := Engine.get_process_frames() - first_frame
 	frame_msec = (_used_msec() - used) / frames
 	fps = frames * 1e6 / (Time.get_ticks_usec() - began_usec)
+
+
+## Begins to look for the longest frame.
+func begin_worst() -> void:
+	_worst_msec = 0.0
+	_frame_began_msec = _used_msec()
+	get_tree().process_frame.connect(_end_frame)
+
+
+## Returns the time of the longest frame since [method begin_worst].
+func end_worst() -> float:
+	get_tree().process_frame.disconnect(_end_frame)
+	return _worst_msec
 
 
 ## Returns the median time that [param action] adds to its own frame and the next one, which includes
@@ -41,6 +57,12 @@ func median_msec(action: Callable) -> float:
 		action.call()
 		times.append(_used_msec() - used - (used - first))
 	return _median(times)
+
+
+func _end_frame() -> void:
+	var used := _used_msec()
+	_worst_msec = maxf(_worst_msec, used - _frame_began_msec)
+	_frame_began_msec = used
 
 
 func _median(times: Array[float]) -> float:

@@ -34,6 +34,16 @@ func grid(title: String, kind: String, count: int, corner: Vector3, step: float,
 	return _pack(title, root)
 
 
+## Returns a level with [param count] things, of which 75% are props, 15% movers and 10% bodies.
+func level(title: String, count: int) -> PackedScene:
+	var root := Node3D.new()
+	var percents := {prop = 75, mover = 15, body = 10}
+	for kind: String in percents:
+		var corner := Vector3(5, 0.1, 5 + 40 * root.get_child_count())
+		_add(root, grid(title + kind, kind, roundi(count * percents[kind] / 100.0), corner, 1.0, 150).instantiate())
+	return _pack(title, root)
+
+
 func ground() -> PackedScene:
 	var root := StaticBody3D.new()
 	var box := BoxShape3D.new()

@@ -1,7 +1,7 @@
 //! Exports the benchmark's project, and starts its games in Godot's release template.
 
 use std::{
-    fs,
+    env, fs,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
@@ -19,6 +19,8 @@ use synced_harness::{
 };
 
 const PROJECT: &str = "tests/godot/frame";
+/// Names a library to measure instead of the installed one, such as that of an earlier commit.
+const LIBRARY_VARIABLE: &str = "SYNCED_BENCH_LIBRARY";
 const EXPORT_TIME_MAX: Duration = Duration::from_secs(180);
 /// A large level can take minutes to open at a few frames per second.
 const LEVEL_TIME_MAX: Duration = Duration::from_secs(300);
@@ -63,16 +65,19 @@ pub(super) struct Exports {
 #[derive(Debug)]
 pub(super) struct Game {
     networking: Networking,
+    port: u16,
     players: Vec<Player>,
 }
 
 impl Exports {
-    pub(super) fn create() -> Outcome<Self> {
-        let (folder, template) = (folder::fresh("measure-frame")?, setup::path("template")?);
+    pub(super) fn create(section: &str) -> Outcome<Self> {
+        let folder = folder::fresh(&format!("measure-{section}"))?;
+        let template = setup::path("template")?;
         let exports = Self { folder, template };
         let project = folder::repository().join(PROJECT);
         exports.export(Networking::None, &exports.link_without_addon(&project)?)?;
-        let library = folder::repository().join(EXTENSION);
+        let library = env::var_os(LIBRARY_VARIABLE).unwrap_or_else(|| EXTENSION.into());
+        let library = folder::repository().join(library);
         let copy = exports
             .export(Networking::Synced, &project)?
             .join("libsynced_node.so");
@@ -138,6 +143,7 @@ impl Exports {
         };
         Ok(Game {
             networking,
+            port: free_udp_port()?,
             players: (0..count).map(start).collect::<Outcome<_>>()?,
         })
     }
@@ -170,12 +176,17 @@ impl Game {
     }
 
     pub(super) fn connect(&mut self) -> Outcome {
-        let connect = format!("game.connect_at({})", free_udp_port()?);
-        self.players.iter_mut().try_for_each(|player| {
-            player.run(&connect)?;
-            player.until("game.is_connected_to_game()")
-        })?;
+        (0..self.players.len()).try_for_each(|player| self.connect_player(player))?;
         self.until(&format!("game.count_players() == {}", self.players.len()))
+    }
+
+    pub(super) fn connect_player(&mut self, player: usize) -> Outcome {
+        self.players[player].run(&format!("game.connect_at({})", self.port))?;
+        self.until_for(player, "game.is_connected_to_game()")
+    }
+
+    pub(super) fn until_for(&mut self, player: usize, condition: &str) -> Outcome {
+        self.players[player].until_within(LEVEL_TIME_MAX, condition)
     }
 
     /// Runs a statement that adds `nodes` replicated nodes, and waits until the session has them.
@@ -202,14 +213,20 @@ impl Game {
     /// Returns the main thread's milliseconds per frame, and the frame rate, of each measured
     /// player. Fails if a player has lost its connection, which would make the frames cheaper.
     pub(super) fn watch(&mut self, span: Duration) -> Outcome<Vec<[f64; 2]>> {
-        let watch = format!("await meter.watch({})", span.as_secs_f64());
-        all_run(self.measured(), &watch)?;
+        let frames = self.watch_idle(span)?;
         if self.host().get::<usize>("game.count_players()")? != self.players.len() {
             return Err(Failure::new(format!(
                 "{:?}: a player has left",
                 self.networking
             )));
         }
+        Ok(frames)
+    }
+
+    /// Like [`Self::watch`], for players who need not be connected.
+    pub(super) fn watch_idle(&mut self, span: Duration) -> Outcome<Vec<[f64; 2]>> {
+        let watch = format!("await meter.watch({})", span.as_secs_f64());
+        all_run(self.measured(), &watch)?;
         let players = self.measured().iter_mut();
         players
             .map(|player| player.get("[meter.frame_msec, meter.fps]"))

@@ -4,6 +4,7 @@
 //! multiplayer. Machines differ severalfold, so the targets are ratios within one run.
 
 mod games;
+pub(crate) mod hitches;
 mod section;
 
 use std::time::Duration;

@@ -62,7 +62,7 @@ const SMALLEST: [Workload; 5] = [
 fn measure(bench: &mut Bench<'_>) -> Outcome {
     let workloads = bench.by_length(&WORKLOADS[..], &WORKLOADS[..7], &SMALLEST[..]);
     let span = Duration::from_secs(bench.by_length(3, 2, 1));
-    let exports = Exports::create()?;
+    let exports = Exports::create(SECTION.name)?;
     bench.repeat(workloads, settings, |_, workload| {
         workload.measure(&exports, span)
     })

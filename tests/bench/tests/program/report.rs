@@ -42,7 +42,7 @@ fn every_section_runs_its_measurement_and_writes_its_chapter() {
 #[ignore = "exports two games, and plays them for a minute"]
 fn whole_games_are_measured_in_the_release_template() {
     let out = folder("frame");
-    let flags = ["report", "--smoke", "--only=frame", "--out"];
+    let flags = ["report", "--smoke", "--only=frame,hitches", "--out"];
     succeeds(synced_bench(&out).args(flags).arg(&out));
     let report = fs::read_to_string(out.join("report.md")).unwrap();
     for row in [
@@ -51,6 +51,8 @@ fn whole_games_are_measured_in_the_release_template() {
         "| calls 10, nodes 10 | host |",
         "| spawns 2, nodes 10 | control |",
         "| level of sleeping bodies 10 | guest |",
+        "| nodes 20 | built-in guest |",
+        "| nodes 20, round trip ms 80 | guest |",
     ] {
         assert!(report.contains(row), "no {row} in\n{report}");
     }
