@@ -1,14 +1,16 @@
 @tool
 extends EditorExportPlugin
 ## Reports an export that lacks its library or an Android permission. Adds the check that the game
-## runs when it starts, and the data of voice chat.
+## runs when it starts, the data of voice chat, and the scene rules for hosting.
 
 const AndroidPermissions := preload("android_permissions.gd")
+const HostRules := preload("host_rules.gd")
 const LIBRARY_CHECK := "res://addons/synced_node/library_check.gd"
 const LibraryCheck := preload(LIBRARY_CHECK)
 ## These files are no resources, so Godot would leave them out.
 const HRTF := "res://addons/synced_node/voice/kemar.bin"
 const NOISE_MODEL := "res://addons/synced_node/voice/rnnoise.bin"
+const NO_RULES := "The game has no scene rules, so a host knows only those of the scenes that it has opened. To see the cause, choose Project > Tools > Export Scene Rules for Servers."
 const REMEDY := "Install the addon from the archive that scripts/package builds in the source repository, which has the libraries for other platforms."
 
 
@@ -21,10 +23,15 @@ func _export_begin(_features: PackedStringArray, _is_debug: bool, _path: String,
 	add_file(LIBRARY_CHECK, FileAccess.get_file_as_bytes(LIBRARY_CHECK), false)
 	add_file(HRTF, FileAccess.get_file_as_bytes(HRTF), false)
 	add_file(NOISE_MODEL, FileAccess.get_file_as_bytes(NOISE_MODEL), false)
+	var rules := HostRules.read()
+	if rules.is_empty():
+		get_export_platform().add_message(EditorExportPlatform.EXPORT_MESSAGE_INFO, "SyncedNode", NO_RULES)
+	else:
+		add_file(HostRules.EXPORTED_FILE, rules, false)
 
 
 func _export_file(path: String, _type: String, features: PackedStringArray) -> void:
-	if path in [LIBRARY_CHECK, HRTF, NOISE_MODEL]:
+	if path in [LIBRARY_CHECK, HRTF, NOISE_MODEL, HostRules.EXPORTED_FILE]:
 		skip()
 	elif path == LibraryCheck.EXTENSION:
 		_check_library(features)

@@ -2,7 +2,7 @@
 extends EditorPlugin
 ## Adds the property picker of [SyncedNode] and the scene picker of [SyncedSpawner] to the
 ## inspector and a tab to the debugger, keeps configuration warnings up to date, checks the library
-## of an export, and exports scene rules for dedicated servers.
+## of an export, and exports scene rules for dedicated servers and hosting games.
 
 # This script must compile without the extension, and in versions of Godot that are too old for it.
 # It therefore preloads only the script that explains those cases.
@@ -10,6 +10,7 @@ const INSPECTOR_PLUGIN := "res://addons/synced_node/editor/inspector_plugin.gd"
 const DEBUGGER_PLUGIN := "res://addons/synced_node/editor/debugger/debugger_plugin.gd"
 const EXPORT_PLUGIN := "res://addons/synced_node/editor/export_plugin.gd"
 const EXPORT_SCENE_RULES := "res://addons/synced_node/editor/export_scene_rules.gd"
+const HOST_RULES := "res://addons/synced_node/editor/host_rules.gd"
 const LibraryCheck := preload("res://addons/synced_node/library_check.gd")
 const EXPORT_ITEM := "Export Scene Rules for Servers"
 const LEVELS := "synced_node/levels/scenes"
@@ -22,6 +23,9 @@ var _inspector_plugin: EditorInspectorPlugin
 var _debugger_plugin: EditorDebuggerPlugin
 var _export_plugin: EditorExportPlugin
 var _scene_rules: GDScript
+var _host_rules: GDScript
+## The process that writes the rules for the last run, or -1.
+var _rules_process := -1
 
 
 func _enter_tree() -> void:
@@ -37,6 +41,7 @@ func _enter_tree() -> void:
 	_export_plugin = (load(EXPORT_PLUGIN) as GDScript).new()
 	add_export_plugin(_export_plugin)
 	_scene_rules = load(EXPORT_SCENE_RULES)
+	_host_rules = load(HOST_RULES)
 	_add_setting(LEVELS, PackedStringArray())
 	ProjectSettings.add_property_info({name = LEVELS, type = TYPE_PACKED_STRING_ARRAY, hint = PROPERTY_HINT_TYPE_STRING, hint_string = "4/13:*.tscn,*.scn"})
 	_add_setting(_scene_rules.LEVEL_PARENTS, PackedStringArray())
@@ -58,6 +63,34 @@ func _exit_tree() -> void:
 	_debugger_plugin = null
 	remove_export_plugin(_export_plugin)
 	_export_plugin = null
+	_stop_writing_rules()
+	OS.unset_environment(_host_rules.VARIABLE)
+	_host_rules = null
+
+
+## Runs before each run, after the scenes have been saved. The game inherits the environment.
+func _build() -> bool:
+	if _host_rules == null:
+		return true
+	var file: String = _host_rules.cached_file()
+	if file != OS.get_environment(_host_rules.VARIABLE):
+		_stop_writing_rules()
+	OS.set_environment(_host_rules.VARIABLE, file)
+	if not FileAccess.file_exists(file) and not _is_writing_rules():
+		_rules_process = _host_rules.write_in_background(file)
+	return true
+
+
+func _is_writing_rules() -> bool:
+	if _rules_process != -1 and not OS.is_process_running(_rules_process):
+		_rules_process = -1
+	return _rules_process != -1
+
+
+func _stop_writing_rules() -> void:
+	if _is_writing_rules():
+		OS.kill(_rules_process)
+	_rules_process = -1
 
 
 ## Makes a setting appear in the project settings.

@@ -39,6 +39,44 @@ fn the_plugin_loads_with_working_pickers_and_configuration_warnings() -> Outcome
 }
 
 #[test]
+fn an_export_has_the_scene_rules_unless_a_scene_is_broken() -> Outcome {
+    let folder = folder::fresh("editor-export")?;
+    let project = folder.join("project");
+    folder::make(&project.join("addons"))?;
+    let failed = || Failure::of(format!("cannot create {}", project.display()));
+    let addon = "addons/synced_node";
+    symlink(folder::repository().join(addon), project.join(addon)).map_err(failed())?;
+    for file in ["frame/export_presets.cfg", "editor/project.godot"] {
+        let source = folder::repository().join("tests/godot").join(file);
+        let text = fs::read_to_string(&source).map_err(failed())?;
+        let text = text.replace(", \"res://editor_tests/plugin.cfg\"", "");
+        fs::write(project.join(source.file_name().unwrap()), text).map_err(failed())?;
+    }
+    // Returns the pack and the errors. A pack holds its paths and the added files as they are.
+    let export = |name: &str, nodes: &str| {
+        let scene = format!("[gd_scene format=3]\n[node name=\"Door\" type=\"Node\"]\n{nodes}\n");
+        fs::write(project.join("door.tscn"), scene).map_err(failed())?;
+        let pack = folder.join(format!("{name}.pck"));
+        let mut command = Godot::find()?.headless(&project, &folder.join("home"))?;
+        command.args(["--export-pack", "Linux"]).arg(&pack);
+        let mut editor = Process::spawn("the export", &mut command, &pack.with_extension("log"))?;
+        assert!(editor.wait(EDITOR_TIME_MAX)?.success(), "{name}");
+        let pack = String::from_utf8_lossy(&fs::read(&pack).map_err(failed())?).into_owned();
+        Outcome::Ok((pack, godot_log::faults(&editor.output(), &[]).join("\n")))
+    };
+    let rules = "\"res://door.tscn\": {";
+    let (pack, faults) = export("plain", "")?;
+    assert!(!pack.contains(rules) && faults.is_empty(), "{faults}");
+    let synced = "[node name=\"SyncedNode\" type=\"SyncedNode\" parent=\".\"]";
+    let (pack, faults) = export("synced", synced)?;
+    assert!(pack.contains(rules) && faults.is_empty(), "{faults}");
+    assert!(pack.contains("addons/synced_node/scene_rules.json\0"));
+    fs::write(project.join("broken.scn"), "").map_err(failed())?;
+    assert!(!export("broken", synced)?.0.contains(rules));
+    Ok(())
+}
+
+#[test]
 fn an_addon_without_its_library_names_the_missing_file() -> Outcome {
     let texts = [
         "SyncedNode is not loaded: the library for linux.debug.",
