@@ -366,6 +366,8 @@ public static class SyncedSession
     public static event System.Action<long, long> PlayerTeamChanged { add => Native.Connect("player_team_changed", Callable.From(value)); remove => Native.Disconnect("player_team_changed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerLevelChanged { add => Native.Connect("player_level_changed", Callable.From(value)); remove => Native.Disconnect("player_level_changed", Callable.From(value)); }
     public static event System.Action<string, long> LevelAuthorityChanged { add => Native.Connect("level_authority_changed", Callable.From(value)); remove => Native.Disconnect("level_authority_changed", Callable.From(value)); }
+    public static event System.Action<string> LevelReady { add => Native.Connect("level_ready", Callable.From(value)); remove => Native.Disconnect("level_ready", Callable.From(value)); }
+    public static event System.Action<string> RoundStarted { add => Native.Connect("round_started", Callable.From(value)); remove => Native.Disconnect("round_started", Callable.From(value)); }
     public static event System.Action<string, string, string> LevelFailed { add => Native.Connect("level_failed", Callable.From(value)); remove => Native.Disconnect("level_failed", Callable.From(value)); }
     public static event System.Action<long> TransactionDecided { add => Native.Connect("transaction_decided", Callable.From(value)); remove => Native.Disconnect("transaction_decided", Callable.From(value)); }
     public static event System.Action<long> MutationConfirmed { add => Native.Connect("mutation_confirmed", Callable.From(value)); remove => Native.Disconnect("mutation_confirmed", Callable.From(value)); }

@@ -217,6 +217,21 @@ impl NodeId {
         }
     }
 
+    /// Returns the id of the scene that replaces the authored node `self` in the entry `version`.
+    /// No spawn reaches its counter.
+    #[must_use]
+    pub const fn taken_at(self, version: LogIndex) -> Self {
+        let hash = (mix(self.0 ^ mix(version.0)) >> 34) as u32;
+        Self::spawned(PlayerId::SERVER, 3 << 30 | hash)
+    }
+
+    /// Returns the id that the authored node `self` has as a part of a [taken](Self::taken_at)
+    /// scene.
+    #[must_use]
+    pub fn as_part_of(self, scene: Self) -> Self {
+        Self::derived(scene, &format!("{:016x}", self.0))
+    }
+
     /// Whether this is the id of a [mirror](crate::player_data) of a player's data.
     #[must_use]
     pub const fn is_mirror(self) -> bool {

@@ -62,6 +62,7 @@ pub mod messaging;
 pub mod moderation;
 pub mod mutation;
 pub mod network;
+mod origin;
 mod parent_ref;
 pub mod peer;
 pub mod player_data;

@@ -4,11 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-pub use crate::parent_ref::ParentRef;
 use crate::{
     attachment::Attachment,
     bounded,
-    id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
     memory,
     network::Resource,
     player_data::mirror_id,
@@ -19,6 +18,7 @@ use crate::{
     view::{Location, Team, Visibility, VisibilityChange},
     whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
+pub use crate::{origin::Origin, parent_ref::ParentRef};
 
 /// A change to the world.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -260,25 +260,6 @@ pub struct Spawn {
     /// The properties, indexed by [`PropertyId`].
     #[serde(deserialize_with = "bounded::list")]
     pub properties: Vec<PropertySpec>,
-}
-
-/// How the Godot node that corresponds to a synced node is created.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Origin {
-    /// The node is in a scene that every player loads.
-    Authored,
-    /// The node is the root of a scene that a spawner instantiates on every machine.
-    Scene {
-        /// The spawner that lists the scene.
-        spawner: SpawnerId,
-        /// The index of the scene in the spawner's list, or [`u16::MAX`] for the spawn function.
-        scene: u16,
-    },
-    /// The node is part of a spawned scene, and is instantiated with that scene.
-    Part,
-    /// The node is the [mirror](crate::player_data) of the section that it is named after, and has
-    /// no Godot node. Its spawn must be the transaction's only step.
-    PlayerData,
 }
 
 /// The permissions and lifetime settings of a node.
@@ -604,7 +585,7 @@ impl Mutation {
         }
     }
 
-    /// Returns the [id](SpawnerId::spawner) of the spawner if the step spawns a scene.
+    /// Returns the [id](crate::id::SpawnerId::spawner) of the spawner if the step spawns a scene.
     #[must_use]
     pub const fn spawner(&self) -> Option<NodeId> {
         match self {
@@ -745,7 +726,7 @@ pub enum Guard {
     /// After the steps, the proposer has at most this many scenes of a spawner. Only the leader
     /// adds this guard, and it fails with [`Limit::Spawns`].
     SpawnLimit {
-        /// The spawner's [id](SpawnerId::spawner).
+        /// The spawner's [id](crate::id::SpawnerId::spawner).
         spawner: NodeId,
         /// The number of scenes per player.
         limit: u32,

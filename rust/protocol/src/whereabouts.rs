@@ -87,6 +87,9 @@ pub struct LevelEntry {
     /// authority, or the player who would be that with host rights. It is [`PlayerId::SERVER`] for
     /// a nested scene and an empty level.
     pub referee: PlayerId,
+    /// Whether a game has set the round up. Until then, the host does not displace the authority,
+    /// whose changes would be rejected.
+    pub is_started: bool,
 }
 
 /// A scene that a player has open.
@@ -99,6 +102,8 @@ pub struct OpenScene {
     pub is_level: bool,
     /// Tells the player's visits apart, and wraps around. A reload is no new visit.
     pub visit: u8,
+    /// Whether the player has set that round up. Only the report of the level's referee counts.
+    pub has_started: bool,
 }
 
 /// Where a player is. The player can claim anything, so it gains only rights that it could also get

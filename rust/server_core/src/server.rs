@@ -37,7 +37,7 @@ use crate::{
         maintenance,
         rules::{
             game_rules::RuleFactory,
-            scene_rules::{SceneRules, SpawnerPolicies},
+            scene_rules::{SceneDescription, SceneRules},
         },
     },
     room_table::{Opening, Rooms, games::Games, io::ServerIo, router::Router},
@@ -336,12 +336,14 @@ impl Server {
         self.update_rooms(game, |games, room, io| games.apply_scenes(room, io));
     }
 
-    /// Sets which players may use which spawner in the default room.
-    pub fn restrict_spawners(&mut self, policies: SpawnerPolicies) {
+    /// Validates the guests' spawns in the default room against the scenes that its hosting game
+    /// describes. A description counts from the next proposal on. [Exported
+    /// rules](Self::follow_scenes) take precedence.
+    pub fn follow_host(&mut self, descriptions: std::sync::mpsc::Receiver<SceneDescription>) {
         let now = self.cluster.last_event_at();
         let (rooms, _, mut io) = self.split(now);
         rooms.with_room(GroupId::DEFAULT_ROOM, &mut io, |room, _| {
-            room.set_spawner_policies(policies)
+            room.follow_host(descriptions)
         });
     }
 

@@ -125,7 +125,11 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         hasher.number(whereabouts.keeps_levels.into());
         for scene in &whereabouts.scenes {
             hasher.round(scene.round);
-            hasher.numbers([scene.is_level.into(), scene.visit.into()]);
+            hasher.numbers([
+                scene.is_level.into(),
+                scene.visit.into(),
+                scene.has_started.into(),
+            ]);
         }
         for text in [
             &whereabouts.level_file,
@@ -158,6 +162,7 @@ pub(crate) fn hash_level(level: SceneKey, entry: LevelEntry) -> u64 {
         entry.round,
         entry.authority.0.into(),
         entry.referee.0.into(),
+        entry.is_started.into(),
     ]);
     hasher.0
 }

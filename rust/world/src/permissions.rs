@@ -247,8 +247,7 @@ impl<'a> Proposer<'a> {
         // The player could take ownership first, so skip that step. Collecting a coin should need
         // only a despawn.
         let is_makers = node.id().spawner() == Some(self.player);
-        let is_free =
-            (node.origin() == Origin::Authored || is_makers) && node.owner() == PlayerId::SERVER;
+        let is_free = (is_from_level(node) || is_makers) && node.owner() == PlayerId::SERVER;
         if is_free && self.may_come_to_write(node.policy()) {
             return Ok(());
         }
@@ -262,6 +261,7 @@ impl<'a> Proposer<'a> {
         let is_unclaimed = [self.player, PlayerId::SERVER].contains(&node.owner());
         match node.origin() {
             _ if may_be_transfer && !self.takes_along(node) => Fate::Stays,
+            _ if is_from_level(node) => Fate::GoesUnlessCarried,
             Origin::Scene { .. } if is_unclaimed && self.may_write(node).is_ok() => Fate::Goes,
             _ => Fate::GoesUnlessCarried,
         }
@@ -272,6 +272,7 @@ impl<'a> Proposer<'a> {
     pub(crate) fn takes_along(self, node: &Node) -> bool {
         let has_secrets = !node.visibility().is_public || node.visibility().owner_only != 0;
         match node.origin() {
+            _ if is_from_level(node) => false,
             Origin::Scene { .. } => !node.is_uninvited() && (!has_secrets || self.owns(node)),
             Origin::Part => true,
             Origin::Authored | Origin::PlayerData => false,
@@ -397,7 +398,12 @@ impl<'a> Proposer<'a> {
 
 /// Whether only the server and the host may despawn the node.
 pub(crate) fn is_protected(node: &Node) -> bool {
-    node.origin() == Origin::Authored && !node.policy().players_can_despawn
+    is_from_level(node) && !node.policy().players_can_despawn
+}
+
+/// Whether the node is authored, or has replaced an authored one.
+fn is_from_level(node: &Node) -> bool {
+    node.origin() == Origin::Authored || node.origin().taken_from().is_some()
 }
 
 pub(crate) const fn not_owner(node: &Node) -> Rejection {

@@ -156,17 +156,7 @@ impl RoundEnd<'_> {
 
     fn covers(self, node: &Node) -> bool {
         let policy = node.policy();
-        // A player can carry a node into a level of its own. That must reset no value that rules
-        // could guard.
-        let is_disposable = match node.origin() {
-            Origin::Scene { .. } => true,
-            Origin::Authored => node
-                .properties()
-                .iter()
-                .all(|property| property.lane().is_live()),
-            Origin::Part | Origin::PlayerData => false,
-        };
-        let is_litter = is_disposable
+        let is_litter = matches!(node.origin(), Origin::Scene { .. })
             && node.owner() == PlayerId::SERVER
             && policy.follows_level()
             && policy.saved == 0;

@@ -30,30 +30,37 @@ func _test() -> void:
 
 	if player == 1:
 		await _enter("res://yard.tscn")
-		await until("the level has no second plate", func() -> bool: return all_of(&"things").size() == 2)
+		await until("the new round has its own plate", func() -> bool: return at("Plate/SyncedNode").is_authority())
 	await meet()
 	if player != 1:
 		await _enter("res://yard.tscn")
-	await _expect_luggage(5)
+	await _expect_luggage(7, "2")
 
-	var old := scene.get_instance_id()
-	await meet()
-	if player == 1:
-		SyncedSession.change_level("res://yard.tscn")
-	await until("the level restarts", func() -> bool: return scene and scene.get_instance_id() != old)
+	await _restart()
 	await expect("Key", at("Hook"), at("Hook").position)
 	await expect("Plate", null, Vector3(1, 0.05, 0), 0.02)
 	check("the round has its own things", all_of(&"things").size() == 4)
 	await meet()
 	if player == 2:
 		await _leave_things_behind()
+	await _restart()
+	await until("only the apple returns", func() -> bool: return at("Apple") and not at("Pear"))
+	if player == 2:
+		await _find_pear()
 	await meet()
 
 
-## Only the pear has a confirmed property.
+func _restart() -> void:
+	await meet()
+	var old := scene.get_instance_id()
+	await meet()
+	if player == 1:
+		SyncedSession.change_level("res://yard.tscn")
+	await until("the level restarts", func() -> bool: return scene and scene.get_instance_id() != old)
+
+
+## Only the pear is saved.
 func _leave_things_behind() -> void:
-	var output := Output.new()
-	OS.add_logger(output)
 	spawn_hand()
 	take("Pear")
 	hand.get_node("Holster").insert(at("Apple"))
@@ -66,14 +73,15 @@ func _leave_things_behind() -> void:
 	at("Pear").linear_velocity = Vector3.ZERO
 	await until("the pear falls", func() -> bool: return at("Pear").position.y < 0 and not at("Pear/SyncedNode").is_pending())
 	await _enter("res://yard.tscn")
-	var notices := output.notices.bind("missing from its own level")
-	await until("only the apple returns", func() -> bool: return notices.call() and at("Apple") and not at("Pear"))
+	await until("this round lacks the fruit", func() -> bool: return not at("Apple") and not at("Pear"))
+
+
+func _find_pear() -> void:
 	await _enter("res://house.tscn")
 	await until("the pear is where it was left", func() -> bool: return at("Pear") and at("Pear").position.x > 20)
 	var height: float = at("Pear").position.y
 	await until("it falls on", func() -> bool: return at("Pear").position.y < height - 0.5)
-	OS.remove_logger(output)
-	check("one notice: %s" % [notices.call()], notices.call().size() == 1 and "Pear" in notices.call()[0])
+	check("the apple has ended with the round of the house", not at("Apple"))
 
 
 func _until_carried() -> void:
@@ -88,10 +96,12 @@ func _enter(level: String) -> void:
 	spawn_hand()
 
 
-func _expect_luggage(count: int) -> void:
-	await until("the plate is there", func() -> bool: return at("Plate") and hand_of(2))
-	await expect("Plate", hand_of(2), Vector3(2, 1, 2))
-	await expect(SPAWNED, at("Plate/Top"), Vector3(2, 1.08, 2))
-	await expect("Key", hand_of(2).get_node("Holster"), Vector3(2, 1.5, 2))
+## A thing gets a `suffix` in a level that has one of the same name.
+func _expect_luggage(count: int, suffix := "") -> void:
+	var plate := "Plate" + suffix
+	await until("the plate is there", func() -> bool: return at(plate) and hand_of(2))
+	await expect(plate, hand_of(2), Vector3(2, 1, 2))
+	await expect(SPAWNED, at(plate + "/Top"), Vector3(2, 1.08, 2))
+	await expect("Key" + suffix, hand_of(2).get_node("Holster"), Vector3(2, 1.5, 2))
 	check("%d things: %s" % [count, all_of(&"things")], all_of(&"things").size() == count)
 	await meet()

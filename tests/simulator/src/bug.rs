@@ -41,10 +41,14 @@ pub enum InjectedBug {
     StaleAnchor,
     /// A game goes on predicting an attachment that was refused.
     UnheardRefusal,
+    /// A game frees another player's scene inside a pooled scene, without taking it out first.
+    PooledStranger,
+    /// A game does not restore a node that another player has moved out of one that it has freed.
+    LostChild,
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 18] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 20] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -63,6 +67,8 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 18] = [
     (InjectedBug::IgnoredDefense, "ignored-defense"),
     (InjectedBug::StaleAnchor, "stale-anchor"),
     (InjectedBug::UnheardRefusal, "unheard-refusal"),
+    (InjectedBug::PooledStranger, "pooled-stranger"),
+    (InjectedBug::LostChild, "lost-child"),
 ];
 
 impl FromStr for InjectedBug {

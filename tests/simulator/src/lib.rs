@@ -15,7 +15,7 @@
 //! | [`figures`] | the commit rate and the latency of these transactions |
 //! | [`views`] | a workload with hidden nodes, teams, private calls and moving observers |
 //! | [`adversary`] | modified clients that send arbitrary requests, and the checks on them |
-//! | [`levels`] | players who enter, leave and reload levels, and the checks on their rounds |
+//! | [`levels`] | games that load levels and change their trees, and the checks on them |
 //! | [`physics`] | players who throw and hit shared bodies, and the checks on their screens |
 //! | [`checker`] | the invariants |
 //! | [`bug`] | bugs injected on purpose, which the checker must find |

@@ -262,6 +262,7 @@ pub fn level_report(level: &str) -> Mutation {
         },
         is_level: true,
         visit: 0,
+        has_started: true,
     };
     Mutation::SetWhereabouts(Box::new(Whereabouts {
         level,

@@ -6,6 +6,7 @@ use godot::prelude::*;
 use super::{handles, session::SyncedSession};
 use crate::{
     features::Features,
+    session::commands,
     state::{SessionHandle, SessionState, Shared},
 };
 
@@ -19,6 +20,7 @@ pub(super) fn session() -> SessionHandle {
         session.base().clone(),
         handles::CASTS,
         SyncedSession::ensure_session,
+        commands::execute,
     )
 }
 

@@ -44,10 +44,17 @@ impl INode for SyncedDriver {
     fn on_notification(&mut self, what: NodeNotification) {
         if what == NodeNotification::PREDELETE {
             // No tree frees the nodes that are between two levels when the game quits.
-            context::session()
-                .with(|state| state.travelers.end_session())
-                .into_iter()
-                .for_each(Gd::free);
+            let outside = context::session().with(|state| {
+                let parked = state
+                    .lives
+                    .parked()
+                    .filter(|root| root.is_instance_valid())
+                    .map(|root| Gd::clone(root));
+                Vec::from_iter(parked.chain(state.travelers.end_session()))
+            });
+            let is_orphan =
+                |node: &Gd<Node>| node.is_instance_valid() && node.get_parent().is_none();
+            outside.into_iter().filter(is_orphan).for_each(Gd::free);
         }
         let is_paused = what == NodeNotification::APPLICATION_PAUSED;
         if is_paused || what == NodeNotification::APPLICATION_RESUMED {
@@ -70,7 +77,7 @@ impl INode for SyncedDriver {
         match &mut self.passes {
             Passes::Early(frame) => frame.run(&session, &features, self.budget.get()),
             Passes::Late(frame) => {
-                frame.run(&session, &features);
+                frame.run(&session, &features, self.budget.get());
                 SyncedSession::follow_postponed_invitation(&session);
             }
         }

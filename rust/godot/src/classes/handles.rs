@@ -5,7 +5,6 @@ use std::rc::Rc;
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
-    mutation::Lane,
     time::Micros,
     value::Value,
     view::{Audience, VisibilityChange},
@@ -20,8 +19,8 @@ use crate::{
         xr_tools::{XrToolsClass, XrToolsHandle},
     },
     state::{
-        ClassCasts, LastOwner, NodeClass, NodeHandle, ReplicationConfig, SpawnedPart, SpawnerClass,
-        SpawnerHandle,
+        ClassCasts, LastOwner, NodeClass, NodeHandle, PropertyList, ReplicationConfig, SpawnedPart,
+        SpawnerClass, SpawnerHandle,
     },
 };
 
@@ -63,7 +62,7 @@ impl NodeClass for Gd<SyncedNode> {
         self.bind().config()
     }
 
-    fn properties(&self) -> Vec<(String, Lane)> {
+    fn properties(&self) -> PropertyList {
         self.bind().properties()
     }
 

@@ -19,7 +19,7 @@ const SHIFT_TICKS: u64 = 2;
 
 /// Moves this player's avatar along with the headset's play area, or with the camera.
 #[derive(GodotClass)]
-#[class(init, internal, base = RefCounted)]
+#[class(init, internal, tool, base = RefCounted)]
 pub(crate) struct SyncedRigFollower {
     rig: Option<Rig>,
     /// The height of a camera without a headset above the floor.

@@ -233,7 +233,7 @@ impl SyncedTransaction {
     fn reparent(&mut self, node: Option<Gd<SyncedNode>>, new_parent: Option<Gd<Node>>) -> Gd<Self> {
         self.step("reparent", node, |node| {
             let parent = new_parent.filter(Gd::is_instance_valid).ok_or(NO_NODE)?;
-            let parent = context::session().with(|state| tree::parent_ref(state, &parent));
+            let parent = context::session().with(|state| tree::parent_ref(state, &parent.into()));
             Ok(Mutation::Reparent { node, parent })
         })
     }

@@ -8,9 +8,10 @@ use godot::{
 use super::rigid_body::RigidBody;
 
 /// What is needed to show a hidden node again.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Concealment {
-    root: Gd<Node>,
+    /// `None` if the root belongs to another `SyncedNode`.
+    root: Option<Gd<Node>>,
     /// `None` if the node has no `visible` property.
     was_visible: Option<bool>,
 }
@@ -24,7 +25,7 @@ impl Concealment {
             .map(|node| node.is_visible());
         let flat = |root: Gd<Node>| root.try_cast::<CanvasItem>().map(|item| item.is_visible());
         Self {
-            root: root.clone(),
+            root: Some(root.clone()),
             was_visible: spatial.or_else(flat).ok(),
         }
     }
@@ -46,14 +47,14 @@ impl Concealment {
 
     /// Undoes [`Self::hide`], unless the node was freed. May run scripts.
     pub(crate) fn undo(self) {
-        if !self.root.is_instance_valid() {
+        let Some(root) = self.root.filter(Gd::is_instance_valid) else {
             return;
-        }
-        if let Some(mut body) = RigidBody::of(&self.root) {
+        };
+        if let Some(mut body) = RigidBody::of(&root) {
             body.set_suspended(false);
         }
         if let Some(was_visible) = self.was_visible {
-            set_visible(&self.root, was_visible);
+            set_visible(&root, was_visible);
         }
     }
 }

@@ -51,6 +51,12 @@ impl NodeDirectory {
         self.departed.get(&object).copied()
     }
 
+    pub(crate) fn contains(&self, id: NodeId) -> bool {
+        self.nodes
+            .get(&id)
+            .is_some_and(|(_, root)| root.is_instance_valid())
+    }
+
     pub(crate) fn id_of(&self, object: InstanceId) -> Option<NodeId> {
         self.ids.get(&object).copied()
     }

@@ -10,15 +10,36 @@ use godot::{
 /// Not part of the session's state, which may be borrowed while the engine reports a change.
 static REVISION: AtomicU64 = AtomicU64::new(0);
 
+/// Like `to_string()`, which grows its result character by character and takes four times as long.
+pub(crate) fn text(string: impl Into<GString>) -> String {
+    string.into().chars().iter().collect()
+}
+
 /// A node's path below the tree's root, which is the same on every machine that has loaded the same
 /// scene.
 pub(crate) fn path_from_root(node: &Node) -> String {
-    below_root(&node.get_path().to_string())
+    below_root(&text(&node.get_path()))
 }
 
 /// Makes a path relative to the tree's root, if it is absolute.
 pub(crate) fn below_root(path: &str) -> String {
     path.strip_prefix("/root/").unwrap_or(path).to_owned()
+}
+
+/// Identifies a node, even a freed one.
+pub(crate) fn key(node: &Gd<Node>) -> u64 {
+    node.instance_id_unchecked().to_i64().cast_unsigned()
+}
+
+/// Takes a node out of its parent, if it still exists.
+pub(crate) fn take_out(node: &Gd<Node>) {
+    if let Some(mut parent) = node
+        .is_instance_valid()
+        .then(|| node.get_parent())
+        .flatten()
+    {
+        parent.remove_child(node);
+    }
 }
 
 /// A node and its ancestors, nearest first.

@@ -3,11 +3,11 @@
 use std::{cell::RefCell, path::Path, rc::Rc, sync::OnceLock};
 
 use godot::{
-    classes::{ProjectSettings, ResourceLoader, ResourceUid},
+    classes::{Engine, ProjectSettings, ResourceLoader, ResourceUid},
     prelude::*,
 };
 
-use super::hierarchy::{is_top_level, tree_root};
+use super::hierarchy::{is_top_level, text, tree_root};
 
 /// The project setting that lists the files of the levels.
 pub(crate) const SETTING: &str = "synced_node/levels/scenes";
@@ -117,11 +117,25 @@ fn listed() -> Rc<Listed> {
 
 /// Whether a node is a level wherever it is: a listed scene, or one for XR Tools' staging.
 pub(crate) fn is_level(node: &Gd<Node>) -> bool {
-    let file = node.get_scene_file_path();
+    thread_local! {
+        /// The frame and the file of the last scene that was none. A level has thousands of these.
+        static PLAIN: RefCell<(u64, String)> = RefCell::default();
+    }
+    let file = text(node.get_scene_file_path());
+    if file.is_empty() {
+        return false;
+    }
+    let key = (Engine::singleton().get_process_frames(), file);
+    if PLAIN.with_borrow(|plain| *plain == key) {
+        return false;
+    }
     let mut scripts = std::iter::successors(node.get_script(), |script| script.get_base_script());
-    !file.is_empty()
-        && (find(&file.to_string()).is_some()
-            || scripts.any(|script| script.get_global_name() == "XRToolsSceneBase"))
+    let is_level = find(&key.1).is_some()
+        || scripts.any(|script| script.get_global_name() == "XRToolsSceneBase");
+    if !is_level && node.get_owner().is_some() {
+        PLAIN.set(key);
+    }
+    is_level
 }
 
 /// Whether a node is a game that the outermost scene shows in a viewport. A user interface is not.

@@ -110,6 +110,7 @@ pub(crate) struct PropertyTarget(Rc<Resolved>);
 struct Resolved {
     access: PropertyAccess,
     object: ObjectAddress,
+    node: Option<InstanceId>,
     /// The node, if the property is the `transform` of a `Node3D`. This is the most common
     /// property, so it is set without a lookup by name.
     spatial: Option<InstanceId>,
@@ -247,6 +248,7 @@ impl PropertyTarget {
         Ok(Self(Rc::new(Resolved {
             access,
             object: ObjectAddress::of(&node),
+            node: Some(node.instance_id_unchecked()),
             spatial,
             notifier: is_pose.then(|| node.instance_id_unchecked()),
             global: (is_pose && first.starts_with("global_")).then(|| node.clone()),
@@ -266,6 +268,7 @@ impl PropertyTarget {
         Self(Rc::new(Resolved {
             access: PropertyAccess::Off,
             object: ObjectAddress::default(),
+            node: None,
             spatial: None,
             notifier: None,
             global: None,
@@ -278,6 +281,11 @@ impl PropertyTarget {
             in_space: None,
             is_rounded: Cell::new(false),
         }))
+    }
+
+    /// Whether the property's node still exists.
+    pub(crate) fn is_alive(&self) -> bool {
+        self.0.node.is_none_or(InstanceId::lookup_validity)
     }
 
     /// Whether the property accepts only the type of its value. This is slow, and may run a script.

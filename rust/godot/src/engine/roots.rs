@@ -5,12 +5,15 @@
 use std::collections::BTreeMap;
 
 use godot::prelude::*;
-use synced_protocol::whereabouts::{
-    self, LevelText, MAX_NESTED_SCENES, MAX_OPEN_SCENES, Round, SceneKey, Whereabouts,
+use synced_protocol::{
+    id::NodeId,
+    whereabouts::{
+        self, LevelText, MAX_NESTED_SCENES, MAX_OPEN_SCENES, Round, SceneKey, Whereabouts,
+    },
 };
 
 use super::{
-    hierarchy::{is_top_level, path_from_root, self_and_ancestors},
+    hierarchy::{is_top_level, path_from_root, self_and_ancestors, text},
     level_list,
 };
 
@@ -34,6 +37,7 @@ struct Root {
     kind: RootKind,
     /// The common ancestors of its synced nodes: each name, with the file that contains it.
     scope: Vec<(String, SceneKey)>,
+    is_announced: bool,
 }
 
 impl Root {
@@ -69,8 +73,9 @@ pub(crate) struct SceneRoots {
     scenes: BTreeMap<String, OpenScene>,
     /// The paths of the scenes that have just entered, and whether each replaces another instance.
     loaded: Vec<(String, bool)>,
-    /// The session's paths of the instances that were taken out of their levels.
-    homes: BTreeMap<InstanceId, String>,
+    /// The session's paths of the instances that were taken out of their levels. An authored one
+    /// also has its former id and that of the scene which replaces it.
+    homes: BTreeMap<InstanceId, (String, Option<(NodeId, NodeId)>)>,
     /// The file of each root that was ever open.
     files: BTreeMap<SceneKey, String>,
     is_stale: bool,
@@ -128,6 +133,19 @@ impl SceneRoots {
             .map(Root::file)
     }
 
+    /// Like [`Self::file_of`], and records that the game is told of this instance of the level.
+    pub(crate) fn announce(&mut self, key: SceneKey) -> Option<String> {
+        let roots = self.roots.iter_mut().filter(|root| root.key() == key);
+        roots.for_each(|root| root.is_announced = true);
+        self.file_of(key)
+    }
+
+    /// Returns a level that is ready, and that the game has not been told of.
+    pub(crate) fn unannounced(&self) -> Option<SceneKey> {
+        let is_new = |root: &&Root| !root.is_announced && root.node.is_node_ready();
+        self.levels().find(is_new).map(Root::key)
+    }
+
     /// The levels that this player is in.
     fn levels(&self) -> impl Iterator<Item = &Root> {
         let listed = self
@@ -171,7 +189,7 @@ impl SceneRoots {
     pub(crate) fn name_of(&self, node: &Gd<Node>) -> String {
         match self.index_of(node) {
             Some(index) => self.roots[index].name.clone(),
-            None => node.get_name().to_string(),
+            None => text(&node.get_name()),
         }
     }
 
@@ -194,11 +212,18 @@ impl SceneRoots {
     }
 
     /// Lets the nodes of an instance keep their ids, wherever it enters the tree from now on.
-    pub(crate) fn keep_home(&mut self, top: &Gd<Node>, path: &str) {
+    pub(crate) fn keep_home(&mut self, top: &Gd<Node>, path: &str, ids: Option<(NodeId, NodeId)>) {
         self.homes.retain(|node, _| node.lookup_validity());
-        self.homes
-            .entry(top.instance_id())
-            .or_insert_with(|| path.to_owned());
+        let home = self.homes.entry(top.instance_id());
+        home.or_insert_with(|| (path.to_owned(), None)).1 = ids;
+    }
+
+    /// The former and the present id of the scene that a node was taken out of its level with.
+    pub(crate) fn taken_with(&self, node: &Gd<Node>) -> Option<(NodeId, NodeId)> {
+        let mut lineage = self_and_ancestors(node).take_while(|_| !self.homes.is_empty());
+        lineage
+            .find_map(|above| self.homes.get(&above.instance_id()))?
+            .1
     }
 
     pub(crate) fn has_home(&self, top: &Gd<Node>) -> bool {
@@ -234,7 +259,7 @@ impl SceneRoots {
         {
             return format!(
                 "{}/{}",
-                self.homes[&top.instance_id()],
+                self.homes[&top.instance_id()].0,
                 top.get_path_to(node)
             );
         }
@@ -249,7 +274,7 @@ impl SceneRoots {
             let (name, own_file) = (self.name_of(above), above.get_scene_file_path());
             path.extend([if path.is_empty() { "" } else { "/" }, &name]);
             if !own_file.is_empty() {
-                file = SceneKey::of(&own_file.to_string());
+                file = SceneKey::of(&text(own_file));
                 if above.get_owner().is_none() {
                     self.open(&path, above);
                 }
@@ -305,6 +330,7 @@ impl SceneRoots {
             name,
             kind,
             scope: Vec::new(),
+            is_announced: false,
         });
         self.is_stale = true;
         Some(self.roots.len() - 1)
@@ -402,6 +428,7 @@ impl SceneRoots {
                 },
                 is_level: levels.contains(&level),
                 visit: 0,
+                has_started: false,
             });
         let mut own = Whereabouts {
             scenes: scenes.collect(),

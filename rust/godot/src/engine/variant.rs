@@ -10,7 +10,6 @@ use synced_protocol::{
         MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
         MAX_VALUE_MEMORY_BYTES,
     },
-    memory::VALUE_BYTES,
     value::Value,
 };
 
@@ -217,48 +216,6 @@ pub(crate) fn to_variant(value: &Value, directory: &NodeDirectory) -> Variant {
                 .map(|(key, value)| (to_variant(key, directory), to_variant(value, directory)));
             pairs.collect::<VarDictionary>().to_variant()
         }
-    }
-}
-
-/// Calls `found` for each node that a value refers to.
-pub(crate) fn referred_nodes(value: &Value, found: &mut impl FnMut(NodeId)) {
-    match value {
-        Value::Node(node) if *node != NodeId::ROOT => found(*node),
-        Value::Array(items) => {
-            for item in items {
-                referred_nodes(item, found);
-            }
-        }
-        Value::Dictionary(pairs) => {
-            for (key, value) in pairs {
-                referred_nodes(key, found);
-                referred_nodes(value, found);
-            }
-        }
-        _ => {}
-    }
-}
-
-/// Estimates the heap memory of a value in the engine, in bytes. The session and the script each
-/// have a copy of a container, and share a string.
-pub(crate) fn engine_bytes(value: &Value) -> usize {
-    const ARRAY_BYTES: usize = 160;
-    /// A Variant, and its share of the spare capacity.
-    const ITEM_BYTES: usize = 32;
-    const DICTIONARY_BYTES: usize = 448;
-    const ENTRY_BYTES: usize = 120;
-    match value {
-        Value::Array(items) => {
-            let own = ARRAY_BYTES + items.len() * ITEM_BYTES;
-            2 * own + items.iter().map(engine_bytes).sum::<usize>()
-        }
-        Value::Dictionary(pairs) => {
-            let content = pairs
-                .iter()
-                .map(|(key, value)| engine_bytes(key) + engine_bytes(value));
-            2 * (DICTIONARY_BYTES + pairs.len() * ENTRY_BYTES) + content.sum::<usize>()
-        }
-        other => other.memory_bytes() - VALUE_BYTES,
     }
 }
 

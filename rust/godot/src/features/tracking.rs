@@ -2,6 +2,7 @@
 
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::{id::NodeId, input::InputFrame};
+use synced_scene::SessionQueries;
 use synced_transport::clock;
 
 use super::{jumps::Jumps, xr_tools::XrTools};

@@ -9,11 +9,13 @@ use synced_protocol::{
     time::Micros,
     view::Location,
 };
+use synced_scene::LifeEvent;
+use synced_scene::SessionQueries;
 use synced_transport::clock;
 
 use crate::{
     engine::viewpoint,
-    scene::{declaration, report, view},
+    scene::{report, view},
     state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
@@ -67,12 +69,8 @@ impl ViewPass {
             self.batch.clear();
             if state.connection.is_joined() {
                 self.locate(state, now);
-                state
-                    .view
-                    .undeclared_mut()
-                    .next(POLLS_PER_FRAME, &mut self.batch);
+                state.lives.next_doubted(POLLS_PER_FRAME, &mut self.batch);
                 unseen = self.find_unobserved(state, now);
-                self.batch.retain(|id| is_overdue(state, *id, now));
             }
         });
         if let Some(node) = unseen {
@@ -83,8 +81,7 @@ impl ViewPass {
             );
         }
         for &id in &self.batch {
-            session.with(|state| state.view.undeclared_mut().remove(id));
-            declaration::propose_declared(session, id);
+            session.report(session.with(|state| nearness(state, id)));
         }
     }
 
@@ -143,17 +140,20 @@ impl ViewPass {
     }
 }
 
-/// Whether a scene node would have arrived by now if the session had it.
-fn is_overdue(state: &mut SessionState, id: NodeId, now: Micros) -> bool {
+/// Finds out whether a hidden node should arrive, if the session has it.
+fn nearness(state: &SessionState, id: NodeId) -> LifeEvent<'static, SessionState> {
     let is_near = state.scene.alive(id).is_some_and(|node| {
         let radius = node.config().policy.visibility.radius();
         radius.is_none_or(|radius| {
-            view::is_complete(state) || state.view.is_near(node.root(), radius)
+            state.has_complete_view() || state.view.is_near(node.root(), radius)
         })
     });
-    let is_expected = is_near && !state.takes_proposals(id) && !view::is_covered(state, id);
     let patience = ARRIVAL_TIME + Micros(2 * state.clock.round_trip().0);
-    state.view.expect(id, is_expected, now) >= patience
+    LifeEvent::Near {
+        id,
+        is_near,
+        patience,
+    }
 }
 
 fn tracking(state: &SessionState, id: NodeId) -> Tracking {

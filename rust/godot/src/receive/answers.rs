@@ -8,21 +8,18 @@ use synced_protocol::{
     mutation::Rejection,
     value::Value,
 };
+use synced_scene::{Answer, LifeEvent, is_of_ended_round};
 use synced_transport::clock;
 
 use super::{
     fault::{self, rejection_code},
-    nodes::{despawn, discard, leave, reset_live, restore, show_parent},
+    nodes::reset_live,
     rejections::{self, Rejected},
     rpc_call,
-    view::withheld,
 };
 use crate::{
-    scene::{
-        audience, confirm, confirmed_write::show_confirmed, ending, host_check, levels,
-        player_data, report, view,
-    },
-    state::{OptimisticChange, PropertyKey, SceneNode, SessionHandle, SessionState},
+    scene::{audience, confirm, confirmed_write::show_confirmed, levels, player_data, report},
+    state::{OptimisticChange, PropertyKey, SceneNode, SessionHandle},
 };
 
 pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
@@ -34,24 +31,14 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
                     confirm::own_write_decided(state, at, seq)
                 });
             }
-            // The node may have been moved back temporarily, so that another reparent could be
-            // applied.
-            OptimisticChange::Reparent(node) => show_parent(session, node),
-            OptimisticChange::EndRound(_, ref nodes) => {
-                session.with(|state| levels::show_survivors(state, nodes))
-            }
             OptimisticChange::PlayerData => answer_player_data(session, seq, Ok(())),
-            OptimisticChange::FreedBelow(node) => restore(session, node),
-            OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => {
-                hide_withheld(session, node)
-            }
             OptimisticChange::Visibility(node) => {
                 session.with(|state| audience::reconcile(state, node))
             }
             OptimisticChange::AuthorityCall(node, ref method) => {
-                rpc_call::check_delivered(session, node, method)
+                rpc_call::check_delivered(session, node, &StringName::from(&**method))
             }
-            _ => {}
+            _ => _ = session.report(LifeEvent::Answered(change, Answer::Confirmed)),
         }
     }
     if !changes.is_empty() && changes.iter().all(OptimisticChange::is_automatic) {
@@ -62,13 +49,6 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
 
 fn answer_player_data(session: &SessionHandle, seq: ClientSeq, answer: Result<(), Rejection>) {
     session.with(|state| state.player_data.on_answer(clock::now(), seq, answer));
-}
-
-/// Takes the nodes of a decided spawn or declaration out of the view, unless they have arrived.
-fn hide_withheld(session: &SessionHandle, top: NodeId) {
-    for id in session.with(|state| withheld(state, top)) {
-        leave(session, id);
-    }
 }
 
 /// Shows the value that the local mods predict, which differs from the proposed value.
@@ -88,11 +68,6 @@ pub(super) fn rejected(
     let changes = session.with(|state| state.resolve(seq));
     if changes == [OptimisticChange::PlayerData] {
         return answer_player_data(session, seq, Err(reason));
-    }
-    // Another player declared this scene node first. The game does not need to be notified.
-    if let [OptimisticChange::Declare(node)] = changes.as_slice() {
-        declare_rejected(session, *node, reason);
-        return;
     }
     if changes.iter().all(OptimisticChange::is_automatic) {
         return automatic_rejected(session, seq, &changes, reason);
@@ -124,7 +99,7 @@ pub(super) fn rejected(
         );
     }
     for change in &changes {
-        revert(session, change, seq);
+        revert(session, change, seq, Answer::Rejected(reason));
     }
     for id in nodes {
         if let Some(node) = session.with(|state| state.synced_node(id)) {
@@ -168,7 +143,7 @@ fn automatic_rejected(
     }
     changes
         .iter()
-        .for_each(|change| revert(session, change, seq));
+        .for_each(|change| revert(session, change, seq, Answer::Rejected(reason)));
     if let [OptimisticChange::EndRound(level, _)] = *changes
         && let Some(file) = session.with(|state| state.roots.file_of(level))
     {
@@ -180,7 +155,7 @@ fn automatic_rejected(
 
 /// Formats a rejection with node paths instead of ids. `nodes` are the nodes in the proposal; their
 /// spawners' ids are replaced too.
-fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> String {
+pub(crate) fn describe(session: &SessionHandle, reason: Rejection, nodes: &[NodeId]) -> String {
     let text = nodes.iter().fold(fault::cause(reason), |text, node| {
         let spawner = session.with(|state| state.spawner_of(*node));
         let id = spawner.as_ref().and_then(|spawner| spawner.class().id());
@@ -219,27 +194,18 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
     let changes = session.with(|state| state.resolve(seq));
     rejections::print_unknown(session, &changes);
     for change in changes {
-        let (is_confirmed, is_granted) = session.with(|state| {
-            let node = state.replicated.get(change.node());
-            node.map_or((false, false), |node| {
-                (node.is_confirmed(), state.connection.is_mine(node.owner()))
-            })
+        let is_granted = session.with(|state| {
+            state
+                .replicated
+                .is_owned_by(change.node(), state.connection.me())
         });
         match change {
             // The request is repeated unless its mirror has arrived.
             OptimisticChange::PlayerData => {
                 return answer_player_data(session, seq, Err(Rejection::TooMany));
             }
-            OptimisticChange::Spawn(_) | OptimisticChange::Declare(_) if is_confirmed => {}
             OptimisticChange::Ownership(_) | OptimisticChange::Grab(_) if is_granted => {}
-            // The node may be missing only from the view, so it is declared again instead of freed.
-            OptimisticChange::Declare(node)
-                if session.with(|state| may_be_outside(state, node)) =>
-            {
-                hide_withheld(session, node);
-                session.with(|state| state.view.doubt(node));
-            }
-            change => revert(session, &change, seq),
+            change => revert(session, &change, seq, Answer::Unknown),
         }
     }
     session.emit(
@@ -254,140 +220,26 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
     );
 }
 
-fn may_be_outside(state: &SessionState, id: NodeId) -> bool {
-    state.view.is_outside(id)
-        || state
-            .scene
-            .get(id)
-            .is_some_and(|node| node.config().may_be_outside())
-}
-
-fn declare_rejected(session: &SessionHandle, node: NodeId, reason: Rejection) {
-    match reason {
-        Rejection::NodeExists(_) => hide_withheld(session, node),
-        Rejection::NodeMissing(missing) if missing == node => hide_withheld(session, node),
-        // The node is declared again once its parent is in the view.
-        Rejection::NodeMissing(_) if session.with(|state| view::is_covered(state, node)) => {
-            hide_withheld(session, node);
-            session.with(|state| state.view.doubt(node));
-        }
-        _ if session.with(|state| is_of_ended_round(state, reason)) => session.with(|state| {
-            if state
-                .replicated
-                .get(node)
-                .is_none_or(|known| !known.is_confirmed())
-            {
-                state.end_node(node);
-            }
-        }),
-        // A guest declared the node with different settings, and then despawned it before the host
-        // had loaded the node's scene.
-        Rejection::NodeDespawned(_) if session.with(|state| is_wrongly_despawned(state, node)) => {
-            session.with(|state| {
-                state.forget(&[node]);
-                state.waiting.queue_binding(node);
-                ending::propose_end(state, &[node]);
-            });
-        }
-        // The node was despawned before this player joined.
-        Rejection::NodeDespawned(_) => discard(session, node),
-        // The node stays under local control until it appears in the recording.
-        _ if session.with(|state| state.connection.is_replaying()) => {}
-        // Do not declare the node again in this session: it would be rejected again.
-        reason => {
-            session.with(|state| state.forget(&[node]));
-            let message = format!(
-                "the server rejected the node: {}",
-                describe(session, reason, &[])
-            );
-            report::error_at(session, node, &message);
-        }
-    }
-}
-
-/// Whether a spawn or a declaration has failed only because its round had ended, with its anchor.
-fn is_of_ended_round(state: &SessionState, reason: Rejection) -> bool {
-    match reason {
-        Rejection::RoundEnded(_) => true,
-        Rejection::NodeMissing(anchor) => {
-            state.waiting.is_ended(anchor)
-                || state.proposals.has(&OptimisticChange::Declare(anchor))
-        }
-        _ => false,
-    }
-}
-
-/// Whether the despawn must be undone: only the host may despawn the node, but this player is the
-/// host and never saw the despawn.
-fn is_wrongly_despawned(state: &SessionState, id: NodeId) -> bool {
-    let node = state.scene.get(id);
-    node.is_some_and(|node| !node.config().policy.players_can_despawn)
-        && state.connection.is_hosting()
-        && !state.waiting.is_away(id)
-        && !state
-            .connection
-            .hosted_world()
-            .is_some_and(|world| world.despawned.contains(&id))
-}
-
 /// Reverts a change of a rejected proposal.
-fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq) {
+fn revert(session: &SessionHandle, change: &OptimisticChange, seq: ClientSeq, answer: Answer) {
     match *change {
         OptimisticChange::Property(at)
         | OptimisticChange::Settle(at)
         | OptimisticChange::EffectEnd(at) => {
             show_confirmed(session, at, |state| confirm::write_rejected(state, at, seq));
         }
-        OptimisticChange::Spawn(node) | OptimisticChange::Declare(node) => {
-            _ = despawn(session, node)
-        }
-        OptimisticChange::Reparent(node) => show_parent(session, node),
         OptimisticChange::Ownership(node) => ownership_denied(session, node, true),
         OptimisticChange::Grab(node) => ownership_denied(session, node, false),
-        OptimisticChange::Despawn(node) | OptimisticChange::FreedBelow(node) => {
-            restore(session, node)
-        }
         OptimisticChange::Rest(node) => session.with(|state| {
             let node = state.scene.get_mut(node);
             if let Some(body) = node.and_then(SceneNode::body_mut) {
                 body.handle(BodyEvent::RestRefused);
             }
         }),
-        OptimisticChange::Reshape(node) => session.with(|state| {
-            state.waiting.outdated_mut().decided(node);
-            host_check::on_reshape_rejected(state, node);
-            state.unbind(node);
-        }),
-        OptimisticChange::EndScene(node) => session.with(|state| {
-            state.waiting.finish_ending(node);
-            state.waiting.queue_binding(node);
-            state.waiting.queue_instantiation(node);
-        }),
-        OptimisticChange::EndRound(_, ref nodes) => {
-            session.with(|state| levels::show_survivors(state, nodes))
-        }
-        OptimisticChange::Whereabouts => {
-            session.with(|state| state.levels.report_rejected(clock::now()))
-        }
         OptimisticChange::Visibility(node) => {
             session.with(|state| audience::reconcile(state, node))
         }
-        OptimisticChange::Attachment(_)
-        | OptimisticChange::Return(_)
-        | OptimisticChange::PlayerData
-        | OptimisticChange::Locate
-        | OptimisticChange::Anchor(_)
-        | OptimisticChange::CatchUp
-        | OptimisticChange::Contacts
-        | OptimisticChange::Kick
-        | OptimisticChange::Call(..)
-        | OptimisticChange::DataStep(_)
-        | OptimisticChange::AuthorityCall(..)
-        | OptimisticChange::Step(_)
-        | OptimisticChange::InRoom(_)
-        | OptimisticChange::Transaction(_)
-        | OptimisticChange::GiveAway(..)
-        | OptimisticChange::Simulate(..) => {}
+        _ => _ = session.report(LifeEvent::Answered(change, answer)),
     }
 }
 

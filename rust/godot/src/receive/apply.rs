@@ -4,18 +4,19 @@ use godot::prelude::*;
 use synced_client::event::{EndReason, SessionEvent};
 use synced_physics::ContactReport;
 use synced_protocol::{contact::Verdict, id::NodeId, mutation::Origin, time::Micros};
+use synced_scene::{LifeEvent, ReparentLimit};
 use synced_transport::clock;
 
 use super::{
-    answers, between_rooms, contacts, host_role, lifecycle, messages, nodes, prefetch,
-    reparent_limit::ReparentLimit, replay, rpc_call, script_free, view,
+    answers, between_rooms, contacts, host_role, lifecycle, messages, nodes, players, prefetch,
+    replay, rpc_call, script_free,
 };
 use crate::{
     scene::{
         attachments::dropping,
         authored, binding,
         confirm::{self, ConfirmedProperty, ReadBack},
-        last_values, player_data, shift,
+        deferred, last_values, player_data, shift,
     },
     state::{PropertyKey, SessionHandle, SessionState},
 };
@@ -36,6 +37,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
     session.with(|state| state.connection.step());
     let mut pass = ApplyPass::new(clock::now(), budget);
     let mut new_owner: Option<nodes::OwnerChange> = None;
+    authored::advance(session, pass.deadline);
     loop {
         let event = session.with(|state| pass.next(state));
         let is_value = matches!(event, Some(ScriptedEvent::Confirmed(_)));
@@ -60,22 +62,27 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
             ScriptedEvent::Confirmed(confirmed) => {
                 pass.read_back = nodes::show(session, &confirmed)
             }
-            ScriptedEvent::Other(SessionEvent::Despawned { node }) => {
-                let freed = nodes::despawn_in_commit(session, node);
-                pass.charge_freeing(freed);
+            ScriptedEvent::Needed(id) => _ = session.report(LifeEvent::Needed(id)),
+            ScriptedEvent::Other(SessionEvent::Welcomed(player)) => {
+                session.with(authored::begin);
+                authored::advance(session, pass.deadline);
+                session.with(|state| state.connection.welcomed(player));
+            }
+            ScriptedEvent::Other(SessionEvent::Despawned { node: id }) => {
+                let left =
+                    session.with(|state| Some(state.connection.channel()?.left_of_removal()));
+                let more_follow = left > Some(0);
+                pass.charge_freeing(session.report(LifeEvent::Despawned { id, more_follow }));
             }
             ScriptedEvent::Other(SessionEvent::Left { node }) => {
-                pass.charge_freeing(nodes::leave(session, node))
+                pass.charge_freeing(session.report(LifeEvent::LeftView(node)));
             }
             ScriptedEvent::Other(SessionEvent::Located { node, .. }) => {
                 last_values::show_late_pose(session, node)
             }
-            ScriptedEvent::Other(SessionEvent::Reparented { node, parent }) => {
-                if reparents.allows(node) {
-                    nodes::reparent(session, node, *parent);
-                } else {
-                    nodes::reparent_later(session, node, *parent);
-                }
+            ScriptedEvent::Other(SessionEvent::Reparented { node: id, parent }) => {
+                let (parent, is_now) = (*parent, reparents.allows(id));
+                session.report(LifeEvent::Reparented { id, parent, is_now });
             }
             ScriptedEvent::Other(event) => {
                 // A call or a confirmation must find the data that precedes it in the log.
@@ -99,9 +106,7 @@ fn end_pass(session: &SessionHandle) {
         session.with(|state| state.simulators().applied(clock::now()));
     }
     player_data::follow_news(session);
-    if session.with(|state| {
-        state.waiting.outdated_mut().take_postponed_join() || state.player_data.is_join_postponed()
-    }) {
+    if session.with(|state| state.awaits_updates() || state.player_data.is_join_postponed()) {
         lifecycle::finish_join(session);
     }
     if let Some(reason) = session.with(|state| state.connection.silent_end()) {
@@ -125,6 +130,8 @@ struct ApplyPass {
     /// The value read back from the most recently set property. It is stored before the next event
     /// is processed.
     read_back: Option<ReadBack>,
+    /// The event whose node is being bound.
+    held: Option<SessionEvent>,
 }
 
 /// An event that may run a script, and must be applied while the state is not borrowed.
@@ -132,6 +139,8 @@ struct ApplyPass {
 enum ScriptedEvent {
     /// The most frequent case: a property has a new confirmed value, which is already stored.
     Confirmed(ConfirmedProperty),
+    /// The next event is about a node that has been waiting for its turn.
+    Needed(NodeId),
     Other(SessionEvent),
 }
 
@@ -146,6 +155,7 @@ impl ApplyPass {
             prefetched_until: 0,
             signal: StringName::from("property_confirmed"),
             read_back: None,
+            held: None,
         }
     }
 
@@ -156,23 +166,17 @@ impl ApplyPass {
             confirm::read_back(state, read_back);
         }
         loop {
-            if self.is_over(state) {
-                return None;
-            }
-            // This cannot wait for the end of a commit, which may hold a whole world.
-            if state.is_out_of_memory() {
-                state.connection.leave();
-                return Some(ScriptedEvent::Other(SessionEvent::Ended(
-                    EndReason::OutOfMemory,
-                )));
-            }
-            if state.player_data.holds_events() {
-                player_data::read_ahead(state);
-                return None;
-            }
-            let event = state.connection.channel()?.next_event()?;
-            self.count(&event);
-            self.within_commit &= !may_pause_after(&event, state);
+            let event = match self.held.take() {
+                Some(event) => Some(event).filter(|_| state.connection.is_joined())?,
+                None => {
+                    let event = self.take_event(state)?;
+                    if let Some(id) = waiting_subject(&event, state) {
+                        (self.held, self.since_reading) = (Some(event), EVENTS_PER_CLOCK_READING);
+                        return Some(ScriptedEvent::Needed(id));
+                    }
+                    event
+                }
+            };
             match script_free::apply(state, event, self.now) {
                 None => {}
                 Some(SessionEvent::PropertySet {
@@ -196,6 +200,25 @@ impl ApplyPass {
                 }
             }
         }
+    }
+
+    fn take_event(&mut self, state: &mut SessionState) -> Option<SessionEvent> {
+        if self.is_over(state) || state.authored.holds_events() {
+            return None;
+        }
+        // This cannot wait for the end of a commit, which may hold a whole world.
+        if state.is_out_of_memory() {
+            state.connection.leave();
+            return Some(SessionEvent::Ended(EndReason::OutOfMemory));
+        }
+        if state.player_data.holds_events() {
+            player_data::read_ahead(state);
+            return None;
+        }
+        let event = state.connection.channel()?.next_event()?;
+        self.count(&event);
+        self.within_commit &= !may_pause_after(&event, state);
+        Some(event)
     }
 
     fn count(&mut self, event: &SessionEvent) {
@@ -232,6 +255,19 @@ impl ApplyPass {
     }
 }
 
+/// Returns the node of an event whose scripts must not find that node unbound or missing.
+fn waiting_subject(event: &SessionEvent, state: &SessionState) -> Option<NodeId> {
+    use SessionEvent::{Called, Detached, OwnerChanged, PropertySet};
+    let id = match event {
+        _ if !state.lives.has_waiting() => return None,
+        PropertySet { node, .. } | OwnerChanged { node, .. } | Detached { node, .. } => *node,
+        Called(call) => call.node,
+        _ => return None,
+    };
+    let is_missing = state.lives.is_waiting(id) && !state.scene.contains(id);
+    (state.connection.is_joined() && (is_missing || deferred::is_deferred(state, id))).then_some(id)
+}
+
 /// Whether the rest of the event's commit may wait for the next frame.
 fn may_pause_after(event: &SessionEvent, state: &mut SessionState) -> bool {
     use SessionEvent::{Despawned, Detached, OwnerChanged, Reshaped, SceneEnded};
@@ -258,8 +294,7 @@ fn may_pause_loading(state: &mut SessionState) -> bool {
 /// Lists every event, so that a new one cannot be forgotten.
 fn apply(session: &SessionHandle, event: SessionEvent) {
     match event {
-        SessionEvent::Welcomed(..)
-        | SessionEvent::Joined(..)
+        SessionEvent::Joined(..)
         | SessionEvent::ServerChanged { .. }
         | SessionEvent::Reconnecting { .. }
         | SessionEvent::Ended(..)
@@ -289,7 +324,8 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::PlaybackJumped(..)
         | SessionEvent::Played(..) => apply_to_world(session, event),
         // Applied by `run` and `script_free`.
-        SessionEvent::Clock(..)
+        SessionEvent::Welcomed(..)
+        | SessionEvent::Clock(..)
         | SessionEvent::Room(..)
         | SessionEvent::Servers(..)
         | SessionEvent::Stats(..)
@@ -315,10 +351,6 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
 
 fn apply_to_session(session: &SessionHandle, event: SessionEvent) {
     match event {
-        SessionEvent::Welcomed(player) => {
-            authored::begin(session);
-            session.with(|state| state.connection.welcomed(player));
-        }
         SessionEvent::Joined(joined) => lifecycle::joined(session, &joined),
         SessionEvent::ServerChanged {
             server, release, ..
@@ -333,16 +365,16 @@ fn apply_to_session(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::PlayerReturned(player) => host_role::player_returned(session, player),
         SessionEvent::HostChanged(host) => host_role::changed(session, host),
         SessionEvent::MutedChanged { player, is_muted } => {
-            view::muted_changed(session, player, is_muted)
+            players::muted_changed(session, player, is_muted)
         }
         SessionEvent::WhereaboutsChanged(player, to) => {
-            nodes::despawn_postponed(session);
+            session.report(LifeEvent::RemovalFinished);
             lifecycle::player_moved(session, player, to);
         }
         SessionEvent::LevelChanged(level, entry) => host_role::level_changed(session, level, entry),
-        SessionEvent::TeamChanged { player, team } => view::team_changed(session, player, team),
+        SessionEvent::TeamChanged { player, team } => players::team_changed(session, player, team),
         SessionEvent::PlayerLeft(player) => {
-            nodes::despawn_postponed(session);
+            session.report(LifeEvent::RemovalFinished);
             lifecycle::player_left(session, player);
         }
         SessionEvent::MessagesDropped(player) => messages::dropped(session, player),
@@ -361,15 +393,13 @@ fn apply_to_session(session: &SessionHandle, event: SessionEvent) {
 
 fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
     match event {
-        SessionEvent::Spawned(spawned) => nodes::spawn(session, spawned),
-        SessionEvent::Reshaped(reshaped) => nodes::reshape(session, reshaped),
-        SessionEvent::SceneEnded { nodes } if nodes == [NodeId::ROOT] => {
-            nodes::reset_world(session)
-        }
-        SessionEvent::SceneEnded { nodes } => nodes::end_scene(session, &nodes),
-        SessionEvent::Detached { node, parent } => {
-            dropping::detach(session, node, || nodes::reparent(session, node, *parent));
-        }
+        SessionEvent::Spawned(node) => _ = session.report(LifeEvent::Spawned(node)),
+        SessionEvent::Reshaped(node) => _ = session.report(LifeEvent::Reshaped(node)),
+        SessionEvent::SceneEnded { nodes } => _ = session.report(LifeEvent::SceneEnded(&nodes)),
+        SessionEvent::Detached { node: id, parent } => dropping::detach(session, id, || {
+            let (parent, is_now) = (*parent, true);
+            session.report(LifeEvent::Reparented { id, parent, is_now });
+        }),
         SessionEvent::Called(called) if called.method == Verdict::METHOD => {
             contacts::apply_verdict(session, &called)
         }

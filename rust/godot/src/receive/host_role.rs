@@ -8,6 +8,8 @@ use synced_protocol::{
     mutation::Policy,
     whereabouts::{LevelEntry, SceneKey},
 };
+use synced_scene::LifeEvent;
+use synced_scene::SessionQueries;
 
 use super::nodes;
 use crate::{
@@ -42,6 +44,7 @@ pub(super) fn level_changed(session: &SessionHandle, level: SceneKey, entry: Opt
     if is_handed_over {
         hand_over(session, None);
     }
+    session.report(LifeEvent::LevelChanged);
     if let Some((file, player)) = file.zip(authority) {
         session.emit(
             "level_authority_changed",
@@ -71,7 +74,7 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
 pub(super) fn announce_if_new(session: &SessionHandle) {
     let is_due = |state: &mut SessionState| {
         state.roster.has_new_host()
-            && !state.waiting.outdated().is_join_postponed()
+            && !state.awaits_updates()
             && !state.player_data.is_join_postponed()
     };
     if session.with(is_due) {

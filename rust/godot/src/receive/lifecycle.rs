@@ -11,6 +11,7 @@ use synced_protocol::{
     versions::Release,
     whereabouts::Whereabouts,
 };
+use synced_scene::{LifeEvent, Work};
 use synced_transport::clock;
 
 use super::{
@@ -19,12 +20,8 @@ use super::{
 };
 use crate::{
     engine::{error_log, game_server, hierarchy, room},
-    scene::{
-        advice, arrival, authored,
-        binding::{self, BindingTime},
-        levels, player_data, report, view,
-    },
-    state::{ChangeStage, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
+    scene::{advice, arrival, authored, binding, levels, player_data, report},
+    state::{ChangeStage, Chore, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
 };
 
 /// How long a player who has changed rooms waits for the ownership of the carried nodes.
@@ -44,7 +41,11 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     });
     // The request precedes the declarations, which may be thousands.
     player_data::send(session, Urgency::Now);
-    binding::run(session, BindingTime::BetweenCommits);
+    // This frame has used its budget, so a large scene begins in the next one.
+    session.report(LifeEvent::Joined {
+        deadline: Micros::ZERO,
+    });
+    binding::show_resolved_references(session);
     session.with(arrival::run);
     for player in unshown {
         show_player(session, player);
@@ -60,10 +61,8 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
 
 /// Tells the game that it has joined.
 pub(crate) fn finish_join(session: &SessionHandle) {
-    if session.with(|state| {
-        state.player_data.postpone_join(clock::now())
-            || state.waiting.outdated_mut().postpone_join()
-    }) {
+    if session.with(|state| state.player_data.postpone_join(clock::now()) || state.await_updates())
+    {
         return;
     }
     // A handler of `session_joined` must find a carried avatar owned, or it would spawn another.
@@ -142,7 +141,7 @@ pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &Close
 pub(crate) struct Remains {
     had_joined: bool,
     unanswered: Vec<ClientSeq>,
-    roots: Vec<Gd<Node>>,
+    work: Work<SessionState>,
 }
 
 impl Remains {
@@ -153,25 +152,29 @@ impl Remains {
     }
 
     fn with(state: &mut SessionState, has_lost_host: bool) -> Self {
+        let had_joined = state.connection.is_joined_explicitly();
+        let unanswered = state.proposals.take_all();
+        let roots = state.end_session(has_lost_host);
+        state
+            .authored
+            .chores()
+            .extend(roots.into_iter().map(Chore::Free));
+        let work = synced_scene::handle(state, LifeEvent::SessionEnded);
         Self {
-            had_joined: state.connection.is_joined_explicitly(),
-            unanswered: state.proposals.take_all(),
-            roots: state.end_session(has_lost_host),
+            had_joined,
+            unanswered,
+            work,
         }
     }
 
     /// Frees the spawned scenes, shows the hidden nodes and rejects the pending proposals.
     pub(crate) fn clear(self, session: &SessionHandle) {
-        for mut root in self.roots {
-            if root.is_instance_valid() {
-                root.queue_free();
-            }
-        }
+        authored::free_spawned(session);
         // A script may repeat a failing start in every frame.
         if self.had_joined {
             error_log::end_session();
         }
-        view::reveal_all(session);
+        session.finish(self.work);
         // The scripts that hear of the session's end must not assign to its data.
         player_data::follow(session);
         for seq in self.unanswered {
@@ -249,7 +252,7 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         }
     }
     session.with(|state| state.connection.set_ended(None));
-    authored::restore_if_due(session);
+    authored::advance(session, Micros::ZERO);
     if let Some(answer) = answer {
         answer.give("".to_variant());
     }

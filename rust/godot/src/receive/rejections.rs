@@ -10,7 +10,7 @@ use crate::{
     engine::error_log::{self, Severity},
     scene::{
         advice::{self, Goal},
-        report, tree,
+        report,
     },
     state::{OptimisticChange, PropertyKey, SessionHandle, SessionState},
 };
@@ -79,7 +79,7 @@ pub(super) fn failed_guard(
     else {
         return None;
     };
-    let path = |node| tree::path_of(state, node);
+    let path = |node| state.path_of(node);
     let call = match *label.guards.get(usize::from(index))? {
         Guard::Exists { node } => format!("require_exists({})", path(node)),
         Guard::OwnerIs { node, owner } => format!("require_owner({}, {})", path(node), owner.0),
@@ -240,7 +240,7 @@ fn request(
         Change::Grab(_) => ("the grab", Goal::Take),
         Change::Visibility(NodeId::ROOT) => ("the team, mute, kick or unban", Goal::Change),
         Change::Visibility(_) => ("the change of visibility", Goal::Give),
-        Change::EndScene(_) => ("reset_world()", Goal::Change),
+        Change::Reset => ("reset_world()", Goal::Change),
         _ if all.iter().any(is_hold) => ("the change of its holder", Goal::Change),
         _ if state.room_requests.change().is_some() => ("change_room()", Goal::Change),
         _ => ("the transaction", Goal::Change),

@@ -3,24 +3,22 @@
 use godot::prelude::*;
 use synced_client::event::PlaybackPoint;
 use synced_protocol::time::Micros;
+use synced_scene::LifeEvent;
 
-use crate::{
-    scene::binding::{self, BindingTime},
-    state::SessionHandle,
-};
+use crate::state::SessionHandle;
 
 /// Returns the scene to its confirmed state. The rest of the commit changes that state to the one
 /// of the session time `at`.
 pub(super) fn jumped(session: &SessionHandle, at: Micros) {
     let streamed = session.with(|state| {
         state.clock.jump_to_recorded(at);
-        // A node may have been declared and despawned in the skipped time.
-        state.queue_unbound();
         state.drop_live_data()
     });
     for id in streamed {
-        binding::bind_if_possible(session, id, BindingTime::WithinCommit);
+        session.report(LifeEvent::Rewound(id));
     }
+    // A node may have been declared and despawned in the skipped time.
+    session.with(|state| state.note(LifeEvent::Sought));
 }
 
 pub(super) fn played(session: &SessionHandle, point: PlaybackPoint) {

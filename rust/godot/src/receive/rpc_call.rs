@@ -14,9 +14,11 @@ use synced_protocol::{
     services::UnreliableCall,
     value::Value,
 };
+use synced_scene::SessionQueries;
 
 use crate::{
     engine::{error_log, raw::NodeRef, rpc::RpcMethod, typed, variant},
+    scene::deferred,
     scene::report,
     state::SessionHandle,
 };
@@ -139,6 +141,7 @@ pub(crate) fn invoke(
     arguments: &[Value],
     caller: PlayerId,
 ) {
+    deferred::need(session, node);
     let found = session.with(|state| {
         let root = state.directory.root(node)?;
         let arguments = arguments.iter();

@@ -4,6 +4,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Access,
 };
+use synced_scene::SessionQueries;
 
 use crate::state::SessionState;
 

@@ -12,10 +12,10 @@ use crate::{
     state::{SceneNode, SessionState, StreamDue},
 };
 
-/// Where a node of the scene file is before it is bound, if it can move and is not hidden.
+/// Where a node of the scene file is before it is bound, if it can move.
 pub(super) fn local_position(state: &SessionState, id: NodeId) -> Option<[f32; 3]> {
     let node = state.scene.alive(id)?;
-    let is_here = node.spawned_with().is_none() && !state.view.is_outside(id);
+    let is_here = node.spawned_with().is_none();
     (is_here && node.config().has_live_position()).then(|| viewpoint::position(node.root()))?
 }
 

@@ -6,6 +6,7 @@ use synced_protocol::{
     mutation::{Mutation, Transaction},
     view::{Location, VisibilityChange},
 };
+use synced_scene::SessionQueries;
 
 use crate::{
     engine::viewpoint,

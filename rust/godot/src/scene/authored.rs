@@ -3,44 +3,90 @@
 //! The first player in a room declares its nodes with their local values. Without this, those would
 //! be the values of that player's previous room.
 
-use std::collections::BTreeSet;
+use std::{cell::RefCell, rc::Rc};
 
 use godot::prelude::*;
 use synced_physics::Velocities;
-use synced_protocol::view::Audience;
+use synced_protocol::{id::NodeId, time::Micros, view::Audience};
+use synced_scene::SMALL_SCENE_NODES;
+use synced_transport::clock;
 
-use super::{authored_record::record, instantiate, levels, returning};
+use super::{authored_record::record, instantiate, returning};
 use crate::{
     engine::{placement, raw::EngineValue, rigid_body::RigidBody, variant},
-    state::{AuthoredNode, AuthoredStage, AuthoredValue, SceneNode, SessionHandle},
+    state::{
+        AuthoredNode, AuthoredStage, AuthoredValue, Chore, SceneNode, SessionHandle, SessionState,
+    },
 };
 
-/// Prepares the scene for a session whose world is about to be applied. Runs scripts.
-pub(crate) fn begin(session: &SessionHandle) {
-    let is_due = session.with(|state| {
-        if !state.connection.is_hosting() {
-            state.authored.abandon();
-        }
-        !state.connection.is_implicit() && state.authored.stage() != AuthoredStage::InSession
-    });
-    restore_if_due(session);
-    if !is_due {
-        return;
+/// The estimated time that the engine takes to free a scene at the end of the frame.
+const FREE_COST: Micros = Micros(100);
+
+/// Has the scene prepared for a session whose world is about to be applied.
+pub(crate) fn begin(state: &mut SessionState) {
+    if !state.connection.is_hosting() {
+        state.authored.abandon();
     }
-    // The other players have the nodes that this one has despawned while it was alone.
-    returning::restore_all(session, |_| true);
-    let nodes = session.with(|state| {
-        let own = state
-            .scene
-            .iter()
-            .filter(|entry| entry.1.spawned_with().is_none());
-        let nodes: Vec<_> = own.map(|(id, _)| id).collect();
-        state.authored.begin(&nodes);
-        nodes
+    plan_restoring(state);
+    if state.authored.stage() != AuthoredStage::InSession {
+        state.authored.chores().push_back(Chore::Begin);
+    }
+}
+
+/// Frees the scenes of a session that has just ended, unless they are many.
+pub(crate) fn free_spawned(session: &SessionHandle) {
+    let chores = session.with(|state| {
+        let (all, is_free) = (state.authored.chores(), |chore: &Chore| {
+            matches!(chore, Chore::Free(_))
+        });
+        let count = all.iter().rev().take_while(|chore| is_free(chore)).count();
+        all.split_off(all.len() - if count > SMALL_SCENE_NODES { 0 } else { count })
     });
-    // All at once, because the setter of one node may change another.
-    for id in nodes {
-        record(session, id);
+    chores.into_iter().for_each(|chore| perform(session, chore));
+}
+
+/// Takes the scene from one session to the next. A large one pauses at the deadline. Runs scripts.
+pub(crate) fn advance(session: &SessionHandle, mut deadline: Micros) {
+    let is_large = session.with(|state| {
+        plan_restoring(state);
+        state.scene.len() > SMALL_SCENE_NODES
+    });
+    while let Some(chore) = session.with(|state| state.authored.chores().pop_front()) {
+        if matches!(chore, Chore::Free(_)) {
+            deadline = deadline - FREE_COST;
+        }
+        perform(session, chore);
+        if is_large && clock::now() >= deadline {
+            break;
+        }
+    }
+}
+
+fn perform(session: &SessionHandle, chore: Chore) {
+    match chore {
+        Chore::Free(mut root) if root.is_instance_valid() => root.queue_free(),
+        Chore::Free(_) => {}
+        Chore::Compare(node) => {
+            let AuthoredNode { root, values, .. } = &mut *node.borrow_mut();
+            values.retain(|value| value.last.is_none() || value.last == read(root, value));
+        }
+        Chore::RestoreDespawned => returning::restore_all(session, false),
+        Chore::RestoreParent(node) => restore_parent(session, &node.borrow()),
+        Chore::RestoreValues(node) => restore_values(session, &node.borrow(), Saved::Reset),
+        Chore::Begin if session.with(|state| state.connection.is_implicit()) => {}
+        Chore::Begin => {
+            // The other players have the nodes that this one has despawned while it was alone.
+            returning::restore_all(session, true);
+            // All are recorded before any is bound, because one node's setter may change another.
+            session.with(|state| {
+                let own = state
+                    .scene
+                    .iter()
+                    .filter(|entry| entry.1.spawned_with().is_none());
+                state.authored.begin(&Vec::from_iter(own.map(|(id, _)| id)));
+            });
+        }
+        Chore::Record(id) => record(session, id),
     }
 }
 
@@ -52,79 +98,56 @@ pub(crate) fn end(session: &SessionHandle, has_lost_host: bool) {
     if has_lost_host {
         return session.with(|state| state.authored.set_stage(AuthoredStage::Orphaned));
     }
-    for mut node in session.with(|state| state.authored.take()) {
+    let mut nodes = session.with(|state| state.authored.take());
+    for node in &mut nodes {
         for value in &mut node.values {
             // A container is not copied. If a handler only appends to it, it is still reset.
             value.last = read(&node.root, value);
         }
-        session.with(|state| state.authored.insert(node));
     }
-    session.with(|state| state.authored.set_stage(AuthoredStage::Due));
+    session.with(|state| {
+        nodes
+            .into_iter()
+            .for_each(|node| state.authored.insert(node));
+        state.authored.set_stage(AuthoredStage::Due);
+    });
 }
 
-/// Restores the scene if it shows a session that has ended. Runs scripts.
-pub(crate) fn restore_if_due(session: &SessionHandle) {
-    if session.with(|state| state.authored.stage()) != AuthoredStage::Due {
+/// Lists the steps that restore the scene, if it shows a session that has ended.
+fn plan_restoring(state: &mut SessionState) {
+    let scene = &mut state.authored;
+    if scene.stage() != AuthoredStage::Due {
         return;
     }
-    let mut nodes = session.with(|state| {
-        state.authored.set_stage(AuthoredStage::Own);
-        state.authored.take()
-    });
+    scene.set_stage(AuthoredStage::Own);
+    let mut nodes = in_tree_order(scene.take());
     nodes.retain(is_alive);
     for mut kept in nodes.extract_if(.., |authored| authored.node.class().carries_over()) {
         kept.values.iter_mut().for_each(|value| value.last = None);
-        session.with(|state| state.authored.insert(kept));
+        scene.insert(kept);
     }
-    for AuthoredNode { root, values, .. } in &mut nodes {
-        values.retain(|value| value.last.is_none() || value.last == read(root, value));
-    }
-    returning::restore_all(session, |id| {
-        session.with(|state| state.authored.is_initial(id))
-    });
-    restore(session, &nodes, Saved::Reset);
+    let nodes = Vec::from_iter(nodes.into_iter().map(|node| Rc::new(RefCell::new(node))));
+    let (each, chores) = (|| nodes.iter().cloned(), scene.chores());
+    chores.extend(each().map(Chore::Compare));
+    chores.push_back(Chore::RestoreDespawned);
+    chores.extend(each().map(Chore::RestoreParent));
+    // The second round undoes what the setters of the first have done to other properties.
+    chores.extend(each().chain(each()).map(Chore::RestoreValues));
 }
 
-/// Resets the scene nodes whose round has ended, and has them declared again. Runs scripts.
-pub(crate) fn reset_ended(session: &SessionHandle) {
-    let ids = session.with(|state| {
-        // The end of a commit tells in which round this game goes on.
-        if state
-            .connection
-            .channel()
-            .is_some_and(|channel| channel.is_within_commit())
-        {
-            return BTreeSet::new();
-        }
-        let mut ids = state.waiting.take_ended();
-        ids.retain(|&id| {
-            let is_outdated = levels::is_outdated(state, id);
-            let is_due = state.scene.contains(id) && !state.takes_proposals(id) && !is_outdated;
-            if is_outdated {
-                state.waiting.add_ended(id);
-            } else if is_due {
-                state.waiting.queue_binding(id);
-            }
-            is_due
-        });
-        ids
+/// Resets the scene nodes whose round has ended. Runs scripts.
+pub(crate) fn reset(session: &SessionHandle, ids: &[NodeId]) {
+    let listed = session.with(|state| {
+        let take = |id: &NodeId| state.authored.remove(state.scene.get(*id)?.handle());
+        in_tree_order(ids.iter().filter_map(take).collect())
     });
-    if ids.is_empty() {
-        return;
+    listed.iter().for_each(|node| restore_parent(session, node));
+    for node in listed.iter().chain(&listed) {
+        restore_values(session, node, Saved::Kept);
     }
-    let nodes = session.with(|state| state.authored.take()).into_iter();
-    let is_listed = |authored: &AuthoredNode| {
-        authored
-            .node
-            .class()
-            .id()
-            .is_some_and(|id| ids.contains(&id))
-    };
-    let (listed, others): (Vec<_>, Vec<_>) = nodes.filter(is_alive).partition(is_listed);
-    let keep = |node| session.with(|state| state.authored.insert(node));
-    others.into_iter().for_each(keep);
-    restore(session, &listed, Saved::Kept);
-    listed.into_iter().filter(is_alive).for_each(keep);
+    for node in listed.into_iter().filter(is_alive) {
+        session.with(|state| state.authored.insert(node));
+    }
 }
 
 /// What becomes of the saved properties of a restored node.
@@ -134,18 +157,10 @@ enum Saved {
     Reset,
 }
 
-fn restore(session: &SessionHandle, nodes: &[AuthoredNode], saved: Saved) {
-    for node in nodes.iter().filter(|node| is_alive(node)) {
-        node.node.class().show_audience(Audience {
-            visibility: node.visibility,
-            players: Vec::new(),
-        });
-        restore_parent(session, node);
-    }
-    // The second round undoes what the setters of the first have done to other properties.
-    for node in nodes.iter().chain(nodes).filter(|node| is_alive(node)) {
-        restore_values(session, node, saved);
-    }
+/// Puts parents first, and siblings in their order.
+fn in_tree_order(mut nodes: Vec<AuthoredNode>) -> Vec<AuthoredNode> {
+    nodes.sort_by_cached_key(|node| (node.parent_path.get_name_count(), node.index));
+    nodes
 }
 
 fn is_alive(node: &AuthoredNode) -> bool {
@@ -160,6 +175,13 @@ fn read(root: &Gd<Node>, value: &AuthoredValue) -> Option<EngineValue> {
 }
 
 fn restore_parent(session: &SessionHandle, node: &AuthoredNode) {
+    if !is_alive(node) {
+        return;
+    }
+    node.node.class().show_audience(Audience {
+        visibility: node.visibility,
+        players: Vec::new(),
+    });
     let mut root = node.root.clone();
     let parent_id = |child: &Gd<Node>| child.get_parent().map(|parent| parent.instance_id());
     if !root.is_inside_tree()
@@ -196,6 +218,9 @@ fn restore_parent(session: &SessionHandle, node: &AuthoredNode) {
 }
 
 fn restore_values(session: &SessionHandle, node: &AuthoredNode, saved: Saved) {
+    if !is_alive(node) {
+        return;
+    }
     let id = node.node.class().id();
     let kept = session.with(|state| Some(state.replicated.get_any(id?)?.spawn().policy));
     let is_kept = |index| saved == Saved::Kept && kept.is_some_and(|policy| policy.is_saved(index));

@@ -3,18 +3,19 @@
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
+use super::{deferred, targets};
 use crate::{
-    engine::{pose, property::PropertyTarget, raw::EngineValue, variant},
+    engine::{pose, raw::EngineValue, variant},
     state::{AuthoredNode, AuthoredValue, SessionHandle},
 };
 
 /// Records the state of a scene node, unless that was done in this session. Runs getters.
-pub(super) fn record(session: &SessionHandle, id: NodeId) {
+pub(crate) fn record(session: &SessionHandle, id: NodeId) {
     let Some((mut authored, properties)) = session.with(|state| {
         let node = state.scene.alive(id)?;
         if node.spawned_with().is_some()
             || !state.authored.lacks(node.handle())
-            || state.view.is_outside(id)
+            || node.concealment().is_some()
         {
             return None;
         }
@@ -37,22 +38,29 @@ pub(super) fn record(session: &SessionHandle, id: NodeId) {
         return;
     };
     authored.transform = authored.root.get("transform");
-    let values = properties
-        .iter()
-        .enumerate()
-        .filter_map(|(index, (path, _))| {
-            let target = PropertyTarget::resolve(&authored.root, path).ok()?;
-            let local = target.read()?;
-            let value = session.with(|state| variant::to_value(&local, &state.directory));
-            Some(AuthoredValue {
-                index,
-                target,
-                is_global: pose::is_global(path),
-                value: value
-                    .map_err(|_| variant::detached(&local, EngineValue::default).into_owned()),
-                last: None,
-            })
-        });
+    let targets = targets::resolve(session, id).unwrap_or_default();
+    let snapshot = session.with(|state| deferred::snapshot(state, id));
+    let values =
+        properties
+            .iter()
+            .zip(targets)
+            .enumerate()
+            .filter_map(|(index, ((path, _), target))| {
+                let before = snapshot
+                    .as_ref()
+                    .and_then(|known| known.value(index))
+                    .cloned();
+                let local = before.or_else(|| target.read())?;
+                let value = session.with(|state| variant::to_value(&local, &state.directory));
+                Some(AuthoredValue {
+                    index,
+                    target,
+                    is_global: pose::is_global(path),
+                    value: value
+                        .map_err(|_| variant::detached(&local, EngineValue::default).into_owned()),
+                    last: None,
+                })
+            });
     authored.values = values.collect();
     session.with(|state| state.authored.insert(authored));
 }

@@ -91,7 +91,9 @@ pub(crate) fn confirm_value(
     let is_pose = !matches!(value, Value::Body(_));
     let confirmed = state.replicated.value_mut(at)?;
     let shown = variant::to_engine(&value, &state.directory);
-    state.references.add(at, &value, &state.directory);
+    state
+        .references
+        .add(at, &value, |id| state.directory.contains(id));
     let is_other = confirmed.replace(value, version);
     let node = state.scene.get_mut(at.node)?;
     let property = node
@@ -185,7 +187,9 @@ pub(crate) fn wrote(
             node: id,
             property: *property,
         };
-        state.references.wrote(at, value, &state.directory);
+        state
+            .references
+            .wrote(at, value, |id| state.directory.contains(id));
         if let Some(property) = state.scene.property_mut(at) {
             property.wrote(shown, seq);
         }

@@ -8,7 +8,7 @@ use synced_protocol::{
 
 use super::tree;
 use crate::{
-    engine::{hierarchy, math, space},
+    engine::{math, space},
     state::{SessionHandle, SessionState},
 };
 
@@ -56,11 +56,13 @@ pub(crate) fn describe(
 /// through another synced node leads nowhere.
 pub(crate) fn collider(state: &SessionState, side: &Sighting) -> Option<Gd<Node>> {
     let name = &side.collider;
-    find(state, name).filter(|node| tree::parent_ref(state, node).path.len() >= name.path.len())
+    find(state, name)
+        .filter(|node| tree::parent_ref(state, &node.clone().into()).path.len() >= name.path.len())
 }
 
 /// Returns a collider that another game has named, if this one has it.
 pub(crate) fn find(state: &SessionState, name: &ParentRef) -> Option<Gd<Node>> {
-    tree::resolve_parent(state, name, &hierarchy::tree_root()?)
+    tree::resolve_parent(state, name)
+        .map(|node| Gd::clone(&node))
         .filter(|node| node.is_class("Node3D") || node.is_class("Node2D"))
 }

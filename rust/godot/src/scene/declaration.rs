@@ -1,46 +1,74 @@
-//! Declares scene nodes to the session, with their local state.
+//! Reads the local state with which a node is declared to the session.
 
 use synced_protocol::{
-    id::{NodeId, PlayerId},
-    mutation::{Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
+    id::NodeId,
+    mutation::{Mutation, PropertySpec, Spawn},
     value::Value,
 };
+use synced_scene::LifeEvent;
 use synced_world::changed_settings;
 
-use super::{audience, authored_record, levels, report, tree};
+use super::{authored_record, deferred, hosting, report, targets, tree};
 use crate::{
-    engine::{
-        error_log,
-        property::{PathFault, PropertyTarget},
-        variant,
-    },
-    state::{OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
+    engine::{concealment::Concealment, error_log, hierarchy, property::PropertyTarget, variant},
+    state::{OptimisticChange, Proposal, SceneNode, SessionHandle, SessionQueries},
 };
 
-/// Proposes adding a scene node to the session.
-pub(crate) fn propose_declared(session: &SessionHandle, id: NodeId) -> Option<Spawn> {
+/// Has an authored node declared with its local values. Runs scripts.
+pub(crate) fn declare(session: &SessionHandle, id: NodeId) {
+    deferred::close(session, id);
     show_saved(session, id);
-    let properties = read_properties(session, id)?;
+    let Some(properties) = read_properties(session, id) else {
+        return;
+    };
     session.with(|state| {
-        levels::report(state);
-        let spawn = authored_spawn(state, id, properties)?;
-        let mut steps = vec![Mutation::Spawn(spawn.clone())];
-        let settings = if state.myself().governs(spawn.policy) {
-            audience::Settings::Current
-        } else {
-            audience::Settings::Authored
-        };
-        audience::add_steps(state, [id].into_iter(), settings, &mut steps);
-        let proposal = Proposal {
-            transaction: Transaction {
-                guards: Vec::new(),
-                steps,
-            },
-            changes: vec![OptimisticChange::Declare(id)],
-        };
-        state.scene.get_mut(id)?.mark_declared();
-        state.propose(proposal).map(|_| spawn)
-    })
+        if hosting::lacks_node(state, id) {
+            hosting::describe_node(state, id, properties.clone());
+        }
+        state.scene.get_mut(id).map(|node| node.mark_declared())
+    });
+    session.report(LifeEvent::Read { id, properties });
+}
+
+/// Declares the nodes that no reload replaces, right behind this player's reset of the world.
+pub(crate) fn declare_outside_scene(session: &SessionHandle) {
+    let scene = hierarchy::scene_tree().and_then(|tree| tree.get_current_scene());
+    let mut outside = session.with(|state| {
+        let authored = state.scene.iter().filter(|(_, node)| node.home().is_some());
+        let lineages = authored.map(|(id, node)| {
+            (
+                Vec::from_iter(hierarchy::self_and_ancestors(node.root())),
+                id,
+            )
+        });
+        let outside = lineages
+            .filter(|(lineage, _)| scene.as_ref().is_none_or(|scene| !lineage.contains(scene)));
+        Vec::from_iter(outside.map(|(lineage, id)| (lineage.len(), id)))
+    });
+    outside.sort_unstable();
+    let outside = Vec::from_iter(outside.into_iter().map(|(_, id)| id));
+    session.report(LifeEvent::Resetting { outside: &outside });
+}
+
+/// Tells a hosting game's server how the game would have declared a node. Runs getters.
+pub(super) fn describe(session: &SessionHandle, id: NodeId) {
+    if session.with(|state| hosting::lacks_node(state, id))
+        && let Some(properties) = read_properties(session, id)
+    {
+        session.with(|state| hosting::describe_node(state, id, properties));
+    }
+}
+
+/// The declaration of a leaving node that has not had its turn. Runs getters.
+pub(super) fn of_unbound(session: &SessionHandle, id: NodeId) -> Option<Spawn> {
+    let is_due = session.with(|state| {
+        let is_new = !state.replicated.contains(id) || state.lives.is_ending(id);
+        let is_authored = state.scene.get(id).and_then(SceneNode::home).is_some();
+        let is_unsent = is_new && state.lives.is_waiting(id) && !state.is_declaring(id);
+        is_authored && is_unsent && state.connection.is_joined()
+    });
+    let properties = is_due.then(|| read_properties(session, id))??;
+    session.with(|state| tree::declaration(state, id, properties))
 }
 
 /// Shows the saved values in an instance that takes over the pending declaration of an earlier one.
@@ -65,7 +93,8 @@ fn show_saved(session: &SessionHandle, id: NodeId) {
         let known = state
             .replicated
             .get_any(id)
-            .filter(|_| !state.waiting.is_ending(NodeId::ROOT))?;
+            .filter(|_| !state.proposals.has(&OptimisticChange::Reset))?;
+        let snapshot = deferred::snapshot(state, id);
         let own = node.config().properties.iter().enumerate();
         let saved = own
             .zip(&known.spawn().properties)
@@ -73,6 +102,9 @@ fn show_saved(session: &SessionHandle, id: NodeId) {
                 node.config().policy.is_saved(*index)
                     && *path == spec.path
                     && spec.value != Value::Nil
+                    && snapshot
+                        .as_ref()
+                        .is_none_or(|known| known.overwritten(*index).is_none())
             });
         let saved = saved.map(|(_, spec)| {
             (
@@ -95,62 +127,20 @@ fn show_saved(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Declares the scene nodes above a spawn for this game's round, if they may be of an earlier one.
-/// The spawn would be rejected if that round ended first.
-pub(crate) fn declare_anchors(session: &SessionHandle, scene: NodeId) {
-    let anchors = session.with(|state| {
-        levels::report(state);
-        let (rounds, mut anchors) = (state.levels.rounds(), tree::synced_ancestors(state, scene));
-        anchors.retain(|&id| {
-            let known = state
-                .replicated
-                .get(id)
-                .filter(|node| node.spawn().origin == Origin::Authored);
-            known.is_some_and(|node| rounds.may_end_first(node.round()))
-                && !state.waiting.is_ending(id)
-                && !state.proposals.has(&OptimisticChange::Anchor(id))
-        });
-        anchors
+/// Declares a bound node again with its authored values, for this game's round. Runs getters.
+pub(crate) fn declare_anchor(session: &SessionHandle, id: NodeId) {
+    let properties = read_properties(session, id);
+    session.with(|state| {
+        let mut spawn = tree::declaration(state, id, properties?)?;
+        for authored in state.authored.values(state.scene.get(id)?.handle()) {
+            spawn.properties.get_mut(authored.index)?.value =
+                authored.value.clone().unwrap_or(Value::Nil);
+        }
+        state.propose(Proposal::new(
+            Mutation::Spawn(spawn),
+            OptimisticChange::Anchor(id),
+        ))
     });
-    for id in anchors.into_iter().rev() {
-        let properties = read_properties(session, id);
-        session.with(|state| {
-            let mut spawn = authored_spawn(state, id, properties?)?;
-            for authored in state.authored.values(state.scene.get(id)?.handle()) {
-                spawn.properties.get_mut(authored.index)?.value =
-                    authored.value.clone().unwrap_or(Value::Nil);
-            }
-            state.propose(Proposal::new(
-                Mutation::Spawn(spawn),
-                OptimisticChange::Anchor(id),
-            ))
-        });
-    }
-}
-
-/// Declares the node if this game has just ended its round. The declaration directly follows the
-/// removal of the old node, so that proposals from `_ready()` can refer to the new node.
-pub(crate) fn declare_if_reloaded(session: &SessionHandle, id: NodeId) {
-    let is_reloaded = session.with(|state| {
-        let node = state.scene.alive(id);
-        node.is_some_and(|node| node.spawned_with().is_none() && node.binding().is_none())
-            && (state.waiting.is_ending(id)
-                || !state.replicated.contains(id) && tree::awaits_anchor(state, id))
-            && !state.proposals.has(&OptimisticChange::Declare(id))
-    });
-    if !is_reloaded {
-        return;
-    }
-    // The anchor comes first, because a private one must hide the node.
-    if let Some(anchor) = session
-        .with(|state| tree::synced_ancestors(state, id))
-        .first()
-    {
-        declare_if_reloaded(session, *anchor);
-    }
-    if let Some(spawn) = propose_declared(session, id) {
-        session.with(|state| state.waiting.set_successor(spawn));
-    }
 }
 
 /// Warns if a scene node's settings are ignored because the session already has different settings
@@ -181,89 +171,31 @@ pub(crate) fn warn_of_other_settings(session: &SessionHandle, id: NodeId) {
     report::warning(&node, &message);
 }
 
-/// Reads the current properties of a node that is not in the session yet. Values that cannot be
-/// sent become null.
+/// Reads the properties of a node that is not in the session yet, without the writes that scripts
+/// have made while it was waiting. Values that cannot be sent become null. Runs getters.
 pub(crate) fn read_properties(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertySpec>> {
-    read_targets(session, id, &resolve(session, id)?)
-}
-
-/// Like [`read_properties`], with the node's [resolved](resolve) properties.
-pub(crate) fn read_targets(
-    session: &SessionHandle,
-    id: NodeId,
-    targets: &[PropertyTarget],
-) -> Option<Vec<PropertySpec>> {
-    let values: Vec<_> = targets.iter().map(PropertyTarget::get).collect();
+    let values = Vec::from_iter(
+        targets::resolve(session, id)?
+            .iter()
+            .map(PropertyTarget::get),
+    );
     session.with(|state| {
-        let listed = state.scene.get(id)?.config().properties.iter();
-        let specs = listed
-            .zip(&values)
-            .map(|((path, lane), value)| PropertySpec {
-                path: path.clone(),
-                lane: *lane,
-                value: match state.view.was_visible(id).filter(|_| path == "visible") {
-                    Some(was_visible) => Value::Bool(was_visible),
-                    None => variant::to_value(value, &state.directory).unwrap_or(Value::Nil),
-                },
-            });
+        let (node, snapshot) = (state.scene.get(id)?, state.scene.snapshots().get(&id));
+        let before = |index| snapshot?.overwritten(index);
+        let values = values
+            .iter()
+            .enumerate()
+            .map(|(index, value)| before(index).unwrap_or(value));
+        let was_visible = node.concealment().and_then(Concealment::was_visible);
+        let listed = node.config().properties.iter().zip(values);
+        let specs = listed.map(|((path, lane), value)| PropertySpec {
+            path: path.clone(),
+            lane: *lane,
+            value: match was_visible.filter(|_| path == "visible") {
+                Some(was_visible) => Value::Bool(was_visible),
+                None => variant::to_value(value, &state.directory).unwrap_or(Value::Nil),
+            },
+        });
         Some(specs.collect())
     })
-}
-
-/// Builds the spawn that declares a scene node, with its local state.
-pub(crate) fn authored_spawn(
-    state: &SessionState,
-    id: NodeId,
-    properties: Vec<PropertySpec>,
-) -> Option<Spawn> {
-    let node = state.scene.alive(id)?;
-    let parent = tree::parent_of(state, node.root()).map_or(
-        ParentRef {
-            anchor: NodeId::ROOT,
-            path: String::new(),
-        },
-        |parent| tree::parent_ref(state, &parent),
-    );
-    Some(Spawn {
-        node: id,
-        origin: Origin::Authored,
-        parent,
-        name: state.roots.name_of(node.root()),
-        policy: node.config().policy,
-        owner: PlayerId::SERVER,
-        properties,
-    })
-}
-
-/// Resolves a node's property paths in the scene. Reports the first invalid path.
-pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<PropertyTarget>> {
-    super::shift::follow(session);
-    let (root, properties) = session.with(|state| {
-        let node = state.scene.alive(id)?;
-        Some((node.root().clone(), node.config().properties.clone()))
-    })?;
-    let mut targets = Vec::with_capacity(properties.len());
-    for (at, (path, _)) in PropertyKey::all_of(id).zip(&properties) {
-        match PropertyTarget::resolve(&root, path) {
-            Ok(target) => targets.push(target),
-            Err(fault @ PathFault::Type { .. }) => {
-                targets.push(turn_off(session, at, &fault.to_string()));
-            }
-            Err(fault) => {
-                report::error_at(session, id, &format!("{fault}. The node is not synced."));
-                return None;
-            }
-        }
-    }
-    Some(targets)
-}
-
-/// Disables a property that cannot be synced, and reports the error once. The node's other
-/// properties are still synced.
-pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
-    let message = format!(
-        "{fault}. Every player keeps their own value; the node's other properties are synced."
-    );
-    report::error_at(session, at.node, &message);
-    PropertyTarget::off()
 }

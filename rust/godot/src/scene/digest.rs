@@ -34,7 +34,7 @@ fn of_node(session: &SessionHandle, id: NodeId) -> u64 {
         }
         if let Some(root) = state.directory.root(id) {
             put_text(&mut bytes, &root.get_name().to_string());
-            if let Some(parent) = tree::parent_of(state, &root) {
+            if let Some(parent) = tree::parent_of(state, &root.clone().into()) {
                 let parent = tree::parent_ref(state, &parent);
                 bytes.extend_from_slice(&parent.anchor.0.to_le_bytes());
                 put_text(&mut bytes, &parent.path);

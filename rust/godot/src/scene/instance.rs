@@ -6,10 +6,10 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::owner_only;
+use super::{hosting, owner_only, parts::SyncedParts};
 use crate::{
     engine::{spawnable_scene::SceneFault, variant},
-    state::{NodeHandle, SceneInstance, SessionHandle, SpawnedPart, SpawnerHandle},
+    state::{SceneInstance, SessionHandle, SpawnedPart, SpawnerHandle},
 };
 
 /// The scene index that selects the spawner's `spawn_function`. The function's data is sent as a
@@ -40,6 +40,7 @@ pub(crate) fn create(
             let root = scene.instantiate();
             let root = root.ok_or_else(|| SceneFault::NotAScene(path.clone()))?;
             let file = spawner.class().listed_scene(number);
+            hosting::describe_scene(session, spawner, number, &root);
             (root, file, format!("scene \"{path}\""))
         }
         Blueprint::Function(data) => {
@@ -142,40 +143,6 @@ pub(crate) fn free(instance: &SceneInstance) {
 pub(crate) fn emit_spawned(session: &SessionHandle, spawner: &SpawnerHandle, root: &Gd<Node>) {
     if spawner.is_instance_valid() && root.is_instance_valid() {
         session.as_shared_code(|| spawner.emit("spawned", &[root.to_variant()]));
-    }
-}
-
-/// The `SyncedNode`s and spawners of a scene.
-#[derive(Debug, Default)]
-pub(crate) struct SyncedParts {
-    /// In spawn order.
-    pub nodes: Vec<NodeHandle>,
-    /// Whether the first node belongs to the scene's root.
-    pub has_own: bool,
-    pub spawners: Vec<SpawnerHandle>,
-}
-
-impl SyncedParts {
-    pub(crate) fn of(session: &SessionHandle, root: &Gd<Node>) -> Self {
-        let mut parts = Self::default();
-        collect(session, root, &mut parts);
-        let is_own = |node: &NodeHandle| node.class().get_root().as_ref() == Some(root);
-        if let Some(own) = parts.nodes.iter().position(is_own) {
-            parts.nodes.swap(0, own);
-            parts.has_own = true;
-        }
-        parts
-    }
-}
-
-/// Appends the synced nodes and spawners below `node`, depth first.
-fn collect(session: &SessionHandle, node: &Gd<Node>, parts: &mut SyncedParts) {
-    for child in node.get_children().iter_shared() {
-        match session.as_node(&child) {
-            Some(synced) => parts.nodes.push(synced),
-            None => parts.spawners.extend(session.as_spawner(&child)),
-        }
-        collect(session, &child, parts);
     }
 }
 

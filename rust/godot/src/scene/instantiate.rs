@@ -3,20 +3,20 @@
 use godot::{classes::Node, prelude::*};
 use synced_client::event::SessionEvent;
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::NodeId,
     limits::MAX_TRANSACTION_STEPS,
     mutation::{Lane, PropertySpec, Spawn},
     value::Value,
 };
+use synced_scene::{LifeEvent, values::referred_nodes};
 
 use super::{
-    confirm, ending, host_check,
+    confirm,
     instance::{self, Blueprint, FUNCTION},
-    pool_name, report, reshape, spawn_pose, spawn_properties, tree,
+    pool_name, report, reshape, spawn_pose, spawn_properties,
 };
 use crate::{
     engine::{
-        hierarchy::{self, self_and_ancestors},
         placement, pose,
         property::{PropertyTarget, PropertyWrite},
         raw::EngineValue,
@@ -25,12 +25,20 @@ use crate::{
     state::{PropertyKey, ReplicationConfig, SceneInstance, SessionHandle, SpawnerHandle},
 };
 
-/// Adds a spawned node's scene to the tree, or defers that until its spawner and its parent exist.
-pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
-    if session.with(|state| ending::end_forbidden(state, id)) {
+/// Adds a spawned node's scene to `parent`, or else to its spawner's. Runs scripts.
+pub(crate) fn instantiate(session: &SessionHandle, id: NodeId, parent: Option<Gd<Node>>) {
+    let Some((spawn, number, spawner)) = session.with(|state| {
+        let node = state.replicated.get(id)?;
+        let (spawner, scene) = node.scene()?;
+        let spawner = state
+            .scene
+            .spawner(spawner)
+            .or(state.travelers.spawner(spawner))?;
+        Some((node.spawn().clone(), scene, spawner.clone()))
+    }) else {
         return;
-    }
-    let Some((spawn, number, spawner, mut parent)) = find_parent(session, id) else {
+    };
+    let Some(mut parent) = parent.or_else(|| fallback_parent(&spawner, &spawn)) else {
         return;
     };
     let data = spawn.properties.iter().find(|spec| spec.path.is_empty());
@@ -55,71 +63,28 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId) {
         Ok(root) => instance::emit_spawned(session, &spawner, &root),
         // The node waits for a new parent.
         Err(_) if !parent.is_instance_valid() => {
-            session.with(|state| state.waiting.queue_instantiation(id));
+            session.report(LifeEvent::Reparented {
+                id,
+                parent: spawn.parent,
+                is_now: true,
+            });
         }
         Err(fault) => report::remote_error_of(&spawner, &fault.to_string()),
     }
 }
 
-/// Instantiates waiting nodes whose spawner and parent now exist. The nodes that have left the tree
-/// must be processed first.
-pub(crate) fn instantiate_waiting(session: &SessionHandle) {
-    let waiting = session.with(|state| state.waiting.take_uninstantiated());
-    for id in waiting {
-        instantiate(session, id);
-    }
-}
-
-/// Moves a node to its parent in the session. Returns false if that parent is not in the local
-/// scene.
-pub(crate) fn follow_parent(session: &SessionHandle, id: NodeId) -> bool {
-    let Some(tree_root) = hierarchy::tree_root() else {
-        return false;
-    };
-    let found = session.with(|state| {
-        let root = state.directory.root(id)?;
-        let parent = &state.replicated.get(id)?.spawn().parent;
-        Some((root, tree::resolve_parent(state, parent, &tree_root)?))
-    });
-    let Some((mut root, parent)) = found else {
-        return false;
-    };
-    // If the node shares its root with a spawned scene, it already moves with that scene.
-    if root == parent || root.get_parent().as_ref() == Some(&parent) {
-        return true;
-    }
-    // Each game decides where its levels are, and the engine must not lose its current scene.
-    if id.is_derived() && !id.is_part() && session.with(|state| state.roots.is_root(&root)) {
-        return true;
-    }
-    if root.is_ancestor_of(&parent) && !move_out_of(session, &root, &parent) {
-        return false;
-    }
+/// Moves the root of a node to its parent in the session, and keeps its confirmed values.
+pub(crate) fn follow_parent(
+    session: &SessionHandle,
+    id: NodeId,
+    root: &mut Gd<Node>,
+    parent: &Gd<Node>,
+) {
     session.with(|state| state.write_order.begin_applying(id));
-    reparent_here(session, &mut root, &parent);
+    reparent_here(session, root, parent);
     let shown = session.with(|state| confirm::reparented(state, id));
     shown.iter().for_each(PropertyWrite::apply);
     session.with(|state| state.write_order.end_applying());
-    true
-}
-
-/// Reverts the pending reparents that put `below` under `root`. Returns whether both nodes still
-/// exist and `below` is no longer a descendant.
-fn move_out_of(session: &SessionHandle, root: &Gd<Node>, below: &Gd<Node>) -> bool {
-    let between = self_and_ancestors(below).take_while(|node| node != root);
-    let between: Vec<_> = session.with(|state| {
-        let ids = between.filter_map(|node| state.directory.id_of(node.instance_id()));
-        // Each node is deeper in the tree than `root`, so the recursion terminates.
-        let is_deeper = |id: &NodeId| {
-            let other = state.directory.root(*id);
-            other.is_some_and(|other| root.is_ancestor_of(&other))
-        };
-        ids.filter(is_deeper).collect()
-    });
-    for id in between.into_iter().rev() {
-        follow_parent(session, id);
-    }
-    root.is_instance_valid() && below.is_instance_valid() && !root.is_ancestor_of(below)
 }
 
 /// Reparents `root` locally, keeping its global transform. Its `SyncedNode`s stay registered.
@@ -128,47 +93,6 @@ pub(crate) fn reparent_here(session: &SessionHandle, root: &mut Gd<Node>, parent
     let before = session.with(|state| state.scene.set_moving(moving));
     root.reparent(parent);
     session.with(|state| state.scene.set_moving(before));
-}
-
-fn find_parent(
-    session: &SessionHandle,
-    id: NodeId,
-) -> Option<(Spawn, u16, SpawnerHandle, Gd<Node>)> {
-    let root = hierarchy::tree_root()?;
-    let (spawn, scene, spawner, parent) = session.with(|state| {
-        let is_going = state.is_despawning(id);
-        if is_going
-            || state.waiting.is_ending(id)
-            || state.scene.contains(id)
-            || state.travelers.parked(id).is_some()
-        {
-            return None;
-        }
-        let node = state.replicated.get(id)?;
-        let (spawner, scene) = node.scene()?;
-        let spawner = state.scene.spawner(spawner).or_else(|| {
-            state
-                .travelers
-                .spawner(spawner)
-                .filter(|_| state.replicated.displaced().contains(&id))
-        });
-        let parent = tree::resolve_parent(state, &node.spawn().parent, &root);
-        let anchor = node.spawn().parent.anchor;
-        // The sender of a transferred scene could not check the path, so it may never exist here.
-        let may_fall_back = id.spawner() == Some(PlayerId::VISITOR)
-            && !state.replicated.displaced().contains(&id)
-            && (anchor == NodeId::ROOT || state.directory.root(anchor).is_some());
-        let Some(spawner) = spawner.filter(|_| parent.is_some() || may_fall_back) else {
-            state.waiting.block_instantiation(id);
-            return None;
-        };
-        Some((node.spawn().clone(), scene, spawner.clone(), parent))
-    })?;
-    let parent = parent.or_else(|| fallback_parent(&spawner, &spawn));
-    if parent.is_none() {
-        session.with(|state| state.waiting.block_instantiation(id));
-    }
-    Some((spawn, scene, spawner, parent?))
 }
 
 /// Returns the spawner's spawn parent for a transferred scene whose own parent is missing.
@@ -206,13 +130,9 @@ fn set_values<'a>(
         properties: listed,
         ..
     } = own.class().config();
-    let is_distrusted =
-        session.with(|state| host_check::distrusts_values(state, spawn.node, policy));
     let is_body = listed.iter().any(|(_, lane)| *lane == Lane::Body);
     for (at, spec) in PropertyKey::all_of(spawn.node).zip(&spawn.properties) {
-        if spec.value == Value::Nil && policy.visibility.is_owner_only(at.property)
-            || is_distrusted && !pose::is_part(&spec.path)
-        {
+        if spec.value == Value::Nil && policy.visibility.is_owner_only(at.property) {
             continue;
         }
         let is_pose = pose::is_pose(&spec.path);
@@ -279,12 +199,9 @@ fn set_part_values(session: &SessionHandle, instance: &SceneInstance, scene: Nod
             continue;
         };
         let config = part.class().config();
-        if session.with(|state| host_check::distrusts_part(state, scene, config.policy)) {
-            continue;
-        }
         for ((path, lane), spec) in config.properties.iter().zip(&spawn.properties) {
             let mut is_plain = spec.value != Value::Nil && !pose::is_pose(path);
-            variant::referred_nodes(&spec.value, &mut |_| is_plain = false);
+            referred_nodes(&spec.value, &mut |_| is_plain = false);
             if is_plain
                 && *path == spec.path
                 && let Ok(target) = PropertyTarget::resolve(&root, path)

@@ -4,8 +4,7 @@
 
 use synced_physics::BodyOffset;
 use synced_protocol::{
-    id::{NodeId, PlayerId, PropertyId},
-    mutation::Mutation,
+    id::{NodeId, PropertyId},
     simulation::Simulator,
     value::{BodyState, Value},
     view::Location,
@@ -13,7 +12,7 @@ use synced_protocol::{
 
 use crate::{
     engine::variant,
-    state::{OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle, SessionState},
+    state::{SceneNode, SessionHandle, SessionState},
 };
 
 /// Returns the unconfirmed values that this player streams for a node that is leaving the tree.
@@ -33,35 +32,6 @@ pub(super) fn collect(state: &SessionState, id: NodeId) -> Option<Vec<(PropertyI
             (value != Value::Nil).then_some((index, value))
         });
     Some(values.collect())
-}
-
-/// Lets the next instance of a scene begin with the result of [`collect`], even if that is loaded
-/// before the values are confirmed.
-pub(super) fn keep(state: &mut SessionState, node: NodeId, values: &[(PropertyId, Value)]) {
-    for &(property, ref value) in values {
-        let known = state.replicated.get(node);
-        if let Some(&version) =
-            known.and_then(|known| known.versions().get(usize::from(property.0)))
-            && let Some(confirmed) = state.replicated.value_mut(PropertyKey { node, property })
-        {
-            confirmed.replace(value.clone(), version);
-        }
-    }
-}
-
-/// Proposes the result of [`collect`], before the node is released.
-pub(super) fn propose(state: &mut SessionState, node: NodeId, values: &[(PropertyId, Value)]) {
-    let Some(known) = state.replicated.get(node).filter(|_| !values.is_empty()) else {
-        return;
-    };
-    if known.owner() == PlayerId::SERVER && state.roots.file_of(known.round().level).is_none() {
-        return;
-    }
-    let step = Mutation::SetProperties {
-        node,
-        properties: values.to_vec(),
-    };
-    state.propose(Proposal::new(step, OptimisticChange::Rest(node)));
 }
 
 /// Whether a body waits for a simulator where its last player has left it. Its confirmed pose is

@@ -22,7 +22,7 @@ pub(super) fn remember(session: &SessionHandle, node: &NodeHandle) {
         return;
     };
     let config = node.class().config();
-    let listed = PropertyKey::all_of(NodeId::ROOT).zip(&config.properties);
+    let listed = PropertyKey::all_of(NodeId::ROOT).zip(&*config.properties);
     let hidden = listed.filter(|(at, _)| config.policy.visibility.is_owner_only(at.property));
     let values =
         hidden.filter_map(|(at, (path, _))| Some((at.property, read(session, &root, path)?)));

@@ -19,8 +19,9 @@ use synced_protocol::{
     value::Value,
     whereabouts::{LevelEntry, SceneKey},
 };
+use synced_scene::SessionQueries;
 
-use super::{tree, view};
+use super::tree;
 use crate::{
     engine::{
         driven_body::{node_in_tree, object_id},
@@ -103,7 +104,7 @@ impl Jurisdiction for PhysicsScene<'_> {
         let is_unowned = self.state.accepted_owner(name.anchor).is_none();
         super::contacts::find(self.state, name).map_or(is_unowned, |node| {
             let solids = ["CollisionObject3D", "CSGShape3D", "GridMap"];
-            tree::parent_ref(self.state, &node) == *name
+            tree::parent_ref(self.state, &node.clone().into()) == *name
                 && (is_unowned || solids.iter().any(|class| node.is_class(*class)))
         })
     }
@@ -232,7 +233,7 @@ impl Scene for PhysicsScene<'_> {
     }
 
     fn path_of(&self, object: ObjectId) -> Option<ParentRef> {
-        let target = tree::parent_ref(self.state, &node_in_tree(object)?);
+        let target = tree::parent_ref(self.state, &node_in_tree(object)?.into());
         // A generated name may belong to a different node on another machine.
         (target.path.len() <= MAX_NAME_BYTES && !target.path.contains('@')).then_some(target)
     }
@@ -249,7 +250,7 @@ impl Scene for PhysicsScene<'_> {
             .filter_map(|node| node.visibility().radius());
         radii.last().is_some_and(|radius| {
             let inner = radius - VIEW_EDGE_M.min(radius / 2.0);
-            !view::is_complete(state)
+            !state.has_complete_view()
                 && state
                     .scene
                     .alive(id)

@@ -12,10 +12,7 @@ use synced_protocol::{
     mutation::PropertySpec,
 };
 
-use super::{
-    instance::{self, SyncedParts},
-    pool_name, report, spawn_pose,
-};
+use super::{instance, parts::SyncedParts, report, spawn_pose};
 use crate::{
     engine::hierarchy::self_and_ancestors,
     state::{
@@ -32,6 +29,7 @@ pub(crate) fn keep(session: &SessionHandle, id: NodeId, root: &Gd<Node>, listed:
         let initial = node.spawn().properties.iter().skip(listed);
         Some(PooledScene {
             id,
+            session: state.connection.session_number(),
             root: root.clone(),
             spawner: state
                 .spawner_of(id)
@@ -69,7 +67,10 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
         let is_pending = changes
             .iter()
             .any(|change| state.proposals.has(&change(pooled.id)));
-        let was_kept = state.scene.contains(pooled.id) && !is_pending;
+        let was_kept = state.scene.contains(pooled.id)
+            && !is_pending
+            && pooled.session == state.connection.session_number();
+        pooled.session = state.connection.session_number();
         Some((
             state.connection.next_spawn_id()?,
             state.connection.me(),
@@ -100,7 +101,7 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
         return;
     }
     let returned = ReturnedScene { pooled, instance };
-    session.with(|state| state.waiting.add_returned(returned));
+    session.with(|state| state.spawns.returned().push(returned));
 }
 
 fn file(pooled: &PooledScene) -> String {
@@ -116,7 +117,7 @@ pub(crate) fn take_returned(
     session: &SessionHandle,
     propose: impl Fn(SpawnerHandle, SceneInstance, u16, Vec<PropertySpec>),
 ) {
-    let returned = session.with(|state| state.waiting.take_returned());
+    let returned = session.with(|state| std::mem::take(state.spawns.returned()));
     for ReturnedScene { pooled, instance } in returned {
         let Some(&(id, _)) = instance.nodes.first().filter(|_| instance.is_alive()) else {
             continue;
@@ -134,8 +135,9 @@ pub(crate) fn take_returned(
         if instance.nodes.iter().any(is_entering) {
             session.with(|state| {
                 state
-                    .waiting
-                    .add_returned(ReturnedScene { pooled, instance })
+                    .spawns
+                    .returned()
+                    .push(ReturnedScene { pooled, instance })
             });
             continue;
         }
@@ -146,7 +148,9 @@ pub(crate) fn take_returned(
             mut initial,
             ..
         } = pooled;
-        pool_name::adapt(&root, id);
+        if let Some(name) = synced_scene::respawned_name(&root.get_name().to_string(), id) {
+            root.clone().set_name(&name);
+        }
         spawn_pose::replace(session, &root, &mut initial);
         propose(spawner, instance, scene, initial);
     }

@@ -6,7 +6,6 @@
 use godot::{classes::Node, meta::ClassId, obj::Inherits, prelude::*};
 use synced_protocol::id::NodeId;
 
-use super::tree;
 use crate::{
     engine::{
         difference,
@@ -54,7 +53,7 @@ pub(crate) fn place(node: &impl Subject) -> String {
 
 /// Like [`place`], for a synced node's id.
 pub(crate) fn place_of(state: &SessionState, id: NodeId) -> String {
-    format!("SyncedNode at {}", tree::path_of(state, id))
+    format!("SyncedNode at {}", state.path_of(id))
 }
 
 /// Reports an error whose advice depends on the situation, and so may change between repetitions.
@@ -73,7 +72,7 @@ pub(crate) fn sentence(advice: &str) -> String {
 
 /// Reports an error about a synced node by its id.
 pub(crate) fn error_at(session: &SessionHandle, id: NodeId, message: &str) {
-    error_in(&session.with(|state| tree::path_of(state, id)), message);
+    error_in(&session.with(|state| state.path_of(id)), message);
 }
 
 /// Like [`error_at`], for an error caused by data from the network. These errors are capped, so
@@ -109,7 +108,7 @@ pub(crate) fn rejection(
 
 /// Replaces each node id in a rejection message with the node's path.
 pub(crate) fn with_paths(session: &SessionHandle, text: &str) -> String {
-    replace_ids(text, |id| session.with(|state| tree::path_of(state, id)))
+    replace_ids(text, |id| session.with(|state| state.path_of(id)))
 }
 
 /// Replaces each node id in a rejection message with the result of `name`.

@@ -7,74 +7,68 @@ use godot::{
     prelude::*,
 };
 use synced_protocol::id::NodeId;
+use synced_scene::{Home, LifeEvent, TreeCommand};
 
 use crate::{
     engine::{hierarchy, transplant::Transplant},
-    state::{HomeLocation, SessionHandle, SessionState},
+    state::{SessionHandle, SessionState},
 };
 
 /// Temporary scene instances outside the tree, by file. Restored nodes are taken from them.
 type SceneInstances = BTreeMap<String, Option<Gd<Node>>>;
 
-/// Records a despawned scene node that is about to be freed. `home` is its original path.
-pub(crate) fn remember(session: &SessionHandle, id: NodeId, home: String) {
+/// Describes the original place of a scene node by its path.
+pub(super) fn locate(state: &SessionState, path: &str) -> Home {
+    let tree_root = hierarchy::tree_root();
+    let at = |end: usize| tree_root.as_ref()?.get_node_or_null(&path[..end]);
+    let ends = || path.match_indices('/').map(|(end, _)| end);
+    let scenes = ends().chain([path.len()]).filter_map(|end| {
+        let file = at(end)?.get_scene_file_path().to_string();
+        (!file.is_empty()).then(|| (path[..end].to_owned(), file))
+    });
+    let level = ends()
+        .rev()
+        .find_map(at)
+        .and_then(|above| state.roots.root_around(&above));
+    Home {
+        path: path.to_owned(),
+        scenes: scenes.collect(),
+        level: level.as_ref().map(hierarchy::key),
+    }
+}
+
+/// Restores all despawned scene nodes between two sessions. A scene that a script has added during
+/// the last one returns only `with_added`, because the script would add it a second time.
+pub(super) fn restore_all(session: &SessionHandle, with_added: bool) {
+    let has_scene = hierarchy::scene_tree().is_some_and(|tree| tree.get_current_scene().is_some());
+    let event = LifeEvent::ReturnsDue { all: true };
+    let mut work = session.with(|state| synced_scene::handle(state, event));
+    while let Some(mut command) = session.with(|state| synced_scene::poll(state, &mut work)) {
+        let homes = match &mut command {
+            TreeCommand::Restore(homes) => homes.as_mut_slice(),
+            _ => &mut [],
+        };
+        for (id, Home { path, scenes, .. }) in homes {
+            let is_replaced = has_scene && !path.contains('/');
+            if is_replaced || !with_added && !session.with(|state| state.authored.is_initial(*id)) {
+                scenes.retain(|(scene, _)| scene != path);
+            }
+        }
+        session.execute(command);
+    }
+}
+
+/// Creates scene nodes from their files again. Runs scripts.
+pub(crate) fn restore(session: &SessionHandle, homes: &[(NodeId, Home)]) {
     let Some(tree_root) = hierarchy::tree_root() else {
         return;
     };
-    let ends = home.match_indices('/').map(|(end, _)| end);
-    let scenes = ends.chain([home.len()]).filter_map(|end| {
-        let above = tree_root.get_node_or_null(&home[..end])?;
-        let file = above.get_scene_file_path().to_string();
-        (!file.is_empty()).then(|| (home[..end].to_owned(), file))
-    });
-    let scenes = scenes.collect();
-    let above = home
-        .rmatch_indices('/')
-        .find_map(|(end, _)| tree_root.get_node_or_null(&home[..end]));
-    let level = session.with(|state| Some(state.roots.root_around(&above?)?.instance_id()));
-    let location = HomeLocation {
-        path: home,
-        scenes,
-        level,
-    };
-    session.with(|state| state.waiting.remember_home(id, location));
-}
-
-/// Restores all despawned scene nodes between two sessions. A scene that a script has added returns
-/// only if it `is_initial`, because the script would otherwise add it a second time.
-pub(super) fn restore_all(session: &SessionHandle, is_initial: impl Fn(NodeId) -> bool) {
-    let tree = hierarchy::tree_root().and_then(|root| root.get_tree_or_null());
-    let has_scene = tree.is_some_and(|tree| tree.get_current_scene().is_some());
-    for (id, mut location) in session.with(|state| state.waiting.take_away()) {
-        let path = location.path.clone();
-        let is_replaced = has_scene && !path.contains('/');
-        if is_replaced || !is_initial(id) {
-            location.scenes.retain(|(scene, _)| *scene != path);
-        }
-        session.with(|state| state.waiting.postpone_return(path, location));
-    }
-    run(session);
-}
-
-/// Restores the nodes that are scheduled to be restored. Runs once per frame.
-pub(crate) fn run(session: &SessionHandle) {
-    let returning = session.with(|state| state.waiting.take_returning());
-    let Some(tree_root) = hierarchy::tree_root().filter(|_| !returning.is_empty()) else {
-        return;
-    };
     let mut instances = SceneInstances::new();
-    // Parents come first.
-    for (path, location) in returning {
-        match tree_root.get_node_or_null(&path) {
-            // The node was despawned in this frame.
-            Some(node) if node.is_queued_for_deletion() => {
-                session.with(|state| state.waiting.postpone_return(path, location));
-            }
-            // The node was restored along with an ancestor, or its scene was reloaded.
-            Some(_) => {}
-            // A new instance of the level has its own nodes.
-            None if location.level.is_some_and(|level| !level.lookup_validity()) => {}
-            None => fill(session, &location, &tree_root, &mut instances),
+    let exists = |level: u64| InstanceId::from_i64(level.cast_signed()).lookup_validity();
+    for (_, home) in homes {
+        // The node may have come back with an ancestor. A new instance of the level has its own.
+        if !tree_root.has_node(&home.path) && home.level.is_none_or(exists) {
+            fill(session, home, &tree_root, &mut instances);
         }
     }
     for instance in instances.into_values().flatten() {
@@ -84,7 +78,7 @@ pub(crate) fn run(session: &SessionHandle) {
 
 fn fill(
     session: &SessionHandle,
-    location: &HomeLocation,
+    location: &Home,
     tree_root: &Gd<Node>,
     instances: &mut SceneInstances,
 ) {
@@ -132,7 +126,7 @@ fn fill(
 /// Takes the node out of a scene instance that contains it. Also returns its child index, unless
 /// the node is the scene's root.
 fn take(
-    location: &HomeLocation,
+    location: &Home,
     tree_root: &Gd<Node>,
     instances: &mut SceneInstances,
     scene: &str,

@@ -4,7 +4,7 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::value::Value;
 use synced_server_core::scene_rules::{NodeRules, PropertyRules, SceneEntry, SpawnerRules};
 
-use super::instance::SyncedParts;
+use super::parts::SyncedParts;
 use crate::{
     engine::{property::PropertyTarget, variant},
     state::{NodeHandle, SessionHandle},
@@ -35,7 +35,7 @@ pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
 /// Returns `None` for a `SyncedNode` without a root, which is not synced.
 fn rules(session: &SessionHandle, scene: &Gd<Node>, node: &NodeHandle) -> Option<NodeRules> {
     let (root, config) = (node.class().get_root()?, node.class().config());
-    let properties = config.properties.into_iter().map(|(path, lane)| {
+    let properties = config.properties.iter().cloned().map(|(path, lane)| {
         let value = value(session, &root, &path);
         let is_typed = value.is_some()
             && PropertyTarget::resolve(&root, &path).is_ok_and(|target| target.is_typed());

@@ -10,15 +10,13 @@ use synced_protocol::{
     time::Micros,
     whereabouts::SceneKey,
 };
+use synced_scene::LifeEvent;
 use synced_transport::clock;
 
-use super::{
-    attachments::{self, holders},
-    tree,
-};
+use super::attachments::{self, holders};
 use crate::{
-    engine::hierarchy::{path_from_root, self_and_ancestors},
-    state::{Journey, OptimisticChange, Origin, Proposal, SessionState, Stage},
+    engine::hierarchy::{self, path_from_root, self_and_ancestors},
+    state::{Journey, OptimisticChange, Origin, Proposal, SessionHandle, SessionState, Stage},
 };
 
 /// How long a node waits for its holder. It is then released, so that other players can take it.
@@ -54,31 +52,38 @@ pub(crate) fn must_stay(root: &Gd<Node>) -> bool {
     })
 }
 
-/// Whether a node has traveled to a place that this game lacks: transit, a closed level, or a part
-/// of a level that a script swaps.
-pub(crate) fn is_elsewhere(state: &SessionState, id: NodeId) -> bool {
-    let is_traveler = state.replicated.displaced().contains(&id)
-        || state.travelers.parked(id).is_some()
-        || state
-            .directory
-            .root(id)
-            .is_some_and(|root| state.roots.has_home(&root))
-        || carrier(state, id).is_some_and(|player| player != state.connection.me());
-    is_traveler && !state.waiting.is_unloaded(id) && tree::replicated_parent(state, id).is_none()
+/// Whether a node that has left the tree is part of an instance that is parked, or may be.
+pub(crate) fn may_travel(state: &SessionState, node: &Gd<Node>) -> bool {
+    let mut roots = state.lives.parked().filter(|root| root.is_instance_valid());
+    node.is_instance_valid() && roots.any(|root| **root == *node || root.is_ancestor_of(node))
 }
 
-/// Parks an instance that has left the tree, so that its nodes do not count as unloaded.
-pub(crate) fn park(state: &mut SessionState, id: NodeId, root: &Gd<Node>) {
-    state.travelers.park(id, root.clone());
-    for left in state.waiting.take_departures() {
-        if !left
-            .root
-            .as_ref()
-            .is_some_and(|root| state.travelers.shelters(root))
-        {
-            state.waiting.add_departure(left);
-        }
+/// Lets the nodes of an instance have the same ids wherever it enters the tree from now on. `path`
+/// is the root's original one in the session.
+pub(crate) fn keep_ids(state: &mut SessionState, id: NodeId, root: &Gd<Node>, path: &str) {
+    let known = state.replicated.get(id);
+    let former = known.and_then(|node| node.spawn().origin.taken_from());
+    state
+        .roots
+        .keep_home(root, path, former.map(|former| (former, id)));
+}
+
+/// Takes the instance of a node out of the tree. Runs scripts.
+pub(crate) fn park(session: &SessionHandle, id: NodeId, root: &Gd<Node>) {
+    if !root.is_instance_valid() {
+        return;
     }
+    session.with(|state| {
+        let node = state
+            .directory
+            .id_of(root.instance_id())
+            .and_then(|id| state.scene.get(id));
+        let home = node.and_then(|node| node.home()).map(str::to_owned);
+        let path = home.or_else(|| root.is_inside_tree().then(|| path_from_root(root)));
+        let path = state.roots.to_session(&path.unwrap_or_default());
+        keep_ids(state, id, root, &path);
+    });
+    hierarchy::take_out(root);
 }
 
 /// Returns what parks a node that is leaving the tree, if the node is a traveler.
@@ -99,10 +104,12 @@ pub(super) fn prepare(
         .and_then(|origin| plan(state, id, Stage::Leaving(origin.into())));
     let (home, root) = (state.roots.to_session(&path_from_root(root)), root.clone());
     let is_left = must_stay(&root) && carrier(state, id) == Some(state.connection.me());
-    state.travelers.add_leaving(root.clone());
     Some(move |state: &mut SessionState| {
-        state.roots.keep_home(&root, &home);
-        park(state, id, &root);
+        keep_ids(state, id, &root, &home);
+        state.note(LifeEvent::Parked {
+            id,
+            root: root.clone().into(),
+        });
         if is_left {
             state.attachments.entry(id).take_off(true);
             attachments::send(state, &[id], Proposal::default());
@@ -144,16 +151,16 @@ pub(crate) fn plan(state: &SessionState, id: NodeId, stage: Stage) -> Option<Jou
         matches!(stage, Stage::ChangingRoom) || held.travels && held.mount.player == me
     };
     Some(Journey {
+        id,
         attachment: machine.shown().filter(is_carried)?.clone(),
         key: state.attachments.mounted(id)?.key.clone(),
-
         stage,
     })
 }
 
 /// Returns the stage of a node that begins to wait for its holder.
-pub(crate) fn arrived(id: NodeId) -> Stage {
-    Stage::Arrived(id, clock::now() + HOLDER_TIME_MAX)
+pub(crate) fn arrived() -> Stage {
+    Stage::Arrived(clock::now() + HOLDER_TIME_MAX)
 }
 
 /// Gives a node a hand that needs no node, because the player's avatar may end with the level.
@@ -169,9 +176,9 @@ fn stow(state: &mut SessionState, id: NodeId, journey: Journey) {
 
 /// Takes this player's nodes out of the levels that it has left. A restart resets them instead.
 pub(super) fn depart(state: &mut SessionState) {
-    for (id, journey) in state.travelers.journeys() {
+    for Journey { id, stage, .. } in state.travelers.journeys() {
         let is_in_tree = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
-        let origin = match journey.stage {
+        let origin = match stage {
             Stage::Leaving(origin) => origin,
             // The player has moved on before the node has arrived.
             Stage::Entering(place) if !is_in_tree(&place.ancestors[0].0) => place,
@@ -180,7 +187,7 @@ pub(super) fn depart(state: &mut SessionState) {
         let is_open = is_in_tree(&origin.level);
         let may_reload = !is_open && state.roots.has_scene(&origin.level_name);
         let restarts = state.levels.is_restarting(SceneKey::of(&origin.level_name));
-        let is_replaced = state.waiting.is_ending(id) || is_open && state.scene.contains(id);
+        let is_replaced = state.lives.is_ending(id) || is_open && state.scene.contains(id);
         if !(may_reload || restarts || is_replaced) {
             reparent(state, id, ParentRef::transit(&origin.level_name));
             state.travelers.advance(id, Stage::InTransit(origin));

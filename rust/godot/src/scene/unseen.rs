@@ -8,6 +8,7 @@ use synced_protocol::{
     id::{NodeId, PropertyId},
     value::Value,
 };
+use synced_scene::values::referred_nodes;
 
 use crate::{
     engine::variant,
@@ -38,11 +39,11 @@ pub(crate) fn keep(state: &SessionState, at: PropertyKey, edited: &mut Value) {
     let Some((base, mut unseen)) = base else {
         return;
     };
-    variant::referred_nodes(base, &mut |node| {
+    referred_nodes(base, &mut |node| {
         unseen.extend(state.directory.root(node).is_none().then_some(node));
     });
     // A node that has left the view is still known by its freed instance.
-    variant::referred_nodes(edited, &mut |node| _ = unseen.remove(&node));
+    referred_nodes(edited, &mut |node| _ = unseen.remove(&node));
     if !unseen.is_empty() {
         Unseen(unseen).restore(base, edited);
     }
@@ -67,7 +68,7 @@ pub(crate) fn read_back(session: &SessionHandle, at: PropertyKey) {
         let [local, shown] = [&local, &write.value].map(|value| {
             let mut count = 0;
             let value = variant::to_value(value, &state.directory).unwrap_or_default();
-            variant::referred_nodes(&value, &mut |node| {
+            referred_nodes(&value, &mut |node| {
                 count += usize::from(state.directory.root(node).is_some());
             });
             count

@@ -9,6 +9,7 @@ use synced_protocol::{
     mutation::{Mutation, Transfer},
     simulation::SimulationClaim,
 };
+use synced_scene::SessionQueries;
 use synced_transport::clock;
 
 use super::{propose, written};
@@ -174,7 +175,7 @@ pub(crate) fn check(
     }
     if [&root, &target.holder]
         .iter()
-        .any(|node| view::is_hidden(state, &(*node).clone().upcast()))
+        .any(|node| tree::is_hidden(state, &(*node).clone().upcast::<Node>().into()))
     {
         return Err(view::OUTSIDE);
     }
@@ -255,7 +256,7 @@ pub(crate) fn drop_if_unsupported(session: &SessionHandle, change: &HolderChange
     let is_due = session.with(|state| {
         let anchor = now.mount.holder.anchor;
         let has_anchor = anchor == NodeId::ROOT || holders::root(state, anchor).is_some();
-        (now.is_filtered || is_freed && has_anchor) && tree::is_first_choice(state, change.id)
+        (now.is_filtered || is_freed && has_anchor) && state.is_first_choice(change.id)
     });
     if is_due {
         detach(session, change.id, Caller::Addon);

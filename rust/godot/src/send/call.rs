@@ -10,6 +10,7 @@ use synced_protocol::{
     services::UnreliableCall,
     value::Value,
 };
+use synced_scene::SessionQueries;
 
 use super::propose;
 use crate::{
@@ -192,9 +193,9 @@ impl OutgoingCall {
             // If the call also runs locally, `rpc_call::run` checks the authority when the call
             // arrives.
             let change = if self.rpc.is_any_peer || self.receivers.include(me, me) {
-                OptimisticChange::Call(node, self.rpc.name)
+                OptimisticChange::Call(node, method.as_str().into())
             } else {
-                OptimisticChange::AuthorityCall(node, self.rpc.name)
+                OptimisticChange::AuthorityCall(node, method.as_str().into())
             };
             let call = Mutation::Call {
                 node,

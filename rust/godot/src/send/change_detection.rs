@@ -14,6 +14,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_scene::SessionQueries;
 use synced_transport::clock;
 use synced_world::Proposer;
 

@@ -6,6 +6,8 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     mutation::{Guard, Mutation, Transaction},
 };
+use synced_scene::LifeEvent;
+use synced_scene::SessionQueries;
 
 use super::{
     spawn,
@@ -18,11 +20,7 @@ use crate::{
         property::PropertyTarget,
         raw::EngineValue,
     },
-    scene::{
-        attachments,
-        binding::{self, BindingTime},
-        confirm, declaration, instantiate, report, tree, view,
-    },
+    scene::{attachments, confirm, instantiate, report, tree, view},
     state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
@@ -67,9 +65,6 @@ fn propose_prepared(
         return 0;
     }
     let id = node.class().id();
-    if let Some(id) = id {
-        declaration::declare_if_reloaded(session, id);
-    }
     let sequence = session.with(|state| {
         let id = id.filter(|id| state.takes_proposals(*id))?;
         let proposal = build(id, state);
@@ -145,7 +140,13 @@ fn make_known(session: &SessionHandle, id: Option<NodeId>) {
     spawn::propose_returned(session);
     if !is_known(session, id) {
         // The node may have entered the scene in this frame.
-        binding::run(session, BindingTime::WithinCommit);
+        session.report(LifeEvent::AllNeeded);
+    }
+    // The node of a reloaded scene is declared right behind the end of its last round.
+    if let Some(id) = id.filter(|id| {
+        !is_known(session, Some(*id)) || session.with(|state| state.lives.is_ending(*id))
+    }) {
+        session.report(LifeEvent::Needed(id));
     }
 }
 
@@ -252,7 +253,7 @@ pub(crate) fn apply_authority(session: &SessionHandle, id: NodeId) {
 /// Reparents a node's root: locally at once, and for other players once confirmed.
 pub(crate) fn reparent(session: &SessionHandle, node: &NodeHandle, new_parent: &Gd<Node>) -> i64 {
     let id = node.class().id();
-    session.ensure();
+    make_known(session, id);
     written::begin_operation(session, Subject::Subtree(id));
     // A getter may have freed the node.
     if !node.is_instance_valid() || is_too_late(session, "reparent_synced", || report::place(node))
@@ -296,7 +297,7 @@ fn is_left_over(session: &SessionHandle, node: &NodeHandle) -> bool {
 /// Explains why a node takes no proposals.
 pub(crate) fn absence(session: &SessionHandle, node: &NodeHandle) -> &'static str {
     let id = node.class().id();
-    if session.with(|state| id.is_some_and(|id| state.view.is_outside(id))) {
+    if session.with(|state| id.is_some_and(|id| state.lives.is_hidden(id))) {
         view::OUTSIDE
     } else if let Some(fault) = unfinished_spawn(session, node) {
         fault
@@ -312,7 +313,7 @@ pub(crate) fn absence(session: &SessionHandle, node: &NodeHandle) -> &'static st
 pub(crate) fn unfinished_spawn(session: &SessionHandle, node: &NodeHandle) -> Option<&'static str> {
     let scene = node.class().spawned_with()?;
     let is_unfinished =
-        session.with(|state| state.waiting.is_spawning() && !state.replicated.contains(scene));
+        session.with(|state| state.spawns.nested().is_some() && !state.replicated.contains(scene));
     is_unfinished.then_some(BEING_SPAWNED)
 }
 
@@ -341,7 +342,7 @@ fn reparent_fault(
         Some("the new parent is not in the tree")
     } else if !is_known(session, node.class().id()) {
         Some(absence(session, node))
-    } else if session.with(|state| view::is_hidden(state, new_parent)) {
+    } else if session.with(|state| tree::is_hidden(state, &new_parent.clone().into())) {
         Some("the new parent is outside this player's view")
     } else {
         None
@@ -360,7 +361,7 @@ fn propose_reparent(
         .scene
         .alive(id)
         .filter(|_| new_parent.is_instance_valid())?;
-    let parent = tree::parent_ref(state, new_parent);
+    let parent = tree::parent_ref(state, &new_parent.clone().into());
     let properties = confirm::unconfirmed(state, id, values);
     let mut steps = vec![Mutation::Reparent { node: id, parent }];
     let mut changes = vec![OptimisticChange::Reparent(id)];

@@ -18,7 +18,7 @@ use crate::{
         raw::EngineValue,
         variant,
     },
-    scene::{confirm, instance::SyncedParts, report},
+    scene::{confirm, parts::SyncedParts, report},
     state::{
         NodeHandle, OperationLabel, OptimisticChange, PartLabel, Proposal, SessionHandle,
         SessionState,
@@ -248,20 +248,17 @@ fn present_values(
         return Vec::new();
     };
     let parent = hierarchy::tree_root().and_then(|top| top.get_node_or_null(&transfer.parent));
-    let values =
-        targets
-            .into_iter()
-            .zip(listed)
-            .filter_map(|((property, target), (path, lane))| {
-                let is_pose = id == transfer.node && pose::is_local_of_root(&path);
-                let converted =
-                    is_pose.then(|| GlobalPose::local_value(&root, parent.as_ref(), &path));
-                let value = converted.flatten().map(Into::into);
-                Some((
-                    property,
-                    value.or_else(|| lane.is_live().then(|| target.get()))?,
-                ))
-            });
+    let values = targets.into_iter().zip(listed.iter().cloned()).filter_map(
+        |((property, target), (path, lane))| {
+            let is_pose = id == transfer.node && pose::is_local_of_root(&path);
+            let converted = is_pose.then(|| GlobalPose::local_value(&root, parent.as_ref(), &path));
+            let value = converted.flatten().map(Into::into);
+            Some((
+                property,
+                value.or_else(|| lane.is_live().then(|| target.get()))?,
+            ))
+        },
+    );
     let values = values.collect();
     session.with(|state| {
         if !state.proposals.has_node(id) {

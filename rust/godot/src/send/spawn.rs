@@ -7,6 +7,7 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId},
     mutation::{Lane, Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
 };
+use synced_scene::LifeEvent;
 
 use super::written;
 use crate::{
@@ -18,7 +19,7 @@ use crate::{
         variant::{self, Unsupported},
     },
     scene::{
-        advice, audience, binding, declaration,
+        advice, audience, declaration,
         instance::{self, Blueprint, FUNCTION},
         physics::PhysicsScene,
         pool, report, shift, spawn_pose, spawn_properties, tree,
@@ -140,9 +141,9 @@ fn add(
     let (spawner_id, mut parent) = destination?;
     // Scripts may free the root and the spawner when the scene enters the tree.
     let (root, spawner) = (instance.root.clone(), spawner.clone());
-    let outer = session.with(|state| state.waiting.replace_nested_spawns(Some(Vec::new())));
+    let outer = session.with(|state| state.spawns.replace_nested(Some(Vec::new())));
     let added = instance::add_to(&instance, &mut parent);
-    let inner = session.with(|state| state.waiting.replace_nested_spawns(outer));
+    let inner = session.with(|state| state.spawns.replace_nested(outer));
     added.map_err(SpawnFault::Scene)?;
     let own = instance.nodes.first().map(|(id, _)| *id);
     let parts = &mut instance.nodes;
@@ -201,7 +202,8 @@ fn confirm_in_order(
     inner: Vec<SpawnedInstance>,
 ) -> Result<(), SpawnFault> {
     let all = std::iter::once(spawned).chain(inner);
-    let due = session.with(|state| state.waiting.defer_if_nested(all));
+    let mut due = Vec::new();
+    session.with(|state| state.spawns.nested().unwrap_or(&mut due).extend(all));
     let mut due = due.into_iter();
     due.next()
         .map_or(Ok(()), |mut first| confirm(session, &mut first))?;
@@ -222,7 +224,7 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
         initial,
     } = spawned;
     written::begin_operation(session, written::Subject::Node(None));
-    let Some(targets) = propose(session, instance, *origin, std::mem::take(initial)) else {
+    if propose(session, instance, *origin, std::mem::take(initial)).is_none() {
         let is_alive = instance.is_alive();
         if instance.root.is_instance_valid() {
             instance.root.queue_free();
@@ -232,9 +234,9 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
         } else {
             SpawnFault::Scene(SceneFault::Freed)
         });
-    };
-    for ((id, _), targets) in instance.nodes.iter().zip(targets) {
-        binding::bind_spawned(session, *id, targets);
+    }
+    for (id, _) in &instance.nodes {
+        session.report(LifeEvent::OwnSpawn(*id));
         session.with(|state| PhysicsScene::new(state).adopt(*id));
     }
     instance::emit_spawned(session, spawner, &instance.root);
@@ -332,13 +334,12 @@ fn initial_property(
     })
 }
 
-/// Returns the resolved properties of each node of the instance.
 fn propose(
     session: &SessionHandle,
     instance: &SceneInstance,
     origin: Origin,
     initial: Vec<PropertySpec>,
-) -> Option<Vec<Vec<PropertyTarget>>> {
+) -> Option<ClientSeq> {
     if let Some(exposed) = session.with(|state| audience::exposed_part(state, instance)) {
         let message = "the node is public, but is below a private node of the same spawned \
             scene, which cannot hide it. Disable Public Visibility here too, or sync these \
@@ -347,14 +348,11 @@ fn propose(
         return None;
     }
     let mut properties = Vec::with_capacity(instance.nodes.len());
-    let mut resolved = Vec::with_capacity(instance.nodes.len());
     for (id, _) in &instance.nodes {
-        let targets = declaration::resolve(session, *id)?;
-        properties.push(declaration::read_targets(session, *id, &targets)?);
-        resolved.push(targets);
+        properties.push(declaration::read_properties(session, *id)?);
     }
     properties.first_mut()?.extend(initial);
-    declaration::declare_anchors(session, instance.nodes.first()?.0);
+    session.report(LifeEvent::Spawning(instance.nodes.first()?.0));
     session.with(|state| {
         let top = instance.nodes.first()?.0;
         let mut spawns = Vec::with_capacity(properties.len());
@@ -363,7 +361,7 @@ fn propose(
             let (origin, parent, name) = if *id == top {
                 (
                     origin,
-                    tree::parent_ref(state, &node.root().get_parent()?),
+                    tree::parent_ref(state, &node.root().get_parent()?.into()),
                     instance.root.get_name().to_string(),
                 )
             } else {
@@ -385,8 +383,7 @@ fn propose(
             });
         }
         propose_all(state, spawns, OptimisticChange::Spawn(top))
-    })?;
-    Some(resolved)
+    })
 }
 
 /// The path from a scene's root to the parent of a node in it. Empty for the root and its children.

@@ -9,10 +9,10 @@ use synced_protocol::{
 };
 
 use crate::{
-    engine::rigid_body::RigidBody,
+    engine::{pose::GlobalPose, rigid_body::RigidBody},
     scene::{
         advice::{self, Goal},
-        report, view,
+        deferred, report, view,
     },
     state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
@@ -21,9 +21,18 @@ use crate::{
 /// move the node. Returns the root that was teleported.
 pub(crate) fn teleport(session: &SessionHandle, node: &NodeHandle) -> Option<InstanceId> {
     let (id, mut root) = (node.class().id(), node.class().get_root()?);
-    if session.with(|state| id.is_some_and(|id| state.view.is_outside(id))) {
+    if session.with(|state| id.is_some_and(|id| state.lives.is_hidden(id))) {
         report::warning(node, &format!("teleport: {}", view::OUTSIDE));
         return None;
+    }
+    if let Some(id) = id.filter(|id| session.with(|state| deferred::is_deferred(state, *id))) {
+        // The binding would put a body back.
+        let pose = GlobalPose::of(&root);
+        deferred::need(session, id);
+        pose.inspect(|pose| pose.apply(&root));
+        if !root.is_instance_valid() {
+            return None;
+        }
     }
     root.reset_physics_interpolation();
     // The next physics tick would overwrite a position that was set in an input handler.
@@ -49,7 +58,8 @@ pub(crate) fn mark(state: &mut SessionState, id: NodeId) -> bool {
     let is_free = node.ownership().map(|ownership| ownership.owner()) == Some(PlayerId::SERVER);
     let is_loose = node.body().is_some_and(|body| !body.is_held_still());
     let is_claimed = !is_held && is_free && is_loose;
-    let is_carried = node.is_body_frozen() && node.ownership().is_some_and(|it| it.stands_in());
+    let is_carried =
+        node.is_body_frozen() && node.ownership().is_some_and(|known| known.stands_in());
     if !is_held && !is_claimed && !is_carried {
         return false;
     }

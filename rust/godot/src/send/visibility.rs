@@ -72,7 +72,8 @@ fn check(
         .class()
         .assigned()
         .is_some_and(|part| part.id != part.scene);
-    if hides && is_part && !node.class().config().may_be_outside() {
+    let authored = || node.class().config().policy.visibility;
+    if hides && is_part && authored().is_public && authored().radius_cm == 0 {
         // A late joiner would take its absence for a despawn, and free it.
         return Err(
             "a node inside a spawned scene can be hidden at run time only if its inspector \
@@ -82,7 +83,7 @@ fn check(
     let Some(id) = node.class().id() else {
         return Ok(ChangeStatus::Unsent);
     };
-    if state.view.is_outside(id) {
+    if state.lives.is_hidden(id) {
         Err(view::OUTSIDE)
     } else if !state.connection.is_joined() || !state.replicated.contains(id) {
         Ok(ChangeStatus::Unsent)

@@ -9,12 +9,13 @@ use synced_protocol::{
     id::NodeId,
     mutation::{Guard, Mutation},
 };
+use synced_scene::SessionQueries;
 use synced_transport::clock;
 
 use super::change_detection::{self, ChangeDetector};
 use crate::{
     engine::variant,
-    scene::{confirm, departure, shift},
+    scene::{confirm, deferred, departure, shift},
     state::{
         Activity, LiveChange, OptimisticChange, PropertyKey, Proposal, SceneNode, SessionHandle,
         SessionState, SyncedProperty, WatchList,
@@ -39,7 +40,10 @@ impl Subject<'_> {
             Self::Transaction(proposal) => {
                 nodes.extend(proposal.changes.iter().map(OptimisticChange::node));
                 for guard in &proposal.transaction.guards {
-                    if let Guard::VersionIs { node, .. } = guard {
+                    if let Guard::VersionIs { node, .. }
+                    | Guard::Exists { node }
+                    | Guard::OwnerIs { node, .. } = guard
+                    {
                         nodes.push(*node);
                     }
                 }
@@ -71,6 +75,7 @@ impl Subject<'_> {
 /// of freed and pooled nodes. Runs getters, which may free any node.
 pub(crate) fn begin_operation(session: &SessionHandle, subject: Subject<'_>) {
     let subjects = session.with(|state| subject.nodes(state));
+    subjects.iter().for_each(|id| deferred::need(session, *id));
     with_list(session, |_| propose_reported(session, &subjects));
     session.with(|state| {
         if let Some(span) = state.begin_operation() {
@@ -109,11 +114,12 @@ pub(crate) fn flush(session: &SessionHandle) -> Vec<NodeId> {
 /// Takes the last values of a node that is leaving the tree, which no turn may have read yet. Runs
 /// getters.
 pub(crate) fn read_leaving(session: &SessionHandle, id: NodeId) {
+    deferred::need_if_written(session, id);
     let live = session.with(|state| {
         let stays = state.connection.is_joined()
             && !state.connection.is_leaving()
             && state.replicated.contains(id)
-            && !state.waiting.is_ending(id)
+            && !state.lives.is_ending(id)
             && !state.is_despawning(id);
         let was_resting = state.scene.get(id)?.activity() == Activity::Resting;
         stays.then(|| (confirm::held_live_targets(state, id), was_resting))
@@ -191,6 +197,7 @@ fn with_list(session: &SessionHandle, read: impl FnOnce(&mut WatchList)) {
         is_joined.then(|| state.take_watch_list())?
     });
     if let Some(mut list) = list {
+        deferred::bind_written(session);
         read(&mut list);
         session.with(|state| state.restore_watch_list(list));
     }

@@ -3,9 +3,10 @@
 
 use synced_physics::PhysicsPass;
 use synced_protocol::time::Micros;
+use synced_scene::{LevelSignal, LifeEvent, ReparentLimit};
 use synced_transport::clock;
 
-use super::{retry::RetryPass, room_change, saved_world, server_log};
+use super::{commands, room_change, saved_world, server_log};
 use crate::{
     engine::{game_server::Heartbeats, heap::allocations},
     features::{
@@ -18,25 +19,21 @@ use crate::{
         physics::BodyPass,
         sockets,
         tracking::TrackingPass,
-        travel::{self, InstancePass},
+        travel::{self, LevelSearch},
         view::ViewPass,
         voice::VoicePass,
         wifi_lock::WifiLock,
         xr_tools::{self, XrToolsPass},
         xr_trackers::XrTrackerPass,
     },
-    receive::{
-        apply, messages, playout::PlayoutPass, reparent_limit::ReparentLimit, reports, room_lists,
-    },
+    receive::{apply, messages, playout::PlayoutPass, reports, room_lists},
     scene::{
         arrival,
         attachments::dropping,
         attachments::{self, Moment},
-        authored,
-        binding::{self, BindingTime},
-        departure,
+        authored, binding, hosting,
         physics::PhysicsScene,
-        player_data, reshape, returning, shift,
+        player_data, shift,
         stray_writes::StreamProbe,
     },
     send::{
@@ -69,9 +66,8 @@ pub(crate) struct LateFrame {
     changes: ChangeDetector,
     grips: GripDetector,
     positions: PositionPass,
-    retries: RetryPass,
     levels: LevelPass,
-    travelers: InstancePass,
+    search: LevelSearch,
     view: ViewPass,
     voice: VoicePass,
     wifi_lock: WifiLock,
@@ -86,13 +82,13 @@ impl EarlyFrame {
             clock::now(),
             session.with(|state| state.connection.is_joined()),
         );
-        authored::restore_if_due(session);
         room_lists::run(session);
         reports::run(session);
         session.with(|state| state.connection.release_retired());
         hand_over::set_away(session, AwayReason::Headset, openxr::is_unattended());
         saved_world::report_finished(session);
         if session.with(|state| state.connection.is_idle()) {
+            authored::advance(session, clock::now() + budget);
             self.xr_trackers.show_others(session, &features.blocks);
             session.with(SessionState::begin_frame);
             return;
@@ -122,7 +118,8 @@ impl EarlyFrame {
         features.carriers.exchange();
         let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
 
-        binding::bind_opened(session);
+        session.report(LifeEvent::Tick);
+        binding::show_resolved_references(session);
         follow_world_root(session, features);
         self.playout.before_physics(session);
         // Placing a platform would undo its motion in this tick.
@@ -166,15 +163,16 @@ impl LateFrame {
     }
 
     /// Moves the nodes that follow this player's controllers, and sends local changes.
-    pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features) {
-        self.travelers.run(session);
+    pub(crate) fn run(&mut self, session: &SessionHandle, features: &Features, budget: Micros) {
+        self.search.run(session);
         self.levels.load(session);
         player_data::run(session);
         let is_online = session.with(|state| state.connection.threads().is_some());
         self.wifi_lock.set_wanted(is_online);
         let Some(early) = session.with(|state| state.frame_stats.take_early()) else {
             LevelPass::report(session);
-            returning::run(session);
+            session.report(LifeEvent::ReturnsDue { all: false });
+            announce_offline(session);
             follow_world_root(session, features);
             // Trackers and grabs also work without a session.
             self.run_features(session, features);
@@ -183,17 +181,9 @@ impl LateFrame {
         };
         let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
         follow_world_root(session, features);
-        departure::run(session);
-        LevelPass::report(session);
-        returning::run(session);
-        spawn::propose_returned(session);
-        let time = session.with(|state| match state.connection.channel() {
-            Some(channel) if channel.is_within_commit() => BindingTime::WithinCommit,
-            _ => BindingTime::BetweenCommits,
-        });
-        self.retries.run(session, time);
-        reshape::run(session);
-        binding::run(session, time);
+        // Applying and binding share a little more than the budget, so that both make progress.
+        let left = Micros((budget.0 * 5 / 4).saturating_sub(early.spent.0));
+        advance_lives(session, clock::now() + left);
         watch.lap(FramePart::Send);
         self.run_features(session, features);
         features
@@ -212,6 +202,7 @@ impl LateFrame {
         watch.lap(FramePart::Voice);
         session.with(|state| {
             self.positions.run(state, clock::now());
+            hosting::end_frame(state);
             if let Some(channel) = state.connection.channel() {
                 channel.end_frame();
             }
@@ -256,12 +247,41 @@ impl LateFrame {
             &features.jumps,
             &features.sockets,
         );
-        session.with(|state| {
-            state.attachments.end_frame();
-            state.travelers.end_frame();
-        });
+        session.with(|state| state.attachments.end_frame());
         announce_holders(session, features);
         attachments::place(session, Moment::Frame);
+    }
+}
+
+/// Follows what this frame's scripts have done to the tree, and binds the nodes that are due.
+fn advance_lives(session: &SessionHandle, deadline: Micros) {
+    session.report(LifeEvent::DeparturesDue { only_final: false });
+    LevelPass::report(session);
+    session.report(LifeEvent::ReturnsDue { all: false });
+    spawn::propose_returned(session);
+    session.report(session.with(|state| {
+        LifeEvent::Frame {
+            deadline,
+            is_between_commits: !state
+                .connection
+                .channel()
+                .is_some_and(|channel| channel.is_within_commit()),
+            announces: state.connection.has_shown_join(),
+        }
+    }));
+    binding::show_resolved_references(session);
+    announce_offline(session);
+}
+
+/// Tells a game that plays alone of its new levels, so that it needs no code of its own for that.
+fn announce_offline(session: &SessionHandle) {
+    let file = session.with(|state| {
+        let level = state.is_alone().then(|| state.roots.unannounced())??;
+        state.roots.announce(level)
+    });
+    if let Some(file) = file {
+        commands::announce(session, &file, LevelSignal::RoundStarted);
+        commands::announce(session, &file, LevelSignal::Ready);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Starts a session and runs the per-frame passes. Also contains the session's settings and
 //! statistics.
 
+pub(crate) mod commands;
 pub(crate) mod device_key;
 pub(crate) mod frame;
 pub(crate) mod mods;
@@ -9,7 +10,6 @@ pub(crate) mod network;
 pub(crate) mod network_conditions;
 pub(crate) mod options;
 pub(crate) mod replay;
-mod retry;
 pub(crate) mod room_cache;
 pub(crate) mod room_change;
 pub(crate) mod room_options;

@@ -3,6 +3,7 @@
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::Path,
+    sync::mpsc,
     time::Duration,
 };
 
@@ -19,7 +20,7 @@ use synced_protocol::{
 };
 use synced_server_core::{
     RuleFactory, Server, ServerConfig,
-    scene_rules::{SceneRules, SpawnerPolicies},
+    scene_rules::{SceneDescription, SceneRules},
     write_snapshot,
 };
 use synced_transport::{
@@ -87,8 +88,9 @@ pub(crate) struct HostOptions {
     pub mods: RuleFactory,
     /// The exported scenes, from which mods spawn.
     pub scene_rules: Option<SceneRules>,
-    /// The access rule of each spawner, taken from the host's scenes.
-    pub spawner_policies: SpawnerPolicies,
+    /// Without those, the game describes its scenes while it runs. It begins with the file that the
+    /// plugin has written, which may be empty. `None` if there will be no guests.
+    pub described: Option<Vec<u8>>,
     /// The path of the saved world to start with.
     pub world_file: Option<String>,
 }
@@ -234,7 +236,6 @@ fn embedded_server(
         .map(|path| saved_world::load(path, &game))
         .transpose()?;
     let is_loaded = saved.is_some();
-    let despawned = saved.iter().flat_map(World::despawned).collect();
     let bans = saved.iter().flat_map(World::bans).copied().collect();
     let host_token = ResumeToken(random()?);
     let mut config = server_config(&session.game, &options);
@@ -247,16 +248,24 @@ fn embedded_server(
     server_log::collect();
     let mut server = start_server(config, saved)?;
     server.set_rules(&session.game, options.mods);
-    if let Some(scenes) = options.scene_rules {
-        server.follow_scenes(&session.game, scenes);
+    let mut scenes = None;
+    if let Some(rules) = options.scene_rules {
+        server.follow_scenes(&session.game, rules);
+    } else if let Some(file) = options.described {
+        let (sender, receiver) = mpsc::channel();
+        if !file.is_empty() {
+            // The server's thread parses the file.
+            let _ = sender.send(SceneDescription::File(file));
+        }
+        server.follow_host(receiver);
+        scenes = Some(sender);
     }
-    server.restrict_spawners(options.spawner_policies);
     Ok((
         server,
         HostedWorld {
             game,
             is_loaded,
-            despawned,
+            scenes,
             bans,
         },
     ))

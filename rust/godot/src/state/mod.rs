@@ -28,25 +28,22 @@ pub(crate) use link::room_change::{ChangeStage, Itinerary, RoomChange};
 pub(crate) use link::room_requests::{AcceptedInvitation, RoomAnswer};
 pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
-pub(crate) use link::world_saves::HostedWorld;
+pub(crate) use link::world_saves::{DescribedScenes, HostedWorld};
 pub(crate) use nodes::arrivals::StreamDue;
 pub(crate) use nodes::attachments::{Attachments, Holder, HolderChange, Measurement, Mounted};
-pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue};
+pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue, Chore};
 pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
-pub(crate) use nodes::outdated::UpdateStage;
-pub(crate) use nodes::replicated::ReplicatedNode;
-pub(crate) use nodes::replication_config::ReplicationConfig;
+pub(crate) use nodes::replication_config::{PropertyList, ReplicationConfig};
 pub(crate) use nodes::scene::SceneNodes;
-pub(crate) use nodes::scene_node::{Activity, NodeBinding, SceneNode};
+pub(crate) use nodes::scene_node::{Activity, NodeBinding, SceneNode, TreeNode};
 pub(crate) use nodes::shared_body::SharedBody;
+pub(crate) use nodes::snapshot::Snapshot;
 pub(crate) use nodes::transitions::{
-    Departure, DetachedNode, HomeLocation, PooledScene, ReturnedScene, SceneInstance,
-    SpawnedInstance,
+    DetachedNode, PooledScene, ReturnedScene, SceneInstance, SpawnedInstance,
 };
 pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, Stage};
-pub(crate) use nodes::visits::node_visits;
 pub(crate) use nodes::watch_list::{
     ActiveNode, RestingProperty, SMALL_LEVEL_NODES, Source, TURNS, WatchList, WatchedProperty,
 };
@@ -54,10 +51,11 @@ pub(crate) use player_data::{DataBinding, Urgency};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
+pub(crate) use synced_scene::{
+    DataLabel, OperationLabel, OptimisticChange, PartLabel, PropertyKey, Proposal, ReplicatedNode,
+    SessionQueries, visits::node_visits,
+};
 pub(crate) use values::clock::PlayoutTimes;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
-pub(crate) use values::proposals::{
-    DataLabel, OperationLabel, OptimisticChange, PartLabel, Proposal,
-};
 pub(crate) use values::stray_write::StrayWrite;
-pub(crate) use values::synced_property::{PropertyKey, PropertyState, SyncedProperty};
+pub(crate) use values::synced_property::{PropertyState, SyncedProperty};

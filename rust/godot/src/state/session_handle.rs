@@ -1,6 +1,7 @@
 //! The handle through which every layer reaches the session.
 
 use godot::prelude::*;
+use synced_scene::{LifeEvent, TreeCommand, Work};
 
 use super::{
     nodes::handles::{ClassCasts, NodeHandle, SpawnerHandle},
@@ -19,6 +20,7 @@ pub(crate) struct SessionHandle {
     object: Gd<Object>,
     casts: ClassCasts,
     ensure: fn(),
+    execute: fn(&Self, TreeCommand<SessionState>),
 }
 
 impl SessionHandle {
@@ -27,12 +29,14 @@ impl SessionHandle {
         object: Gd<Object>,
         casts: ClassCasts,
         ensure: fn(),
+        execute: fn(&Self, TreeCommand<SessionState>),
     ) -> Self {
         Self {
             state,
             object,
             casts,
             ensure,
+            execute,
         }
     }
 
@@ -48,6 +52,24 @@ impl SessionHandle {
     /// Runs scripts, which may free any node.
     pub(crate) fn ensure(&self) {
         (self.ensure)();
+    }
+
+    /// Passes an event to the nodes' state machine, and executes the resulting commands. Returns
+    /// the number of engine nodes that those have freed. Runs scripts.
+    pub(crate) fn report(&self, event: LifeEvent<'_, SessionState>) -> usize {
+        self.finish(self.with(|state| synced_scene::handle(state, event)))
+    }
+
+    /// The second half of [`Self::report`].
+    pub(crate) fn finish(&self, mut work: Work<SessionState>) -> usize {
+        while let Some(command) = self.with(|state| synced_scene::poll(state, &mut work)) {
+            self.execute(command);
+        }
+        work.freed()
+    }
+
+    pub(crate) fn execute(&self, command: TreeCommand<SessionState>) {
+        (self.execute)(self, command);
     }
 
     /// Runs scripts that make the same changes on every client. The nodes that they copy or rename

@@ -1,6 +1,6 @@
 //! The parts of the session state, and the operations that involve several parts.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use godot::{
     classes::{Engine, Node},
@@ -14,53 +14,41 @@ use synced_client::{
 };
 use synced_physics::{Arbiter, ContactRecords, ContactReport, NodeOwnership, SimulatorActivity};
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId, SpawnerId},
+    id::{ClientSeq, NodeId, PlayerId},
     messaging::Service,
-    mutation::{Access, Policy},
-    short_text::Role,
     simulation::Simulator,
     time::Micros,
-    whereabouts::SceneKey,
+};
+use synced_scene::{
+    FormerPaths, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, PendingProposals,
+    Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
 };
 use synced_transport::clock as process_clock;
-use synced_world::Proposer;
 
 use super::{
     AuthoredStage, PlayoutTimes,
-    diagnostics::{
-        debug_log::DebugLog, former_paths::FormerPaths, frame_stats::FrameStats,
-        link_meter::LinkMeter,
-    },
+    diagnostics::{debug_log::DebugLog, frame_stats::FrameStats, link_meter::LinkMeter},
     link::{
         connection::SessionConnection,
-        levels::LevelState,
         local_session::LocalSession,
         peer::{Peer, PeerState},
         room_requests::RoomRequests,
-        roster::SessionRoster,
-        world_saves::WorldSave,
+        world_saves::{DescribedScenes, WorldSave},
     },
     nodes::{
         arrivals::Arrivals,
         attachments::Attachments,
-        authored::AuthoredScene,
+        authored::{AuthoredScene, Chore},
         handles::{LastOwner, NodeHandle, SpawnerHandle},
-        references::NodeReferences,
-        replicated::{ReplicatedNode, ReplicatedNodes},
         scene::SceneNodes,
-        scene_node::SceneNode,
+        scene_node::{SceneNode, TreeNode},
+        transitions::{DetachedNode, UnsentSpawns},
         travelers::Travelers,
         view::LocalView,
-        waiting::WaitingNodes,
         watch_list::{WatchList, WatchListSlot},
     },
     player_data::PlayerData,
-    values::{
-        clock::SessionClock,
-        live_streams::LiveStreams,
-        proposals::{OptimisticChange, PendingProposals, Proposal},
-        write_order::WriteOrder,
-    },
+    values::{clock::SessionClock, live_streams::LiveStreams},
 };
 use crate::engine::{
     directory::NodeDirectory, game_server, hierarchy, raw::tick_length, roots::SceneRoots,
@@ -93,7 +81,13 @@ pub(crate) struct SessionState {
     pub write_order: WriteOrder,
     pub directory: NodeDirectory,
     pub references: NodeReferences,
-    pub waiting: WaitingNodes,
+    pub lives: Lives<Self>,
+    /// Whether `session_joined` waits for this player's updates of a saved world.
+    awaits_updates: bool,
+    pub spawns: UnsentSpawns,
+    /// The nodes that have lost their carrier, and wait for their new transform.
+    detached: BTreeMap<NodeId, DetachedNode>,
+    pub described: DescribedScenes,
     pub view: LocalView,
     pub arrivals: Arrivals,
     pub attachments: Attachments,
@@ -264,74 +258,34 @@ impl SessionState {
         self.scene.alive(id).map(|node| node.handle().clone())
     }
 
-    /// The authority of an unowned node with this policy in a level, or [`PlayerId::SERVER`].
-    pub(crate) fn stand_in(&self, level: SceneKey, policy: Policy) -> PlayerId {
-        let host =
-            Some(self.roster.host()).filter(|host| self.roster.rights(*host).governs(policy));
-        let host = host.unwrap_or(PlayerId::SERVER);
-        policy.stand_in(self.levels.rounds().level(level), host)
+    /// A synced node's path for messages: its current path, or else its last known path, or else
+    /// its path in the session.
+    pub(crate) fn path_of(&self, id: NodeId) -> String {
+        let node = self.synced_node(id).filter(|node| node.is_inside_tree());
+        node.map(|node| node.get_path().to_string())
+            .or_else(|| self.former_paths.get(id).map(str::to_owned))
+            .or_else(|| self.replicated.path(id))
+            .unwrap_or_else(|| "an unknown node".to_owned())
     }
 
-    /// Whether a player has the level of a node open. An unknown level counts as open.
-    pub(crate) fn is_in_level_of(&self, player: PlayerId, id: NodeId) -> bool {
-        let level = self.replicated.level_around(id);
-        let known = self.roster.whereabouts(player);
-        level == SceneKey::NONE
-            || self.roster.shares_level(player, self.connection.me())
-            || known.is_none_or(|known| known.scene(level).is_some())
+    pub(crate) const fn detached(&mut self) -> &mut BTreeMap<NodeId, DetachedNode> {
+        &mut self.detached
     }
 
-    /// Whether a player may call the node's `authority` methods. The owner may, or the host and the
-    /// level's authority if the node is unowned. The server's mods always may.
-    pub(crate) fn is_authority(&self, node: NodeId, player: PlayerId) -> bool {
-        let is_authority = |node: &ReplicatedNode| {
-            self.roster
-                .rights(player)
-                .is_authority(node.spawn().policy, node.owner())
-                || node.owner() == PlayerId::SERVER
-                    && self.stand_in(node.round().level, node.spawn().policy) == player
-        };
-        player == PlayerId::SERVER || self.replicated.get(node).is_some_and(is_authority)
+    pub(crate) const fn awaits_updates(&self) -> bool {
+        self.awaits_updates
     }
 
-    /// Whether a player may call a node outside the log. These are the checks that the server makes
-    /// for a call in the log, except that the node must be public.
-    pub(crate) fn admits_call(&self, id: NodeId, caller: PlayerId) -> bool {
-        let Some(node) = self.replicated.get(id) else {
-            return false;
-        };
-        let (rights, policy) = (self.roster.rights(caller), node.spawn().policy);
-        self.roster.players().contains_key(&caller)
-            && (rights.has_access(policy.call, policy, node.owner())
-                || policy.call == Access::Owner && self.is_authority(id, caller))
-            && self
-                .replicated
-                .ancestry(id)
-                .all(|node| node.visibility().is_public)
+    /// Returns whether `session_joined` must wait, so that its handlers see the saved state.
+    pub(crate) const fn await_updates(&mut self) -> bool {
+        self.awaits_updates = self.lives.is_updating();
+        self.awaits_updates
     }
 
-    /// The player for whom a node stands: its owner, unless the node is a gift. This player's
-    /// pending acceptance counts as granted, like any request.
-    pub(crate) fn accepted_owner(&self, id: NodeId) -> Option<PlayerId> {
-        let node = self.replicated.get(id)?;
-        let is_accepted = !node.is_gift()
-            || self.connection.is_mine(node.owner())
-                && self.proposals.has(&OptimisticChange::Ownership(id));
-        (is_accepted && node.owner() != PlayerId::SERVER).then(|| node.owner())
-    }
-
-    /// The spawner's scenes that this player owns by its consent, and has not despawned.
-    pub(crate) fn own_spawns(&self, spawner: SpawnerId) -> impl Iterator<Item = NodeId> {
-        self.replicated.spawned_by(spawner).filter(|id| {
-            self.accepted_owner(*id) == Some(self.connection.me())
-                && !self.is_despawning(*id)
-                && !self.waiting.is_ending(*id)
-        })
-    }
-
-    /// Whether this player's despawn of a node is pending.
-    pub(crate) fn is_despawning(&self, id: NodeId) -> bool {
-        self.proposals.has(&OptimisticChange::Despawn(id))
+    /// Passes an event to the nodes' state machine that results in no command.
+    pub(crate) fn note(&mut self, event: LifeEvent<'_, Self>) {
+        let work = synced_scene::handle(self, event);
+        debug_assert!(work.is_done());
     }
 
     /// Records that this player owns a node only because it has spawned it.
@@ -403,87 +357,66 @@ impl SessionState {
             .is_some_and(|threads| threads.report_memory(bytes))
     }
 
-    /// Registers a `SyncedNode` that entered the tree.
-    pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) {
-        // The previous instance of a level may stay in the tree until the end of the frame.
-        if let Some(old) = self.scene.get(id) {
-            self.unregister(id, old.handle().instance_id_unchecked());
+    /// Registers a `SyncedNode` that entered the tree. Returns the root of the instance that it
+    /// replaces: that of a level's previous instance may stay until the end of the frame.
+    pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) -> Option<TreeNode> {
+        let replaced = self.directory.root(id).map(TreeNode::new);
+        let is_held = (self.scene.get(id)).is_some_and(|old| old.is_held_by(self.connection.me()));
+        if is_held
+            && id.is_derived()
+            && !self.lives.is_ending(id)
+            && !self.replicated.has_left_level(id)
+        {
+            self.propose(Proposal::give(id, PlayerId::SERVER));
         }
+        self.unregister(id);
         self.directory
             .insert(id, node.handle().instance_id(), node.root());
         self.scene.insert(id, node);
         self.attachments.activate(id);
-        self.waiting.queue_binding(id);
         self.references.resolve(id);
+        replaced
     }
 
-    /// Unregisters a `SyncedNode` that left the tree. Returns whether this player owns it.
-    pub(crate) fn unregister(&mut self, id: NodeId, instance: InstanceId) -> bool {
+    /// Whether a `SyncedNode` is the instance of a node, and has not been replaced.
+    pub(crate) fn is_registered(&self, id: NodeId, instance: InstanceId) -> bool {
         let known = self.scene.get(id).map(SceneNode::handle);
-        let Some(node) = known.filter(|node| node.instance_id_unchecked() == instance) else {
-            return false;
-        };
-        // The rejection of a pending proposal or of the despawn may still need the path.
-        if node.is_inside_tree() && (self.proposals.has_node(id) || self.replicated.contains(id)) {
-            self.former_paths.insert(id, node.get_path().to_string());
-        }
+        known.is_some_and(|node| node.instance_id_unchecked() == instance)
+    }
+
+    /// Unregisters the instance of a node.
+    pub(crate) fn unregister(&mut self, id: NodeId) {
         self.end_streams(id);
-        let mut left = self.scene.remove(id);
+        let Some(mut left) = self.scene.remove(id) else {
+            return;
+        };
         // The instance may return, and nothing would know that its body was frozen for a stream.
-        if let Some(left) = &mut left {
-            left.unbind();
-            left.apply_authority(PlayerId::SERVER);
-        }
-        if left
-            .as_ref()
-            .is_some_and(|node| node.spawned_with().is_none())
-        {
+        left.unbind();
+        left.apply_authority(PlayerId::SERVER);
+        if left.spawned_with().is_none() {
             self.roots.mark_stale();
         }
         self.directory.remove(id);
         self.contacts.forget(id);
         self.arrivals.release(id);
-        self.view.release(id);
-        self.waiting.stop_waiting(id);
+        self.described.forget(id);
+        self.view.released().extend(left.take_concealment());
         if let Some(channel) = self.connection.channel() {
             channel.forget_live(id);
             channel.detach_tracker(id);
-            if !left.is_some_and(|left| left.receives_live()) {
+            if !left.receives_live() {
                 // Resubscribe, in case the node returns.
                 channel.set_interest(id, true);
             }
         }
-        let replicated = self.replicated.get(id);
-        replicated.is_some_and(|node| self.connection.is_mine(node.owner()))
     }
 
-    /// Takes the nodes to bind, parents first.
-    pub(crate) fn take_unbound(&mut self) -> Vec<NodeId> {
-        let unbound = self.waiting.take_unbound();
-        self.parents_first(unbound.into_iter().collect())
-    }
-
-    /// Sorts nodes by depth. Ancestors must be declared first, because a parent reference is
-    /// relative to the nearest synced ancestor.
-    pub(crate) fn parents_first(&self, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
-        nodes.sort_by_cached_key(|id| {
-            let node = self.scene.alive(*id);
-            node.map_or(0, |node| node.root().get_path().get_name_count())
-        });
-        nodes
-    }
-
-    /// Whether the node is in the session, or will be before this player's next proposal.
-    pub(crate) fn takes_proposals(&self, id: NodeId) -> bool {
-        self.replicated.contains(id) || self.proposals.has(&OptimisticChange::Declare(id))
-    }
-
-    /// Unbinds a node until it can be bound again.
+    /// Drops what syncs a node with the session.
     pub(crate) fn unbind(&mut self, id: NodeId) {
         self.end_streams(id);
+        self.references.forget(id);
         if let Some(node) = self.scene.get_mut(id) {
             node.unbind();
-            self.waiting.queue_binding(id);
             self.scene.changed(id);
         }
     }
@@ -498,42 +431,11 @@ impl SessionState {
         }
     }
 
-    /// Forgets despawned nodes.
-    pub(crate) fn forget(&mut self, nodes: &[NodeId]) {
-        for id in nodes {
-            self.replicated.remove(*id);
-            self.inherited.remove(id);
-            self.contacts.forget(*id);
-            self.waiting.forget(*id);
-            self.arrivals.release(*id);
-            self.references.forget(*id);
-            self.end_streams(*id);
-            if let Some(node) = self.scene.get_mut(*id) {
-                node.unbind();
-                self.scene.changed(*id);
-            }
-        }
-    }
-
-    /// Forgets a node whose scene has ended. It is declared again if it is in the local scene.
-    pub(crate) fn end_node(&mut self, id: NodeId) {
-        let is_replaced =
-            self.waiting.is_ending(id) || self.proposals.has(&OptimisticChange::Declare(id));
-        let successor = self.waiting.finish_ending(id);
-        self.forget(&[id]);
-        if !self.scene.contains(id) {
-            return;
-        }
-        if let Some(spawn) =
-            successor.filter(|_| self.proposals.has(&OptimisticChange::Declare(id)))
-        {
-            self.replicated.add_proposed(*spawn);
-        }
-        if is_replaced {
-            self.waiting.queue_binding(id);
-        } else {
-            self.waiting.add_ended(id);
-        }
+    /// Drops the data about a node that leaves the session or the view.
+    pub(crate) fn forget(&mut self, id: NodeId) {
+        self.inherited.remove(&id);
+        self.contacts.forget(id);
+        self.arrivals.release(id);
     }
 
     /// Subscribes to or unsubscribes from the stream of a node's owner.
@@ -594,13 +496,6 @@ impl SessionState {
         &mut self.arbiter
     }
 
-    pub(crate) fn is_in_every_view(&self, id: NodeId) -> bool {
-        self.replicated
-            .ancestry(id)
-            .map(|node| node.visibility())
-            .all(|visibility| visibility.is_public && visibility.radius().is_none())
-    }
-
     /// Stores the new simulator of a body. `now` is local time.
     pub(crate) fn set_simulator(&mut self, id: NodeId, to: Simulator, now: Micros) {
         self.replicated.set_simulator(id, to);
@@ -622,29 +517,18 @@ impl SessionState {
         }
     }
 
-    /// Discards all streams and samples, and unbinds the nodes that showed them. Returns these
-    /// nodes. Binding them again restores their confirmed values.
+    /// Discards all samples. Returns the nodes that show a stream.
     pub(crate) fn drop_live_data(&mut self) -> Vec<NodeId> {
         let streamed = self.streams.iter_mut().map(|stream| stream.node());
         let mut nodes: Vec<_> = streamed.collect();
         nodes.sort_unstable();
         nodes.dedup();
-        nodes.iter().for_each(|id| self.unbind(*id));
         self.scene.for_each_tracker(|node| {
             if let Some(tracker) = node.tracker_mut() {
                 tracker.forget_remote();
             }
         });
         nodes
-    }
-
-    /// Queues the nodes of the scene that are not in the session for the next binding pass.
-    pub(crate) fn queue_unbound(&mut self) {
-        for (id, node) in self.scene.iter() {
-            if node.binding().is_none() {
-                self.waiting.queue_binding(id);
-            }
-        }
     }
 
     /// Discards another player's streams for a node.
@@ -684,22 +568,9 @@ impl SessionState {
             self.inherited = own.map(|(id, _)| id).collect();
         }
         self.replicated.set_log_index(joined.log_index);
-        self.queue_unbound();
         for (_, node) in self.scene.iter_mut() {
             node.apply_authority(joined.player);
         }
-    }
-
-    /// This player's id and roles, for checking node policies.
-    pub(crate) fn myself(&self) -> Proposer<'_> {
-        self.myself_with(self.roster.roles(self.connection.me()))
-    }
-
-    /// Like [`Self::myself`], with a copy of the roles, so that the state is not borrowed.
-    pub(crate) fn myself_with<'a>(&self, roles: &'a [Role]) -> Proposer<'a> {
-        let me = self.connection.me();
-        let hosts = self.connection.is_hosting() || self.roster.is_game_server(me);
-        Proposer::new(me, hosts, self.roster.acts_as_server(me), roles)
     }
 
     /// Whether this player may write the confirmed properties of a bound node.
@@ -776,7 +647,9 @@ impl SessionState {
     pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
         let changes = self.proposals.resolve(seq);
         for change in &changes {
-            if let Some(attachment) = self.attachments.get_mut(change.node()) {
+            let journey = self.travelers.journey(change.node());
+            let id = journey.map_or(change.node(), |journey| journey.id);
+            if let Some(attachment) = self.attachments.get_mut(id) {
                 attachment.resolve(seq);
             }
             let node = self.scene.get_mut(change.node());
@@ -814,6 +687,7 @@ impl SessionState {
         );
         for (_, node) in self.scene.iter_mut() {
             node.unbind();
+            *node.targets_mut() = None;
             node.apply_authority(PlayerId::SERVER);
             if let Some(tracker) = node.tracker_mut() {
                 tracker.stop();
@@ -844,10 +718,14 @@ impl SessionState {
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();
         self.former_paths = FormerPaths::default();
-        self.waiting = std::mem::take(&mut self.waiting).for_next_session();
-        for (id, _) in self.scene.iter() {
-            self.waiting.queue_binding(id);
-        }
+        self.scene.snapshots_mut().clear();
+        self.spawns.returned().clear();
+        self.detached.clear();
+        self.awaits_updates = false;
+        self.described = DescribedScenes::default();
+        self.authored
+            .chores()
+            .retain(|chore| !matches!(chore, Chore::Begin | Chore::Record(_)));
         roots
     }
 }

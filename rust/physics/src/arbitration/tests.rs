@@ -44,6 +44,7 @@ impl Room {
                         round: Round { level, number: 1 },
                         is_level: true,
                         visit: 0,
+                        has_started: true,
                     }],
                     ..Whereabouts::default()
                 })),
@@ -83,6 +84,7 @@ impl Jurisdiction for Room {
             round: 1,
             authority,
             referee: authority,
+            is_started: true,
         })
     }
 

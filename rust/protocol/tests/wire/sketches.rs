@@ -53,12 +53,13 @@ fn a_round_has_requests_cells_a_patch_and_a_digest() {
                 round: 9,
                 authority: PlayerId(2),
                 referee: PlayerId(3),
+                is_started: true,
             },
         ),
     ];
     assert_frame(
         &ServerMessage::Patch(corrections),
-        "0a 04  00 05 ff  03 06 01 09 01 00  04 07 00  05 08 09 02 03",
+        "0a 04  00 05 ff  03 06 01 09 01 00  04 07 00  05 08 09 02 03 01",
     );
     assert_frame(
         &ServerMessage::Digest {

@@ -178,7 +178,7 @@ fn each_view_change_matches_golden_bytes() {
         (ViewChange::Muted(PLAYER, true), &["12 07 01"]),
         (
             ViewChange::Whereabouts(PLAYER, whereabouts()),
-            &["11 07 01 0161 01 01020105 0162 03 04 0163 0000 00"],
+            &["11 07 01 0161 01 0102010501 0162 03 04 0163 0000 00"],
         ),
         (
             ViewChange::Level(
@@ -187,9 +187,10 @@ fn each_view_change_matches_golden_bytes() {
                     round: 2,
                     authority: PLAYER,
                     referee: PlayerId(8),
+                    is_started: true,
                 }),
             ),
-            &["13 01 01 02 07 08"],
+            &["13 01 01 02 07 08 01"],
         ),
         (ViewChange::Round(NODE, ROUND), &["14 03 01 02"]),
         (ViewChange::Attachment(NODE, None), &["15 03 00"]),
@@ -290,7 +291,7 @@ fn each_step_that_shapes_a_view_matches_golden_bytes() {
         (Mutation::EndRound(ROUND), "12 01 02"),
         (
             Mutation::SetWhereabouts(whereabouts()),
-            "0f 01 0161 01 01020105 0162 03 04 0163 0000 00",
+            "0f 01 0161 01 0102010501 0162 03 04 0163 0000 00",
         ),
         (
             Mutation::Kick {
@@ -384,6 +385,7 @@ fn whereabouts() -> Box<Whereabouts> {
             round: ROUND,
             is_level: true,
             visit: 5,
+            has_started: true,
         }],
         scope: LevelText::new("b"),
         scope_file: SceneKey(3),

@@ -58,7 +58,7 @@ use self::{
     rules::{
         ActiveRules,
         game_rules::RuleSet,
-        scene_rules::{SceneRules, SpawnerPolicies},
+        scene_rules::{SceneDescription, SceneRules},
     },
     tally::Tally,
     views::Views,
@@ -238,8 +238,11 @@ impl Room {
         self.announce_leadership(&io.cluster.peer_ids(), io);
     }
 
-    pub(crate) fn set_spawner_policies(&mut self, policies: SpawnerPolicies) {
-        self.rules.set_spawner_policies(policies);
+    pub(crate) fn follow_host(
+        &mut self,
+        descriptions: std::sync::mpsc::Receiver<SceneDescription>,
+    ) {
+        self.rules.follow_host(descriptions);
     }
 
     pub(crate) fn set_rules(&mut self, now: Micros, rules: RuleSet) {

@@ -16,6 +16,7 @@ mod commit_order;
 mod confirmed;
 mod edits;
 mod final_values;
+mod hosted_scenes;
 mod input;
 mod join_snapshot;
 mod ledger;

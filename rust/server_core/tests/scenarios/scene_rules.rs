@@ -15,9 +15,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_server_core::scene_rules::{
-    SceneRules, SceneRulesFile, SpawnerPolicies, SpawnerPolicy, UNKNOWN_NODES_MAX,
-};
+use synced_server_core::scene_rules::{SceneRules, SceneRulesFile, UNKNOWN_NODES_MAX};
 use synced_testbed::builders::{below, property};
 use synced_world::{Node, PathFinder};
 
@@ -49,6 +47,10 @@ pub(crate) fn session_with(players_can_despawn: bool) -> TestSession {
 
 /// The scene rules of [`session_with`].
 pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
+    SceneRules::new(SceneRulesFile::parse(&file(players_can_despawn)).unwrap())
+}
+
+pub(crate) fn file(players_can_despawn: bool) -> String {
     let node = |path: &str, root: &str, write: &str, value: &str| {
         json!({
             "path": path,
@@ -111,7 +113,7 @@ pub(crate) fn rules(players_can_despawn: bool) -> SceneRules {
         "opened": [{"path": "Main", "scene": "res://main.tscn"}],
         "scenes": {"res://main.tscn": main, "res://coin.tscn": coin, "res://gun.tscn": gun},
     });
-    SceneRules::new(SceneRulesFile::parse(&file.to_string()).unwrap())
+    file.to_string()
 }
 
 pub(crate) fn node(path: &str) -> NodeId {
@@ -317,7 +319,7 @@ fn a_spawned_scene_gets_the_rules_listed_by_its_spawner() {
     assert_eq!(session.client(ann).rejected[0].2, refused);
 }
 
-fn part(scene: NodeId, path: &str) -> Spawn {
+pub(crate) fn part(scene: NodeId, path: &str) -> Spawn {
     Spawn {
         node: NodeId::derived(scene, path),
         origin: Origin::Part,
@@ -325,7 +327,7 @@ fn part(scene: NodeId, path: &str) -> Spawn {
     }
 }
 
-fn coin(player: PlayerId, counter: u32) -> Spawn {
+pub(crate) fn coin(player: PlayerId, counter: u32) -> Spawn {
     let spawner = SpawnerId::opened("Main/Spawner");
     Spawn {
         origin: Origin::Scene { spawner, scene: 0 },
@@ -397,7 +399,7 @@ fn a_spawner_or_a_scene_that_the_rules_lack_is_refused() {
 
 /// Makes a player spawn a scene with write access for everybody. Returns the node's id, and the
 /// rejection if there is one.
-fn spawn_with(
+pub(crate) fn spawn_with(
     session: &mut TestSession,
     by: ConnectionId,
     counter: u32,
@@ -499,25 +501,4 @@ fn a_spawner_within_a_spawned_scene_uses_that_scenes_rules() {
     let grip = SpawnerId::part(gun, "res://gun.tscn", "Grip/Spawner");
     let (_, reason) = spawn_with(&mut session, ann, 3, (grip, 0));
     assert_eq!(reason.map(Rejection::code), Some("role_missing"));
-}
-
-#[test]
-fn a_hosting_game_sets_spawner_access_while_its_server_runs() {
-    let mut session = TestSession::new();
-    let access = SpawnerPolicies::default();
-    session.server.restrict_spawners(access.clone());
-    let ann = session.join("Ann");
-    let spawner = SpawnerId::opened("Main/Spawner");
-    assert_eq!(spawn_with(&mut session, ann, 1, (spawner, 0)).1, None);
-    access.set(
-        spawner.spawner,
-        SpawnerPolicy {
-            access: Access::Server,
-            ..SpawnerPolicy::default()
-        },
-    );
-    let (_, reason) = spawn_with(&mut session, ann, 2, (spawner, 0));
-    assert_eq!(reason, Some(Rejection::ServerOnly(spawner.spawner)));
-    access.set(spawner.spawner, SpawnerPolicy::default());
-    assert_eq!(spawn_with(&mut session, ann, 2, (spawner, 0)).1, None);
 }

@@ -3,6 +3,7 @@
 mod holding;
 mod rights;
 mod rounds;
+mod taking;
 
 use std::{collections::BTreeMap, iter};
 
@@ -117,6 +118,13 @@ impl<'a> TransactionExecutor<'a> {
         for (index, step) in steps.iter().enumerate() {
             self.authorize(step, moderation)?;
             self.step(index, step)?;
+        }
+        let enters_transit = |step: &Mutation| match step {
+            Mutation::Reparent { parent, .. } => parent.left_level().is_some(),
+            _ => false,
+        };
+        if steps.iter().any(enters_transit) {
+            self.take_authored()?;
         }
         for guard in guards {
             if let Guard::SpawnLimit { spawner, limit } = *guard {

@@ -199,7 +199,8 @@ impl TransactionExecutor<'_> {
         let is_own = |id: NodeId| id.spawner() == Some(player) || id.is_part_spawned_by(player);
         check_id(spawn)?;
         // This comes first, because the next check would reveal whether a hidden scene exists.
-        if spawn.origin != Origin::Authored && !is_own(spawn.node) {
+        let is_foreign = spawn.origin != Origin::Authored && !is_own(spawn.node);
+        if is_foreign || spawn.origin.taken_from().is_some() {
             return Err(Rejection::ForeignId(spawn.node));
         }
         if !self.is_renewal(spawn) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     limits::MAX_PLAYERS,
-    mutation::{Limit, Mutation, Policy, Rejection},
+    mutation::{Limit, Mutation, Origin, Policy, Rejection},
     whereabouts::{LevelEntry, MAX_NESTED_SCENES, MAX_OPEN_SCENES, Round, SceneKey, Whereabouts},
 };
 
@@ -18,6 +18,9 @@ use crate::{
     round_end::RoundEnd,
     world::World,
 };
+
+/// The number of a level's topmost nodes that tell whether it has kept its round.
+const SAMPLED_NODES: usize = 16;
 
 /// What a report or a restart changes. Only the tree can be rolled back, so the nodes go first.
 #[derive(Debug)]
@@ -130,7 +133,9 @@ impl World {
                     .iter_mut()
                     .filter(|scene| scene.round.level == level)
                 {
-                    scene.round.number = scene.round.number.max(current).max(number + 1);
+                    let next = scene.round.number.max(current).max(number + 1);
+                    scene.has_started &= next == scene.round.number;
+                    scene.round.number = next;
                 }
                 (
                     to,
@@ -162,11 +167,17 @@ impl World {
                 self.whereabouts(player)
                     .and_then(|before| before.scene(level)),
             );
-            scene.round.number = match before.filter(|before| before.visit == scene.visit) {
+            let before = before.filter(|before| before.visit == scene.visit);
+            scene.round.number = match before {
                 _ if level.is_nested() => Round::UNKNOWN,
                 Some(before) => number.min(current + 1).max(before.round.number),
                 None => current,
             };
+            // A report about another round says nothing about this one.
+            if ![Round::UNKNOWN, scene.round.number].contains(&number) {
+                scene.has_started =
+                    before.is_some_and(|before| before.has_started && before.round == scene.round);
+            }
         }
         to
     }
@@ -270,6 +281,7 @@ impl World {
         for Round { level, number } in ended {
             let next = self.level(level).map(|entry| LevelEntry {
                 round: number + 1,
+                is_started: false,
                 ..entry
             });
             self.set_level(level, next, effects);
@@ -315,33 +327,64 @@ impl World {
             self.set_level(level, None, effects);
         }
         for (level, first) in occupied {
-            let preferred = [self.host]
-                .into_iter()
-                .chain(self.level(level).map(|entry| entry.authority));
-            let authority = preferred
-                .chain(first)
-                .find(|player| self.may_lead(*player, level));
-            let entry = LevelEntry {
-                round: self.current_round(level),
-                authority: authority.unwrap_or(PlayerId::SERVER),
-                referee: authority
-                    .or_else(|| self.referee_without_authority(level))
-                    .unwrap_or(PlayerId::SERVER),
-            };
+            let mut entry = self.appoint(level, first, self.is_started(level));
+            let report = self.whereabouts(entry.referee);
+            let scene = report.and_then(|report| report.scene(level));
+            if scene.is_some_and(|scene| scene.has_started && scene.round.number == entry.round) {
+                entry = self.appoint(level, first, true);
+            }
             self.set_level(level, Some(entry), effects);
         }
     }
 
-    /// The previous referee stays, so that no guest gains the role by reporting a level.
-    fn referee_without_authority(&self, level: SceneKey) -> Option<PlayerId> {
-        if level.is_nested() {
-            return None;
+    /// Chooses a level's authority and referee. Those of the previous entry stay, so that no guest
+    /// gains a role by reporting a level. Only the host displaces them, once the round is started.
+    fn appoint(&self, level: SceneKey, first: Option<PlayerId>, is_started: bool) -> LevelEntry {
+        let candidates = |role: fn(LevelEntry) -> PlayerId| {
+            let previous = self.level(level).map(role);
+            let starter = previous.filter(|_| !is_started);
+            starter.into_iter().chain([self.host]).chain(previous)
+        };
+        let leaders = || candidates(|entry| entry.authority).chain(first);
+        // A player who has reloaded ahead of the others would never set their round up.
+        let is_ahead = |player| self.round_of(player, level) > Some(self.current_round(level));
+        let starters = leaders().chain(self.players.keys().copied());
+        let authority = starters
+            .take_while(|_| !is_started)
+            .filter(|player| !is_ahead(*player))
+            .chain(leaders())
+            .find(|player| self.may_lead(*player, level));
+        let referee = authority.or_else(|| {
+            let mut players = candidates(|entry| entry.referee).chain(self.players.keys().copied());
+            players.find(|player| !level.is_nested() && self.round_of(*player, level).is_some())
+        });
+        LevelEntry {
+            round: self.current_round(level),
+            authority: authority.unwrap_or(PlayerId::SERVER),
+            referee: referee.unwrap_or(PlayerId::SERVER),
+            is_started,
         }
-        [self.host]
-            .into_iter()
-            .chain(self.level(level).map(|entry| entry.referee))
-            .chain(self.players.keys().copied())
-            .find(|player| self.round_of(*player, level).is_some())
+    }
+
+    /// Whether a level's round is started. An empty level has no entry, but has kept its round if
+    /// it has a node that the end of a round removes.
+    fn is_started(&self, level: SceneKey) -> bool {
+        let children = |id| self.tree.children(id).take(SAMPLED_NODES);
+        let is_saved = |id| self.node(id).is_some_and(|node| node.policy().saved != 0);
+        let is_of_round = |node: &Node| match node.origin() {
+            _ if node.round().is_vacant() || node.round().level != level => false,
+            Origin::Authored => node.policy().saved != Policy::SAVED_NODE,
+            Origin::Scene { .. } => !is_saved(node.id()) && !children(node.id()).any(is_saved),
+            Origin::Part | Origin::PlayerData => false,
+        };
+        self.level(level).map_or_else(
+            || {
+                let tops = self.tree.tops_of(level).take(SAMPLED_NODES);
+                tops.flat_map(|top| [top].into_iter().chain(children(top)))
+                    .any(|id| self.node(id).is_some_and(is_of_round))
+            },
+            |entry| entry.is_started,
+        )
     }
 
     /// Replaces a level's authority, unless the level has changed since the leader decided that.

@@ -220,8 +220,8 @@ impl World {
     /// it could write them later.
     #[must_use]
     pub fn may_initialize(&self, player: PlayerId, origin: Origin, policy: Policy) -> bool {
-        self.proposer(player)
-            .is_some_and(|proposer| proposer.may_initialize(origin, policy))
+        let proposer = self.proposer(player).unwrap_or(Proposer::STRANGER);
+        proposer.may_initialize(origin, policy)
     }
 
     /// Checks that the player may use a spawner whose permission is `access`.
@@ -757,5 +757,5 @@ impl World {
 
 /// The ids of the scenes that a player can spawn.
 const fn ids_of(player: PlayerId) -> RangeInclusive<NodeId> {
-    NodeId::spawned(player, 0)..=NodeId::spawned(player, u32::MAX)
+    NodeId::spawned(player, 0)..=NodeId::spawned(player, NodeId::FIRST_MIRROR_COUNTER - 1)
 }

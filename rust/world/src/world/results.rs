@@ -57,7 +57,9 @@ impl World {
     fn result(&self, effect: &Effect, stated: &mut StatedChanges) -> Option<ViewChange> {
         Some(match *effect {
             Effect::Spawned { node } => {
-                let mut change = stated.take()?;
+                // No step states a taken scene, which follows them all.
+                let taken = || Some(ViewChange::Enter(Box::new(self.node(node)?.entry())));
+                let mut change = stated.take().or_else(taken)?;
                 if let (ViewChange::Enter(entry), Some(node)) = (&mut change, self.node(node)) {
                     entry.round = node.round();
                 }

@@ -34,7 +34,7 @@ fn make(session: &mut Session, player: PlayerId, counter: u32, policy: Policy) -
     NodeId::spawned(player, counter)
 }
 
-fn grab(node: NodeId, player: PlayerId) -> Mutation {
+pub(crate) fn grab(node: NodeId, player: PlayerId) -> Mutation {
     attach(node, NodeId::ROOT, Hand, player)
 }
 
@@ -50,14 +50,14 @@ fn share(node: NodeId, hand: NodeId, player: PlayerId, beside: PlayerId) -> Muta
     }
 }
 
-fn depart(node: NodeId, level: &str) -> Mutation {
+pub(crate) fn depart(node: NodeId, level: &str) -> Mutation {
     Mutation::Reparent {
         node,
         parent: ParentRef::transit(level),
     }
 }
 
-fn holder(session: &Session, node: NodeId) -> Option<NodeId> {
+pub(crate) fn holder(session: &Session, node: NodeId) -> Option<NodeId> {
     Some(session.world.node(node)?.attachment()?.mount.holder.anchor)
 }
 

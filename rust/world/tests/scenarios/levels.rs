@@ -13,7 +13,7 @@ use synced_world::{PatchReader, SnapshotWriter, World};
 
 use crate::common::*;
 
-fn report(paths: &[&str], number: u64) -> Mutation {
+pub(crate) fn report(paths: &[&str], number: u64) -> Mutation {
     let scene = |path: &&str| OpenScene {
         round: Round {
             level: SceneKey::of(path),
@@ -21,6 +21,7 @@ fn report(paths: &[&str], number: u64) -> Mutation {
         },
         is_level: true,
         visit: 0,
+        has_started: true,
     };
     Mutation::SetWhereabouts(Box::new(Whereabouts {
         scenes: paths.iter().map(scene).collect(),
@@ -28,7 +29,7 @@ fn report(paths: &[&str], number: u64) -> Mutation {
     }))
 }
 
-fn restart(level: &str) -> Mutation {
+pub(crate) fn restart(level: &str) -> Mutation {
     Mutation::EndRound(Round {
         level: SceneKey::of(level),
         number: Round::UNKNOWN,
@@ -36,7 +37,7 @@ fn restart(level: &str) -> Mutation {
 }
 
 /// A node in the yard, with the properties "score" and "health".
-fn in_yard(name: &str, policy: Policy) -> Spawn {
+pub(crate) fn in_yard(name: &str, policy: Policy) -> Spawn {
     Spawn {
         parent: below(NodeId::ROOT, "Yard"),
         name: name.to_owned(),
@@ -47,7 +48,7 @@ fn in_yard(name: &str, policy: Policy) -> Spawn {
     }
 }
 
-fn yard_with(players: &[PlayerId], nodes: &[(&str, Policy)]) -> Session {
+pub(crate) fn yard_with(players: &[PlayerId], nodes: &[(&str, Policy)]) -> Session {
     let mut session = Session::with_players();
     for &player in players {
         session.must(player, report(&["Yard"], 0));
@@ -273,4 +274,34 @@ fn a_report_does_not_displace_the_referee_of_a_level_without_an_authority() {
     assert_eq!(referee_after(late, &["Yard"]), late);
     assert_eq!(referee_after(early, &["Yard"]), late);
     assert_eq!(referee_after(late, &[]), early);
+}
+
+#[test]
+fn the_first_player_keeps_the_authority_until_it_has_started_the_round() {
+    let mut session = Session::with_players();
+    let mut arrival = report(&["Yard"], Round::UNKNOWN);
+    if let Mutation::SetWhereabouts(report) = &mut arrival {
+        report.scenes[0].has_started = false;
+    }
+    let state = |session: &Session| {
+        let level = session.world.level(SceneKey::of("Yard")).unwrap();
+        (level.authority, level.is_started)
+    };
+    session.must(A, arrival.clone());
+    // Only the referee can start the round.
+    session.must(HOST, report(&["Yard"], Round::UNKNOWN));
+    session.must(B, report(&["Yard"], Round::UNKNOWN));
+    assert_eq!(state(&session), (A, false));
+    session.must(A, report(&["Yard"], Round::UNKNOWN));
+    assert_eq!(state(&session), (HOST, true));
+    session.must(HOST, restart("Yard"));
+    assert_eq!(state(&session), (HOST, false));
+
+    // A level that has kept its nodes has kept its round too.
+    session.must(HOST, Mutation::Spawn(in_yard("Door", OPEN)));
+    session.must(B, report(&[], 0));
+    session.must(HOST, report(&[], 0));
+    assert!(session.leave(A).is_ok());
+    session.must(B, arrival);
+    assert_eq!(state(&session), (B, true));
 }

@@ -28,5 +28,6 @@ mod simulation;
 mod snapshot;
 mod spawn_limits;
 mod spawning;
+mod taking;
 mod touched;
 mod transactions;

@@ -23,8 +23,8 @@ pub(crate) const SECTION: Section = Section {
 };
 
 const ABOUT: &str = "\
-The games are those of the previous section. Of a level's nodes, 75% have three variables, 15% have \
-a live transform, and 10% are bodies. Its scene is already loaded.
+The games are those of the previous section. Of a level's nodes, 75% have three variables, 15% \
+have a live transform, and 10% are bodies. Its scene is already loaded.
 
 - *level change* and *leaving* are the main thread's processor time in the worst frame. The \
 built-in's leaving includes an error that the release template prints for each synchronizer.
@@ -129,7 +129,9 @@ fn worst_frames(game: &mut Game, event: impl FnOnce(&mut Game) -> Outcome) -> Ou
     event(game)?;
     thread::sleep(SETTLING);
     let players = game.players().iter_mut();
-    players.map(|it| it.get("meter.end_worst()")).collect()
+    players
+        .map(|player| player.get("meter.end_worst()"))
+        .collect()
 }
 
 fn waits(exports: &Exports, nodes: usize) -> Outcome<Vec<Sample>> {

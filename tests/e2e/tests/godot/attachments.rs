@@ -51,7 +51,7 @@ fn a_passengers_things_and_their_colliders_stay_in_the_hand() -> Outcome {
 }
 
 #[test]
-fn things_travel_with_their_contents_and_are_never_doubled() -> Outcome {
+fn things_travel_with_their_contents_and_a_saved_one_stays_unique() -> Outcome {
     play("travel")
 }
 

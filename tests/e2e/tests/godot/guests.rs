@@ -58,9 +58,7 @@ spawner().spawn("res://things/thing.tscn", {label = "forged"})"#,
     for player in [&mut guest, &mut host] {
         player.until(r#"one("honest") != null and one("forged") == null"#)?;
     }
-    guest.quit()?;
-    host.quit_expecting(&["a client spawned it with ownership settings that differ"])?;
-    session.end([])
+    session.end([guest, host])
 }
 
 #[test]

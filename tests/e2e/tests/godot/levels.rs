@@ -258,13 +258,12 @@ fn play_round(mut players: [&mut Player; 2], open: &str, level: &str, round: &st
     })
 }
 
-fn reload_in_turns(
-    session: GameSession,
-    join: impl Fn(&GameSession, &mut Player) -> Outcome,
-) -> Outcome {
+#[test]
+fn players_of_a_hosted_level_may_reload_it_in_any_order() -> Outcome {
+    let session = GameSession::begin_hosted("levels-reload")?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     for player in [&mut ann, &mut ben] {
-        join(&session, player)?;
+        session.connect(player)?;
         walk(player, FOREST)?;
     }
     let reload = "player.get_tree().reload_current_scene(); await player.get_tree().scene_changed";
@@ -273,23 +272,6 @@ fn reload_in_turns(
     play_round([&mut ann, &mut ben], reload, LEVEL, "2")?;
     play_round([&mut ben, &mut ann], &late, LEVEL, "3")?;
     session.end([ben, ann])
-}
-
-#[test]
-fn players_of_a_hosted_level_may_reload_it_in_any_order() -> Outcome {
-    reload_in_turns(
-        GameSession::begin_hosted("levels-reload")?,
-        GameSession::connect,
-    )
-}
-
-#[test]
-fn players_of_a_room_may_reload_their_level_in_any_order() -> Outcome {
-    let options = game_server().set("host_rights", true);
-    reload_in_turns(
-        GameSession::begin_with("levels-reload-room", &options)?,
-        enter_room,
-    )
 }
 
 #[test]
@@ -309,30 +291,6 @@ fn a_level_may_be_added_before_its_namesake_is_freed() -> Outcome {
         mark(&mut ann, level, round)?;
         ben.until(&shows(level, round, 5))?;
     }
-    session.end([ben, ann])
-}
-
-#[test]
-fn a_room_restarts_a_level_although_a_guest_has_just_despawned_a_node() -> Outcome {
-    let session = GameSession::begin_with("levels-retry", &game_server().set("host_rights", true))?;
-    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
-    for player in [&mut ann, &mut ben] {
-        enter_room(&session, player)?;
-        walk(player, FOREST)?;
-    }
-    mark(&mut ann, LEVEL, "played")?;
-    ben.until(&shows(LEVEL, "played", 1))?;
-    ann.run("SyncedSession.debug.set_network_conditions({loss_percent = 100})")?;
-    ben.run(&format!(
-        "var it = {LEVEL}.get_child(2).synced; it.request_ownership(); it.despawn()"
-    ))?;
-    ben.until("is_settled()")?;
-    ann.run(
-        "player.get_tree().reload_current_scene(); await player.get_tree().scene_changed
-SyncedSession.debug.set_network_conditions({})",
-    )?;
-    ben.until(&shows(LEVEL, "", 0))?;
-    ann.until(&shows(LEVEL, "", 0))?;
     session.end([ben, ann])
 }
 
@@ -536,4 +494,10 @@ fn the_end_of_a_large_level_is_spread_over_frames() -> Outcome {
     // The default budget covers freeing 200 of these scenes, if nothing else takes time.
     assert!(ben.get::<u32>("player.get_meta(&\"frames\").size()")? >= 3);
     session.end([ben, ann])
+}
+
+#[test]
+fn a_large_level_keeps_what_scripts_do_before_it_is_ready() -> Outcome {
+    let project = crate::testing::empty_project("large-level")?;
+    crate::attachments::play_in(&project, "tests/godot/large_level", "waiting")
 }

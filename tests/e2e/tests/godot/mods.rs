@@ -144,12 +144,13 @@ fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
         ("score = 50", "notice == \"One point at a time.\""),
         ("brightness = 5.0", "brightness == 1.0"),
     ] {
+        // Nothing is predicted behind a pending proposal, such as the report of the round's start.
+        ann.run("await seconds(0.3)")?;
         session.server_mut().freeze()?;
         ann.run(&format!("{lamp}.{write}"))?;
         ann.until(&format!("{lamp}.{shown} and {lamp}.score == 0"))?;
         session.server_mut().unfreeze()?;
         ann.until("not world.get_node(\"Lamp/SyncedNode\").is_pending()")?;
-        ann.run("await seconds(0.3)")?;
     }
     assert_eq!(ann.get::<u32>("journal.count(\"mutation_rejected\")")?, 1);
     session.end([ann])

@@ -86,7 +86,7 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
 fn a_hosting_game_decides_anchors_first_values_and_the_number_of_spawns() -> Outcome {
     let session = GameSession::begin_hosted("scene-rules-casino-hosted")?;
     let (host, guest) = cheat_in_the_casino(&session)?;
-    guest.quit_expecting(&[OVER_THE_LIMIT])?;
+    guest.quit_expecting(&["the server rejected the node", OVER_THE_LIMIT])?;
     session.end([host])
 }
 

@@ -1,5 +1,5 @@
 //! Players who reparent, despawn and free nodes before they have received another player's
-//! conflicting change.
+//! conflicting change. The simulator's plan `trees` plays the conflicts that need no engine.
 
 use std::fs;
 
@@ -18,10 +18,7 @@ struct Conflict {
 
 impl Conflict {
     fn begin(name: &str) -> Outcome<Self> {
-        Self::begin_in(GameSession::begin(name)?)
-    }
-
-    fn begin_in(session: GameSession) -> Outcome<Self> {
+        let session = GameSession::begin(name)?;
         let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
         for (player, labels) in [(&mut ann, ["a", "a2"]), (&mut ben, ["b", "b2"])] {
             player.run(&format!(
@@ -76,35 +73,6 @@ fn a_reparenting_below_a_node_despawned_in_that_frame_is_rejected() -> Outcome {
 }
 
 #[test]
-fn when_two_nodes_are_reparented_to_each_other_the_first_wins() -> Outcome {
-    let mut conflict = Conflict::begin("below-each-other")?;
-    conflict.ben_is_first("hang(\"b\", one(\"a\"))", "hang(\"a\", one(\"b\"))")?;
-    conflict.end("is_below(\"b\", one(\"a\")) and is_below(\"a\", world)")
-}
-
-#[test]
-fn a_reparenting_succeeds_after_a_rejected_one() -> Outcome {
-    let mut conflict = Conflict::begin("after-rejected")?;
-    conflict.ben_is_first(
-        "one(\"b\").synced.despawn()",
-        "hang(\"a\", one(\"b\")); hang(\"a\", world.get_node(\"Left\"))",
-    )?;
-    conflict.end("is_below(\"a\", world.get_node(\"Left\"))")
-}
-
-#[test]
-fn a_concurrently_detached_node_can_be_moved_and_become_a_parent() -> Outcome {
-    let mut conflict = Conflict::begin("parent-moved-away")?;
-    conflict.ann.run("hang(\"a2\", one(\"b\"))")?;
-    conflict.ben.until("is_below(\"a2\", one(\"b\"))")?;
-    conflict.ben_is_first(
-        "one(\"b\").synced.despawn()",
-        "hang(\"a2\", world); hang(\"a\", one(\"a2\"))",
-    )?;
-    conflict.end("is_below(\"a2\", world) and is_below(\"a\", one(\"a2\"))")
-}
-
-#[test]
 fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcome {
     let mut conflict = Conflict::begin("out-of-freed")?;
     conflict.ben.run(
@@ -123,17 +91,6 @@ fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcom
 }
 
 #[test]
-fn a_node_moved_out_of_a_parent_that_the_host_frees_stays_in_the_session() -> Outcome {
-    let mut conflict = Conflict::begin_in(GameSession::begin_hosted("out-of-freed-by-host")?)?;
-    conflict
-        .ben
-        .run("hang(\"b\", one(\"a\")); hang(\"b2\", one(\"b\"))")?;
-    conflict.ann.until("is_below(\"b2\", one(\"b\"))")?;
-    conflict.ben_is_first("hang(\"b\", world)", "one(\"a\").queue_free()")?;
-    conflict.end("one(\"a\") == null and is_below(\"b\", world) and is_below(\"b2\", one(\"b\"))")
-}
-
-#[test]
 fn a_freed_node_whose_despawn_is_rejected_comes_back_with_its_children() -> Outcome {
     let mut conflict = Conflict::begin("free-rejected")?;
     conflict.ann.run("hang(\"a\", thing(\"Cup1\"))")?;
@@ -143,27 +100,4 @@ fn a_freed_node_whose_despawn_is_rejected_comes_back_with_its_children() -> Outc
         "synced(\"Cup1\").request_ownership(); thing(\"Cup1\").queue_free()",
     )?;
     conflict.end("is_below(\"a\", one(\"cup\"))")
-}
-
-#[test]
-fn a_node_reparented_below_a_locally_freed_node_is_restored() -> Outcome {
-    let mut conflict = Conflict::begin("below-freed")?;
-    conflict.ben_is_first("hang(\"b\", one(\"a\"))", "one(\"a\").queue_free()")?;
-    conflict.end("one(\"a\") == null and is_below(\"b\", world)")
-}
-
-#[test]
-fn a_node_keeps_its_children_if_the_hosts_despawn_is_rejected() -> Outcome {
-    let mut conflict = Conflict::begin_in(GameSession::begin_hosted("free-rejected-hosted")?)?;
-    conflict.ann.run("hang(\"a\", thing(\"Cup1\"))")?;
-    conflict.ben.run("hang(\"b\", thing(\"Cup1\"))")?;
-    let has_both = "is_below(\"a\", thing(\"Cup1\")) and is_below(\"b\", thing(\"Cup1\"))";
-    for player in [&mut conflict.ann, &mut conflict.ben] {
-        player.until(has_both)?;
-    }
-    conflict.ben_is_first(
-        "synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"cup\"",
-        "thing(\"Cup1\").queue_free()",
-    )?;
-    conflict.end("is_below(\"a\", one(\"cup\")) and is_below(\"b\", one(\"cup\"))")
 }

@@ -24,10 +24,11 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 10] = [
+const LOCAL_TOOLS: [&str; 11] = [
     "editor/android_permissions.gd",
     "editor/debugger/unshared/remedy.gd",
     "editor/export_scene_rules.gd",
+    "editor/host_rules.gd",
     "editor/plugin.gd",
     "editor/property_check.gd",
     "editor/property_menu.gd",

@@ -69,6 +69,10 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ),
     ("synced-voice", &["synced-protocol"]),
     ("synced-physics", &["synced-client", "synced-protocol"]),
+    (
+        "synced-scene",
+        &["synced-client", "synced-world", "synced-protocol"],
+    ),
     ("synced-posture", &[]),
     (
         "synced-godot",
@@ -77,6 +81,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "synced-voice",
             "synced-posture",
             "synced-physics",
+            "synced-scene",
             "synced-capture",
             "synced-client",
             "synced-transport",
@@ -90,6 +95,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "simulator",
         &[
             "synced-physics",
+            "synced-scene",
             "synced-events",
             "synced-client",
             "synced-server-core",

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, path::Path};
 use crate::workspace::{self, assert_none};
 
 /// The crates without I/O.
-const LOGIC: [&str; 9] = [
+const LOGIC: [&str; 10] = [
     "rust/protocol",
     "rust/world",
     "rust/consensus",
@@ -13,6 +13,7 @@ const LOGIC: [&str; 9] = [
     "rust/client",
     "rust/voice",
     "rust/physics",
+    "rust/scene",
     "rust/posture",
     "tests/testbed",
 ];

@@ -2,8 +2,9 @@
 //!
 //! A struct is *stateful* if it has a method that takes `&mut self` and is not a plain value. A
 //! *plain value* (a message, a configuration, a set of counters) has no private field, and derives
-//! one of [`VALUE_TRAITS`]. A *part* is a struct of the same crate that has only private fields. A
-//! part protects itself, so the structs in [`GROUPS`] need no accessors for their parts.
+//! one of [`VALUE_TRAITS`]. A *part* is a struct of the same crate that has only private fields, or
+//! one of `rust/scene`, where this test checks it too. A part protects itself, so the structs in
+//! [`GROUPS`] need no accessors for their parts.
 
 use std::collections::BTreeSet;
 
@@ -67,8 +68,10 @@ fn is_part(krate: &Crate, module: &[String], field: &Field) -> bool {
     let Type::Path(ty) = &field.ty else {
         return false;
     };
-    let Some((home, name)) = krate.resolve(module, &segments(&ty.path)) else {
-        return false;
+    let path = segments(&ty.path);
+    let Some((home, name)) = krate.resolve(module, &path) else {
+        let mut used = krate.modules[module].used.iter();
+        return used.any(|used| used[0] == "synced_scene" && used.last() == path.last());
     };
     krate.modules[&home].items.iter().any(|item| {
         matches!(item, Item::Struct(item) if item.ident == name && open_fields(item).is_empty())

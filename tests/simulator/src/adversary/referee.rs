@@ -125,6 +125,24 @@ impl Referee {
             .collect::<BTreeSet<_>>()
         {
             match (before.node(id), world.node(id)) {
+                // A node that has left its level goes on as a scene, with what it holds.
+                (Some(old), None) if successor(&before, old, index, world).is_some() => {
+                    let new = successor(&before, old, index, world).unwrap_or(old);
+                    ensure!(
+                        (actor.may_write(old) || actor.may_own(old) || new.id().is_part())
+                            && values(old).eq(values(new))
+                            && old.has_shape_of(new),
+                        Authorization,
+                        "{actor:?} has taken {} out of its level",
+                        old.name()
+                    );
+                }
+                (None, Some(new))
+                    if new.origin().taken_from().is_some()
+                        || id.is_part()
+                            && world
+                                .lineage(id)
+                                .any(|above| above.origin().taken_from().is_some()) => {}
                 (Some(old), new) if rules_of(&before, old).is_some() => {
                     if is_restart {
                         actor.check_restart(old, new)?;
@@ -275,6 +293,20 @@ impl Referee {
         );
         Ok(())
     }
+}
+
+/// Returns the node that has replaced an authored one in the entry `index`.
+fn successor<'a>(
+    before: &World,
+    old: &Node,
+    index: LogIndex,
+    world: &'a World,
+) -> Option<&'a Node> {
+    let mut scenes = before
+        .lineage(old.id())
+        .map(|above| above.id().taken_at(index));
+    let own = world.node(scenes.next()?);
+    own.or_else(|| scenes.find_map(|scene| world.node(old.id().as_part_of(scene))))
 }
 
 impl Actor {

@@ -56,6 +56,14 @@ pub enum Invariant {
     WholeRounds,
     /// Each level with players has exactly one authority, who is in it.
     OneAuthority,
+    /// Each round is set up once, unless its starter leaves or is replaced first.
+    OneStart,
+    /// A node has at most one instance in a game.
+    OneInstance,
+    /// A game that follows the manual has the session's tree, and gets no error.
+    SameTree,
+    /// A game keeps no state and no object for a node that is gone.
+    NoLeftovers,
     /// Attachments have no cycle, no overfull socket and no missing holder. A held node belongs to
     /// its hand's player, has no simulator, and is the only way into transit.
     SoundAttachments,
@@ -93,6 +101,10 @@ impl fmt::Display for Invariant {
             Self::FairContacts => "fair contacts",
             Self::WholeRounds => "whole rounds",
             Self::OneAuthority => "one authority",
+            Self::OneStart => "one start",
+            Self::OneInstance => "one instance",
+            Self::SameTree => "same tree",
+            Self::NoLeftovers => "no leftovers",
             Self::SoundAttachments => "sound attachments",
             Self::SameHolder => "same holder",
             Self::Progress => "progress",

@@ -1,8 +1,8 @@
-//! Players who enter, leave and reload levels, and the checks on rounds, authorities and things.
+//! Games that load levels and change their trees, and the checks on nodes, rounds and authorities.
 
-mod hands;
+mod game;
+mod objects;
 mod places;
 mod referee;
-mod visitor;
 
-pub use self::{referee::LevelReferee, visitor::Visitor};
+pub use self::{game::TreeGame, referee::LevelReferee};

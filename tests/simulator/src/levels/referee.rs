@@ -3,25 +3,27 @@
 use std::collections::BTreeMap;
 
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::{NodeId, PlayerId, PropertyId},
     message::Change,
     mutation::{Mutation, OnOwnerLeft, Rejection, Spawn},
+    value::Value,
     whereabouts::{Round, SceneKey},
 };
 use synced_world::{Node, World};
 
-use super::{
-    places::place_of,
-    visitor::{level_of, levels},
-};
+use super::places::{LEVELS, id_at, place_of};
 use crate::checker::{Invariant, Violation, check_attachments, ensure};
 
-/// Follows the log of a room in which [visitors](super::Visitor) play.
+/// Follows the log of a room in which [games](super::TreeGame) play.
 #[derive(Debug, Default)]
 pub struct LevelReferee {
     before: World,
-    /// The scenes that must exist, with their rounds. A saved scene has the highest number.
+    /// The scenes that must exist, with their rounds. A saved scene has the highest number. A scene
+    /// is no longer followed once its fate depends on another one.
     scenes: BTreeMap<NodeId, Round>,
+    /// The players who may still set a round up, once for each time that they were appointed.
+    starters: Vec<(Round, PlayerId)>,
+    set_up: Vec<Round>,
     events: Vec<&'static str>,
 }
 
@@ -44,20 +46,37 @@ impl LevelReferee {
             } => (*player, transaction.steps.first()),
             _ => (PlayerId::SERVER, None),
         };
-        if let Some(Mutation::Spawn(spawn)) = step
-            && !spawn.node.is_derived()
-        {
-            self.check_spawn(player, spawn, rejection)?;
+        match step {
+            Some(Mutation::Spawn(spawn)) if !spawn.node.is_derived() => {
+                self.check_spawn(player, spawn, rejection)?;
+            }
+            Some(Mutation::Despawn { node }) if rejection.is_none() => _ = self.scenes.remove(node),
+            Some(Mutation::SetProperties { node, properties }) => {
+                self.check_set_up(player, *node, properties)?;
+            }
+            _ => {}
         }
+        // A gift or a loan outlasts its owner.
+        let has_left = |node: &Node| {
+            node.policy().on_owner_left == OnOwnerLeft::Despawn
+                && *change
+                    == Change::PlayerLeft {
+                        player: node.owner(),
+                    }
+        };
+        self.scenes
+            .retain(|id, _| !self.before.node(*id).is_some_and(has_left));
+        let followed = Vec::from_iter(self.scenes.keys().copied());
         if matches!(change, Change::AuthorityChanged { .. }) {
             self.events.push("absent authorities");
         }
         if let Change::PlayerLeft { player } = *change {
-            let is_tied =
-                |node: &Node| node.policy().on_owner_left == OnOwnerLeft::DespawnWithMaker;
-            self.scenes.retain(|id, _| {
-                id.spawner() != Some(player) || !self.before.node(*id).is_some_and(is_tied)
-            });
+            let is_tied = |node: &Node| {
+                node.policy().on_owner_left == OnOwnerLeft::DespawnWithMaker
+                    && node.id().spawner() == Some(player)
+            };
+            self.scenes
+                .retain(|id, _| !self.before.node(*id).is_some_and(is_tied));
         }
         check_attachments(world)?;
         self.check_things(player, step, world)?;
@@ -66,14 +85,12 @@ impl LevelReferee {
             Some(Rejection::WouldCycle(_)) => Some("refusals of a cycle"),
             _ => None,
         });
-        for level in levels() {
+        for level in LEVELS.map(SceneKey::of) {
             check_authority(level, world)?;
+            self.check_start(level, change, world)?;
             self.check_round(level, player, step, world)?;
         }
-        let present = world
-            .nodes()
-            .map(|node| node.id())
-            .filter(|id| !id.is_derived());
+        let present = followed.into_iter().filter(|id| world.node(*id).is_some());
         let present: Vec<_> = present.collect();
         ensure!(
             self.scenes.keys().eq(&present),
@@ -81,6 +98,12 @@ impl LevelReferee {
             "{change:?} leaves {present:?} instead of {:?}",
             self.scenes
         );
+        for node in world.nodes().filter(|node| !node.id().is_part()) {
+            if place_of(node.parent()).is_none() && node.parent().left_level().is_none() {
+                self.scenes.remove(&node.id());
+                self.scenes.remove(&node.parent().anchor);
+            }
+        }
         self.before = world.clone();
         Ok(())
     }
@@ -106,6 +129,9 @@ impl LevelReferee {
             else {
                 continue;
             };
+            if new.round().is_vacant() {
+                continue;
+            }
             let (mount, has_moved) = (&held.mount, old.parent() != new.parent());
             if mount.is_hand() {
                 let is_kept = new.attachment().is_some_and(|now| now.mount == *mount);
@@ -122,6 +148,8 @@ impl LevelReferee {
                 });
             } else if let Some((from, to)) = both(mount.holder.anchor)
                 && is_in_transit(from) != is_in_transit(to)
+                && !old.id().is_part()
+                && (is_in_transit(old) || place_of(old.parent()).is_some())
                 && [player, PlayerId::SERVER].contains(&old.owner())
             {
                 ensure!(
@@ -142,7 +170,9 @@ impl LevelReferee {
         spawn: &Spawn,
         rejection: Option<Rejection>,
     ) -> Result<(), Violation> {
-        let level = level_of(spawn.parent.anchor).unwrap_or_default();
+        let Some(level) = place_of(&spawn.parent).map(SceneKey::of) else {
+            return Ok(());
+        };
         let current = self.before.level(level).map_or(0, |level| level.round);
         let own = round_of(&self.before, player, level).unwrap_or(current);
         let is_saved = spawn.policy.saved != 0;
@@ -170,6 +200,88 @@ impl LevelReferee {
             "{} of round {own} got {rejection:?} in round {current}",
             spawn.node
         );
+        Ok(())
+    }
+
+    /// Checks a game's write of the round that it sets up.
+    fn check_set_up(
+        &mut self,
+        player: PlayerId,
+        root: NodeId,
+        values: &[(PropertyId, Value)],
+    ) -> Result<(), Violation> {
+        if let (Some(level), [(_, Value::Int(number))]) = (level_of(root), values) {
+            let round = Round {
+                level,
+                number: number.cast_unsigned(),
+            };
+            let turn = self
+                .starters
+                .iter()
+                .position(|starter| *starter == (round, player));
+            ensure!(
+                turn.is_some(),
+                OneStart,
+                "{player} sets {round:?} up out of turn"
+            );
+            turn.map(|index| self.starters.remove(index));
+            self.set_up.push(round);
+            self.events.push("rounds that were set up");
+        }
+        Ok(())
+    }
+
+    /// Checks that a round keeps its starter, and counts as started only once it is set up.
+    fn check_start(
+        &mut self,
+        level: SceneKey,
+        change: &Change,
+        world: &World,
+    ) -> Result<(), Violation> {
+        let Some(entry) = world.level(level) else {
+            return Ok(());
+        };
+        let round = Round {
+            level,
+            number: entry.round,
+        };
+        let before = self
+            .before
+            .level(level)
+            .filter(|before| before.round == entry.round);
+        let visit =
+            |world: &World, player| Some(world.player(player)?.whereabouts()?.scene(level)?.visit);
+        let stays = |player| visit(&self.before, player) == visit(world, player);
+        match before {
+            Some(before) if before.is_started => {
+                ensure!(
+                    entry.is_started,
+                    OneStart,
+                    "{change:?} lets {round:?} start again"
+                );
+            }
+            Some(_) if entry.is_started => {
+                ensure!(
+                    self.set_up.contains(&round),
+                    OneStart,
+                    "nobody has set {round:?} up"
+                );
+            }
+            Some(before)
+                if stays(before.referee)
+                    && round_of(world, before.referee, level) <= Some(entry.round)
+                    && !matches!(change, Change::AuthorityChanged { .. }) =>
+            {
+                ensure!(
+                    before.referee == entry.referee,
+                    OneStart,
+                    "{change:?} replaces the starter of {round:?}"
+                );
+            }
+            _ if entry.is_started => {}
+            Some(before) if before.referee == entry.referee && stays(entry.referee) => {}
+            _ => self.starters.push((round, entry.referee)),
+        }
         Ok(())
     }
 
@@ -220,7 +332,7 @@ impl LevelReferee {
                 let inside = self
                     .before
                     .node(*id)
-                    .filter(|scene| place_of(scene).map(SceneKey::of) == Some(level));
+                    .filter(|scene| place_of(scene.parent()).map(SceneKey::of) == Some(level));
                 inside.is_none_or(|scene| {
                     if round.level == level {
                         round.number > last
@@ -247,9 +359,10 @@ fn check_authority(level: SceneKey, world: &World) -> Result<(), Violation> {
     let authority = world
         .level(level)
         .map_or(PlayerId::SERVER, |level| level.authority);
+    let is_started = world.level(level).is_some_and(|level| level.is_started);
     let is_right = match players.as_slice() {
         [] => authority == PlayerId::SERVER,
-        _ if players.contains(&world.host()) => authority == world.host(),
+        _ if is_started && players.contains(&world.host()) => authority == world.host(),
         _ => players.contains(&authority),
     };
     ensure!(
@@ -273,6 +386,14 @@ fn check_authority(level: SceneKey, world: &World) -> Result<(), Violation> {
         );
     }
     Ok(())
+}
+
+/// Returns the level whose root is this node.
+fn level_of(root: NodeId) -> Option<SceneKey> {
+    LEVELS
+        .into_iter()
+        .find(|name| id_at(name) == root)
+        .map(SceneKey::of)
 }
 
 fn occupants(world: &World, level: SceneKey) -> impl Iterator<Item = PlayerId> {

@@ -262,6 +262,7 @@ fn report(levels: &[&str]) -> Mutation {
         },
         is_level: *name != OUTER,
         visit: 0,
+        has_started: true,
     });
     Mutation::SetWhereabouts(Box::new(Whereabouts {
         level: SceneKey::of(levels[0]),

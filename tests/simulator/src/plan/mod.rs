@@ -92,6 +92,10 @@ pub struct PlayersPlan {
     pub views: bool,
     /// Whether players enter, leave and reload levels instead.
     pub levels: bool,
+    /// The number of further nodes in one of those levels.
+    pub crates: u16,
+    /// Whether the first player's game runs the server. Until it leaves, empty levels end.
+    pub hosted: bool,
 }
 
 /// The network between servers, and between servers and players.
@@ -164,6 +168,8 @@ impl Default for PlayersPlan {
             multi_node_transactions: false,
             views: false,
             levels: false,
+            crates: 0,
+            hosted: false,
         }
     }
 }

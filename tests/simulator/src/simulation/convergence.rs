@@ -86,8 +86,8 @@ pub(super) fn divergence(
             {
                 return unfinished_view(history, last, witness, replica?);
             }
-            if let Some(node) = player.misplaced() {
-                return Some(format!("player {number} shows {node} with another holder"));
+            if let Some(what) = player.divergence() {
+                return Some(format!("the game of player {number} differs: {what}"));
             }
             let (index, digest) = player.view()?;
             (digest != env.log.view(last)?).then(|| {

@@ -69,7 +69,8 @@ impl Environment {
             is_updated: false,
             multi_node_transactions: players.multi_node_transactions,
             views: players.views,
-            levels: players.levels,
+            is_hosted: players.hosted,
+            levels: players.levels.then_some(players.crates),
             // Only a host with rights assigns teams, and streams the values of unowned nodes.
             host_rights: players.views
                 || players.levels

@@ -157,6 +157,11 @@ impl Players {
                 deadline.map(|deadline| slot.clock.virtual_time_of(now, deadline)),
             );
         }
+        if let Some(game) = logic.game_mut() {
+            game.take_events()?
+                .into_iter()
+                .for_each(|event| env.report.count(event));
+        }
         let view = logic.view();
         if let Some(customer) = logic.customer_mut() {
             return env

@@ -3,6 +3,7 @@
 use synced_client::{RetryPolicy, Session, SessionConfig};
 use synced_consensus::RaftConfig;
 use synced_protocol::{
+    message::ResumeToken,
     message::{Game, JoinKey},
     store::StoredGroup,
     time::Micros,
@@ -11,7 +12,7 @@ use synced_protocol::{
 use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, Server, ServerConfig};
 
 use super::player::Player;
-use crate::{bank::customer::Customer, bug::InjectedBug, levels::Visitor, views::Witness};
+use crate::{bank::customer::Customer, bug::InjectedBug, levels::TreeGame, views::Witness};
 
 /// How long a disconnected player may resume. It is shorter than a run, so that some players return
 /// too late.
@@ -19,6 +20,8 @@ const RESUME_GRACE: Micros = Micros::from_secs(4);
 
 /// How long an empty room stays in memory. It is short, so that transactions load rooms.
 const UNLOAD_AFTER: Micros = Micros::from_millis(300);
+
+const HOST_TOKEN: ResumeToken = ResumeToken([1; 24]);
 
 /// The settings that all servers and players of a run share.
 #[derive(Debug, Clone, Copy, Default)]
@@ -31,10 +34,12 @@ pub struct System {
     pub two_phase: bool,
     /// Whether players use the workload of [`views`](crate::views).
     pub views: bool,
-    /// Whether players use the workload of [`levels`](crate::levels).
-    pub levels: bool,
+    /// The number of crates, if players use the workload of [`levels`](crate::levels).
+    pub levels: Option<u16>,
     /// Whether the host has the server's rights.
     pub host_rights: bool,
+    /// Whether the first player's game runs the server.
+    pub is_hosted: bool,
     /// Whether servers and players that start now have the second version of the game.
     pub is_updated: bool,
 }
@@ -105,6 +110,7 @@ impl System {
             // The simulated worlds are small, and would otherwise always be downloaded.
             reconciled_bytes_min: 0,
             host_rights: self.host_rights,
+            host_token: self.is_hosted.then_some(HOST_TOKEN),
             // The fault plans choose the members of the default room, up to all servers.
             rooms: RoomsConfig {
                 replicas: u8::MAX,
@@ -134,6 +140,7 @@ impl System {
                 give_up_after: None,
                 ..RetryPolicy::default()
             },
+            host_token: (self.is_hosted && boot.number == 1).then_some(HOST_TOKEN),
             ..SessionConfig::new(game(self.is_updated), format!("player {}", boot.number))
         };
         if let Some(customer) = &boot.customer {
@@ -144,7 +151,8 @@ impl System {
             Session::new(config, key, boot.seed),
             boot.customer,
             self.views.then(|| Witness::new(self.bug)),
-            self.levels.then(|| Visitor::new(self.bug)),
+            self.levels
+                .map(|crates| TreeGame::new(boot.seed, crates, self.bug)),
             self.multi_node_transactions,
             self.bug,
         )

@@ -26,7 +26,7 @@ use super::{
 use crate::{
     bank::{customer::Customer, wallet::shared_digest},
     bug::InjectedBug,
-    levels::Visitor,
+    levels::TreeGame,
     views::{Witness, workload::Turn},
 };
 
@@ -43,7 +43,7 @@ pub struct Player {
     customer: Option<Customer>,
     /// Set if the player uses the workload of views.
     witness: Option<Witness>,
-    visitor: Option<Visitor>,
+    game: Option<TreeGame>,
     now: Micros,
     started_at: Option<Micros>,
     clock: Option<ClockEstimate>,
@@ -64,7 +64,7 @@ impl Player {
         session: Session,
         customer: Option<Customer>,
         witness: Option<Witness>,
-        visitor: Option<Visitor>,
+        game: Option<TreeGame>,
         multi_node: bool,
         bug: Option<InjectedBug>,
     ) -> Self {
@@ -72,7 +72,7 @@ impl Player {
             session,
             customer,
             witness,
-            visitor,
+            game,
             now: Micros::ZERO,
             started_at: None,
             clock: None,
@@ -96,6 +96,10 @@ impl Player {
             }
             return false;
         }
+        if let Some(game) = &mut self.game {
+            game.act();
+            return false;
+        }
         let can_propose = self.pending.len() < PENDING_MAX && !self.is_leaving;
         if random.chance(LIVE_PROBABILITY) && self.set_live_value(now, op) {
             return false;
@@ -114,12 +118,6 @@ impl Player {
             return false;
         }
         let spawned = NodeId::spawned(player, self.last_spawned + 1);
-        if let Some(visitor) = &mut self.visitor {
-            self.last_spawned += 1;
-            visitor.act(world, player, spawned, random);
-            self.propose_for_visitor(now);
-            return false;
-        }
         let mut transaction =
             Box::new(propose(world, player, spawned, op, self.multi_node, random));
         if self.witness.is_some() {
@@ -185,24 +183,29 @@ impl Player {
         self.customer.as_mut()
     }
 
-    /// Returns a node that the player's game shows with another holder than its world has.
+    /// Describes how the game of a player who visits levels differs from its world.
     #[must_use]
-    pub fn misplaced(&self) -> Option<NodeId> {
-        self.visitor.as_ref()?.misplaced(self.session.world()?)
+    pub fn divergence(&self) -> Option<String> {
+        self.game.as_ref()?.divergence(self.session.world()?)
     }
 
-    fn propose_for_visitor(&mut self, now: Micros) {
-        while let Some((seq, transaction)) = self.visitor.as_mut().and_then(Visitor::poll_proposal)
-        {
+    /// Returns the game of a player who visits levels.
+    pub const fn game_mut(&mut self) -> Option<&mut TreeGame> {
+        self.game.as_mut()
+    }
+
+    fn run_game(&mut self) {
+        let Some(game) = &mut self.game else { return };
+        game.run_frames(self.now, self.session.is_finished());
+        while let Some((seq, transaction)) = game.poll_proposal() {
             let transaction = Box::new(transaction);
             self.session
-                .command(now, SessionCommand::Propose { seq, transaction });
+                .command(self.now, SessionCommand::Propose { seq, transaction });
         }
     }
 
     fn handle_events(&mut self) {
         let age = self.now.since(*self.started_at.get_or_insert(self.now));
-        let mut has_news = false;
         while let Some(event) = self.session.poll_event() {
             if let Some(customer) = &mut self.customer {
                 customer.on_event(self.now, age, &event, &mut self.session);
@@ -212,34 +215,26 @@ impl Player {
                 witness.on_event(&event);
                 witness.set_awaits_repair(self.session.awaits_repair());
             }
-            if let Some(visitor) = &mut self.visitor {
-                inform(visitor, &event);
-                has_news = true;
-            }
-            match event {
-                SessionEvent::Clock(estimate) => self.clock = Some(estimate),
-                SessionEvent::Joined(joined) => self.joined(&joined),
+            match &event {
+                SessionEvent::Clock(estimate) => self.clock = Some(*estimate),
+                SessionEvent::Joined(joined) => self.joined(joined),
                 SessionEvent::ServerChanged { .. }
                     if self.bug == Some(InjectedBug::DoubleApply) =>
                 {
                     self.repeat_proposals();
                 }
-                SessionEvent::CommitEnd(end) => self.committed(&end),
-                SessionEvent::Rejected { seq, .. } => self.resolved(seq, Observation::Rejected),
-                SessionEvent::OutcomeUnknown { seq } => self.resolved(seq, Observation::Settled),
+                SessionEvent::CommitEnd(end) => self.committed(end),
+                SessionEvent::Rejected { seq, .. } => self.resolved(*seq, Observation::Rejected),
+                SessionEvent::OutcomeUnknown { seq } => self.resolved(*seq, Observation::Settled),
                 SessionEvent::Called(called) => {
                     let op = op_in(&called.arguments);
                     self.observations.extend(op.map(Observation::Called));
                 }
                 _ => {}
             }
-        }
-        if has_news
-            && let (Some(visitor), Some(world), Some(me)) =
-                (&mut self.visitor, self.session.world(), self.player)
-        {
-            visitor.follow(world, me);
-            self.propose_for_visitor(self.now);
+            if let Some(game) = &mut self.game {
+                game.receive(event);
+            }
         }
     }
 
@@ -309,6 +304,7 @@ impl Logic for Player {
         }
         self.session.handle(now, event);
         self.handle_events();
+        self.run_game();
     }
 
     fn poll_output(&mut self) -> Option<Output> {
@@ -320,20 +316,12 @@ impl Logic for Player {
     }
 
     fn poll_deadline(&self) -> Option<Micros> {
-        self.session.poll_deadline()
+        let game = self.game.as_ref().filter(|_| !self.is_finished());
+        let deadlines = [self.session.poll_deadline(), game.map(TreeGame::next_frame)];
+        deadlines.into_iter().flatten().min()
     }
 
     fn is_finished(&self) -> bool {
         self.session.is_finished()
-    }
-}
-
-fn inform(visitor: &mut Visitor, event: &SessionEvent) {
-    match event {
-        SessionEvent::Joined(joined) if !joined.resumed => visitor.restart(),
-        SessionEvent::CommitEnd(end) if let Some(seq) = end.own => visitor.resolve(seq, false),
-        SessionEvent::OutcomeUnknown { seq } => visitor.resolve(*seq, false),
-        SessionEvent::Rejected { seq, .. } => visitor.resolve(*seq, true),
-        _ => {}
     }
 }

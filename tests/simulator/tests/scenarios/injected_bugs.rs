@@ -116,20 +116,22 @@ fn a_hit_that_ignores_the_defender_is_unfair() {
 
 #[test]
 fn a_spawn_below_a_node_of_the_previous_round_is_lost() {
-    assert_found(
-        "levels",
-        InjectedBug::StaleAnchor,
-        &[Invariant::WholeRounds],
-    );
+    assert_found("trees", InjectedBug::StaleAnchor, &[Invariant::WholeRounds]);
 }
 
 #[test]
 fn a_game_that_misses_a_refusal_shows_the_wrong_holder() {
-    assert_found(
-        "levels",
-        InjectedBug::UnheardRefusal,
-        &[Invariant::Progress],
-    );
+    assert_found("trees", InjectedBug::UnheardRefusal, &[Invariant::Progress]);
+}
+
+#[test]
+fn a_foreign_scene_that_returns_with_a_pooled_one_seems_to_be_freed_by_a_script() {
+    assert_found("trees", InjectedBug::PooledStranger, &[Invariant::SameTree]);
+}
+
+#[test]
+fn a_child_that_was_moved_out_of_a_freed_node_stays_missing() {
+    assert_found("trees", InjectedBug::LostChild, &[Invariant::Progress]);
 }
 
 /// A client's copy checks no attachment, so it can be given the states that servers refuse.

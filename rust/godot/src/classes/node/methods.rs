@@ -2,13 +2,14 @@
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::id::PlayerId;
+use synced_scene::SessionQueries;
 
 use super::SyncedNode;
 use crate::{
     classes::{context, handles, optional::OptionalArray},
     engine::property_path::PropertyPath,
     features::contacts,
-    scene::report,
+    scene::{deferred, report},
     send::{call, propose, teleport, written},
     state::SessionState,
 };
@@ -145,6 +146,7 @@ impl SyncedNode {
             });
             match self.known_owner(state) {
                 Some(owner) => governs && owner == PlayerId::SERVER,
+                None if self.id.is_some_and(|id| deferred::is_deferred(state, id)) => governs,
                 None => state.is_alone() && !self.is_despawned,
             }
         };
@@ -292,6 +294,7 @@ impl SyncedNode {
         context::session().ensure();
         let path = PropertyPath::parse(&property.to_string()).canonical();
         let Some(id) = id else { return 0 };
+        deferred::need(&context::session(), id);
         let is_unlisted = |state: &mut SessionState| {
             state
                 .scene

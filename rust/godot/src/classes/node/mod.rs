@@ -28,7 +28,7 @@ use crate::{
     engine::heap::Exemption,
     send::visibility::{to_centimeters, to_team},
     session::settings,
-    state::{LastOwner, ReplicationConfig, SceneNode, SpawnedPart},
+    state::{LastOwner, PropertyList, ReplicationConfig, SceneNode, SpawnedPart},
     tracker::TrackerSettings,
 };
 
@@ -604,7 +604,7 @@ impl SyncedNode {
     }
 
     /// The paths and lanes of the synced properties.
-    pub(crate) fn properties(&self) -> Vec<(String, Lane)> {
+    pub(crate) fn properties(&self) -> PropertyList {
         ReplicationConfig::properties(
             &self.confirmed_properties,
             &self.live_properties,

@@ -4,7 +4,11 @@ use godot::{
     classes::{Node, notify::NodeNotification},
     prelude::*,
 };
-use synced_protocol::{id::NodeId, mutation::Access};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    mutation::Access,
+};
+use synced_scene::LifeEvent;
 
 use super::SyncedNode;
 use crate::{
@@ -15,7 +19,7 @@ use crate::{
     },
     scene::{departure, levels, report},
     send::written,
-    state::{ReplicationConfig, SceneNode},
+    state::{ReplicationConfig, SceneNode, SpawnedPart},
     tracker::{Tracker, TrackerSource, TrackerTarget},
 };
 
@@ -99,18 +103,12 @@ impl SyncedNode {
             written::read_leaving(&context::session(), id);
         }
         let Some(id) = self.id.take() else { return };
-        let this = self.to_gd();
+        let (session, this) = (context::session(), self.to_gd().upcast());
         if self.is_despawned {
-            context::session().with(|state| state.unregister(id, this.instance_id_unchecked()));
+            session.with(|state| departure::unregister(state, id, &this, None));
         } else {
             let carried_from = self.home_parent.filter(|_| self.is_carried);
-            departure::left_tree(
-                &context::session(),
-                id,
-                &this.upcast(),
-                self.get_root(),
-                carried_from,
-            );
+            departure::left_tree(&session, id, &this, self.get_root(), carried_from);
         }
     }
 
@@ -118,8 +116,8 @@ impl SyncedNode {
     /// tree has already unregistered it.
     fn freed(&mut self) {
         if let Some(id) = self.id.take() {
-            let this = self.to_gd();
-            context::session().with(|state| state.unregister(id, this.instance_id_unchecked()));
+            let this = self.to_gd().upcast();
+            context::session().with(|state| departure::unregister(state, id, &this, None));
         }
     }
 
@@ -153,8 +151,9 @@ impl SyncedNode {
         if let Some(fault) = contacts_fault(&config, !self.tracker.is_empty()) {
             report::error(&self.to_gd(), fault);
         }
-        if config.confirms_contacts {
-            driver::add_to_tree(&mut SyncedSession::singleton());
+        driver::add_to_tree(&mut SyncedSession::singleton());
+        if self.spawned.is_none() {
+            self.join_taken_scene(&root);
         }
         let id = match &self.spawned {
             Some(spawned) => {
@@ -195,8 +194,37 @@ impl SyncedNode {
         self.id = Some(id);
         self.is_despawned = false;
         self.last_owner = None;
-        context::session().with(|state| state.register(id, node));
+        let session = context::session();
+        let replaced = session.with(|state| state.register(id, node));
+        session.report(LifeEvent::Entered { id, replaced });
         Ok(())
+    }
+
+    /// Makes the node a part of the spawned scene that has replaced it outside its level.
+    fn join_taken_scene(&mut self, root: &Gd<Node>) {
+        let (this, home) = (self.to_gd().upcast(), self.home.as_ref().map(|(id, _)| *id));
+        self.spawned = context::session().with(|state| {
+            let (former, scene) = state.roots.taken_with(root)?;
+            let own =
+                home.unwrap_or_else(|| NodeId::derived(NodeId::ROOT, &state.roots.enter(&this)));
+            // A node that was only put below the scene stays what it is.
+            let is_carried = state
+                .replicated
+                .ancestry(own)
+                .any(|above| above.spawn().node == scene);
+            (!is_carried).then(|| SpawnedPart {
+                id: if own == former {
+                    scene
+                } else {
+                    own.as_part_of(scene)
+                },
+                scene,
+                owner: PlayerId::SERVER,
+                index: usize::from(own != former),
+                path: String::new(),
+            })
+        });
+        self.home.take_if(|_| self.spawned.is_some());
     }
 
     /// The id of a node that is part of every player's scene, derived from its path when it first

@@ -11,6 +11,7 @@ use synced_protocol::{
     value::Value,
     view::{Audience, Team, Visibility, VisibilityChange},
 };
+use synced_scene::SessionQueries;
 
 use super::SyncedNode;
 use crate::{
@@ -73,7 +74,7 @@ impl SyncedNode {
     #[func]
     fn is_in_view(&self) -> bool {
         let is_gone = |id| {
-            context::session().with(|state| state.view.is_outside(id) || state.is_despawning(id))
+            context::session().with(|state| state.lives.is_hidden(id) || state.is_despawning(id))
         };
         !self.is_despawned && !self.id.is_some_and(is_gone)
     }

@@ -5,12 +5,13 @@ use synced_protocol::{
     id::PlayerId,
     whereabouts::{LevelText, MAX_LEVEL_BYTES},
 };
+use synced_scene::SessionQueries;
 
 use super::{SyncedSession, players::read_player};
 use crate::{
     classes::context,
     engine::{error_log, level_list},
-    scene::{instance::SyncedParts, levels},
+    scene::{levels, parts::SyncedParts},
     send::written,
 };
 

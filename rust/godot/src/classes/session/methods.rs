@@ -2,8 +2,11 @@
 
 use std::net::IpAddr;
 
+use godot::classes::FileAccess;
 use godot::{global::Error, prelude::*};
+use synced_protocol::mutation::Mutation;
 use synced_protocol::{id::NodeId, room::RoomRequest, time::Micros};
+use synced_scene::LifeEvent;
 use synced_transport::CarrierRole;
 
 use super::{
@@ -14,10 +17,7 @@ use crate::{
     classes::{context, optional::OptionalDictionary},
     engine::error_log,
     receive::lifecycle::{self, Remains},
-    scene::{
-        binding::{self, BindingTime},
-        ending, player_data,
-    },
+    scene::{declaration, player_data},
     send::{hand_over, written},
     session::{
         mods::{GameMods, load_scene_rules},
@@ -26,7 +26,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::{ChangeStage, FramePart, SessionState, Stopwatch, Urgency},
+    state::{ChangeStage, FramePart, OptimisticChange, Proposal, Stopwatch, Urgency},
     tracker,
 };
 
@@ -144,7 +144,7 @@ impl SyncedSession {
             let options = Options::new(&options, &[&HOST_OPTIONS[..], &["carrier"]].concat())?;
             let config = session.config(&options, streams)?;
             session.open_blocks(Some(&options));
-            let hosting = host_options(&options, &session.state.borrow())?;
+            let hosting = host_options(&options)?;
             let carriers = &session.features.carriers;
             carriers.start(options.value("carrier"), CarrierRole::Host, |path| {
                 network::host(hosting, path, &identity_dir(), config)
@@ -198,7 +198,7 @@ impl SyncedSession {
             let config = session.config(&options, streams)?;
             session.open_blocks(Some(&options));
             network::host_or_join(
-                host_options(&options, &session.state.borrow())?,
+                host_options(&options)?,
                 &identity_dir(),
                 session.emulated_network.begin_session()?,
                 config,
@@ -209,7 +209,7 @@ impl SyncedSession {
 
     #[func(gd_self, rename = _show_joined)]
     fn show_joined(_this: Gd<Self>) {
-        binding::run(&context::session(), BindingTime::BetweenCommits);
+        context::session().report(LifeEvent::AllNeeded);
         lifecycle::show_joined(&context::session());
     }
 
@@ -229,12 +229,15 @@ impl SyncedSession {
         context::session().ensure();
         written::flush(&context::session());
         let sequence = context::session().with(|state| {
+            let end = Mutation::EndScene {
+                nodes: vec![NodeId::ROOT],
+            };
             let is_host = state.connection.is_hosting();
-            is_host.then(|| ending::propose_end(state, &[NodeId::ROOT]))
+            is_host.then(|| state.propose(Proposal::new(end, OptimisticChange::Reset)))
         });
         match sequence.flatten() {
             Some(sequence) => {
-                binding::redeclare(&context::session());
+                declaration::declare_outside_scene(&context::session());
                 sequence.0.cast_signed()
             }
             None => {
@@ -327,7 +330,7 @@ impl SyncedSession {
     }
 }
 
-pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<HostOptions, String> {
+pub(super) fn host_options(options: &Options) -> Result<HostOptions, String> {
     // If guests come only over a carrier, no other program can be in the way.
     let is_port_private =
         options.has("carrier") && !options.has("address") && !options.has("lan_name");
@@ -370,12 +373,22 @@ pub(super) fn host_options(options: &Options, state: &SessionState) -> Result<Ho
             .has("scene_rules")
             .then(|| load_scene_rules(&options.text("scene_rules", "")?))
             .transpose()?,
-        spawner_policies: state.scene.spawner_policies().clone(),
+        described: Some(written_rules()),
         world_file: options
             .has("world_file")
             .then(|| options.text("world_file", ""))
             .transpose()?,
     })
+}
+
+/// The scene rules that the plugin has written for this run or this export, if any.
+fn written_rules() -> Vec<u8> {
+    let exported = "res://addons/synced_node/scene_rules.json";
+    let path = std::env::var("SYNCED_HOST_RULES").unwrap_or_else(|_| exported.to_owned());
+    let read = || FileAccess::get_file_as_bytes(&path).to_vec();
+    FileAccess::file_exists(&path)
+        .then(read)
+        .unwrap_or_default()
 }
 
 /// Disconnects all signals. The singleton outlives the script languages, but scripts' lambdas must

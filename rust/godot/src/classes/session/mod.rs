@@ -318,6 +318,18 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn level_authority_changed(level: GString, player_id: i64);
 
+    /// Emitted when the nodes of a level that this game has opened are synced, so that the game can
+    /// end its fade. A large level takes several frames. The signal is also emitted after
+    /// [signal session_joined], after a restart of the level, and without a session.
+    #[signal]
+    pub(crate) fn level_ready(level: GString);
+
+    /// Emitted in exactly one game when a level begins a new round, just before that game's
+    /// [signal level_ready]. Set the round up here: this game is the authority of the level's
+    /// unowned nodes until the handler returns. The signal is also emitted without a session.
+    #[signal]
+    pub(crate) fn round_started(level: GString);
+
     /// Emitted when this game cannot follow [method change_level]. The player stays in the session
     /// and in the present level. `code` is `level_missing` or `level_broken`. It is
     /// `restart_refused` if the room keeps the old round, for example because of a mod.

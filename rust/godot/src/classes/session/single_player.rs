@@ -2,14 +2,15 @@
 
 use godot::prelude::*;
 use synced_protocol::time::Micros;
+use synced_scene::ReparentLimit;
 
 use super::{SyncedSession, methods::host_options};
 use crate::{
     classes::{context, driver},
     engine::{error_log, game_server},
-    receive::{apply, reparent_limit::ReparentLimit},
+    receive::apply,
     session::{
-        network::{self, StartFault},
+        network::{self, HostOptions, StartFault},
         options::Options,
         settings::StreamSettings,
     },
@@ -57,6 +58,10 @@ impl SyncedSession {
         let given = vdict! { "identity" => false };
         let options = Options::new(&given, &["identity"])?;
         let config = self.config(&options, streams)?;
-        network::local(host_options(&options, &self.state.borrow())?, config)
+        let options = HostOptions {
+            described: None,
+            ..host_options(&options)?
+        };
+        network::local(options, config)
     }
 }

@@ -18,8 +18,7 @@ use crate::{
     classes::{context, driver},
     engine::{error_log, game_server},
     receive::lifecycle::Remains,
-    scene::player_data,
-    scene::shift,
+    scene::{hosting, player_data, shift},
     session::{
         device_key, monitors,
         network::{self, StartFault},
@@ -78,6 +77,7 @@ impl SyncedSession {
                 let (remains, is_hosting) = context::session().with(|state| {
                     let remains = state.connection.is_implicit().then(|| Remains::of(state));
                     state.connection.begin(link);
+                    hosting::begin(state);
                     state.room_requests.take_invitation();
                     state.clock.begin(initial_delay(streams.playout));
                     state.clock.set_prediction_max(streams.prediction_max);

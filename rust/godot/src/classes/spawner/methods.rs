@@ -4,20 +4,27 @@ use godot::{
     classes::{Node, notify::NodeNotification},
     prelude::*,
 };
-use synced_protocol::id::{PlayerId, SpawnerId};
+use synced_protocol::{
+    id::{NodeId, PlayerId, SpawnerId},
+    mutation::Mutation,
+};
+use synced_scene::LifeEvent;
+use synced_scene::SessionQueries;
+use synced_server_core::scene_rules::SceneDescription;
 
 use super::SyncedSpawner;
 use crate::{
     classes::{change_type, context, handles, late_setting, optional::OptionalDictionary},
-    scene::{attachments, departure, ending, instantiate, levels, report, tree},
+    scene::{attachments, departure, levels, report},
     send::{
         propose,
         spawn::{self, SpawnFault},
         written,
     },
-    state::Proposal,
+    state::{OptimisticChange, Proposal, SessionState},
 };
 
+const SCENES_PER_PROPOSAL: usize = 256;
 /// The settings that are read only when the spawner enters the tree.
 const FIXED_SETTINGS: [&str; 4] = [
     "spawn_access",
@@ -115,21 +122,29 @@ impl SyncedSpawner {
         }
         written::begin_operation(&session, written::Subject::Node(None));
         let skipped = session.with(|state| {
-            let spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
-            if state.connection.is_hosting() {
-                ending::propose_end(state, &spawned);
-                return 0;
-            }
-            let (me, mut skipped) = (state.connection.me(), 0);
-            for id in spawned {
-                if me != PlayerId::SERVER && state.is_authority(id, me) {
-                    state.propose(Proposal::despawn(id));
-                    despawned.push(id);
-                } else {
-                    skipped += 1;
+            let (me, is_hosting) = (state.connection.me(), state.connection.is_hosting());
+            let mut spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
+            let may_despawn = |id: &mut NodeId| {
+                is_hosting || me != PlayerId::SERVER && state.is_authority(*id, me)
+            };
+            despawned.extend(spawned.extract_if(.., may_despawn));
+            for nodes in despawned.chunks(if is_hosting { SCENES_PER_PROPOSAL } else { 1 }) {
+                let mut proposal = Proposal::despawn(nodes[0]);
+                if is_hosting {
+                    // Only this step also removes the scenes of other players.
+                    proposal.transaction = Mutation::EndScene {
+                        nodes: nodes.to_vec(),
+                    }
+                    .into();
+                    proposal.changes = nodes
+                        .iter()
+                        .copied()
+                        .map(OptimisticChange::Despawn)
+                        .collect();
                 }
+                state.propose(proposal);
             }
-            skipped
+            spawned.len()
         });
         if skipped > 0 {
             let message = format!(
@@ -162,19 +177,9 @@ impl SyncedSpawner {
 
     #[func(gd_self, rename = _instantiate_waiting)]
     fn instantiate_waiting(this: Gd<Self>) {
-        let (id, is_spawned) = (this.bind().id, this.bind().spawned.is_some());
-        // A reloaded scene has lost the nodes that were spawned in it.
-        let missing = context::session()
-            .with(|state| id.map(|id| tree::missing_of(state, id)).unwrap_or_default());
-        if is_spawned && missing.is_empty() {
-            return;
-        }
-        departure::run(&context::session());
-        for id in missing {
-            instantiate::instantiate(&context::session(), id);
-        }
-        if !is_spawned {
-            instantiate::instantiate_waiting(&context::session());
+        let id = this.bind().id;
+        if let Some(id) = id {
+            context::session().report(LifeEvent::SpawnerEntered(id));
         }
     }
 
@@ -188,16 +193,27 @@ impl SyncedSpawner {
         }
         let (id, policy) = (self.scene_id(), self.policy());
         self.id = Some(id);
-        context::session()
-            .with(|state| state.scene.add_spawner(id, handles::spawner(&this), policy));
+        context::session().with(|state| {
+            state.scene.add_spawner(id, handles::spawner(&this));
+            state
+                .described
+                .send(SceneDescription::Spawner(id.spawner, policy));
+        });
         self.base_mut().call_deferred("_instantiate_waiting", &[]);
     }
 
     fn scene_id(&self) -> SpawnerId {
         let this = self.to_gd().upcast();
-        let path = || context::session().with(|state| levels::enter(state, &this));
-        let opened = || SpawnerId::opened(&path());
-        self.spawned.unwrap_or_else(opened)
+        let opened = |state: &mut SessionState| SpawnerId {
+            // The level may have its own instance of this spawner again.
+            within: state
+                .roots
+                .taken_with(&this)
+                .map_or(NodeId::ROOT, |(_, scene)| scene),
+            ..SpawnerId::opened(&levels::enter(state, &this))
+        };
+        self.spawned
+            .unwrap_or_else(|| context::session().with(opened))
     }
 
     pub(in crate::classes) fn derive_id(&mut self) {

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use godot::{classes::CollisionObject3D, prelude::*};
+use synced_scene::SessionQueries;
 
 use synced_physics::{ColliderSpec, ColliderState, Favored, ObjectId, Shape};
 use synced_protocol::{

@@ -9,10 +9,11 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_scene::SessionQueries;
+use synced_scene::values::referred_nodes;
 
 use crate::{
     engine::variant,
-    scene::tree,
     state::{LoggedRejection, SessionState},
 };
 
@@ -146,7 +147,7 @@ fn age(state: &SessionState, link: &PlayerLink) -> Option<VarDictionary> {
 pub(super) fn node(state: &SessionState, id: NodeId, bytes: Option<[usize; 4]>) -> Variant {
     let path = match id {
         NodeId::ROOT => String::new(),
-        id => root_path(state, id).unwrap_or_else(|| tree::path_of(state, id)),
+        id => root_path(state, id).unwrap_or_else(|| state.path_of(id)),
     };
     let (owner, authority) = holders(state, id);
     let mut row: VarArray = varray![id.0.cast_signed(), &text(&path), owner.0, authority.0];
@@ -160,7 +161,7 @@ pub(super) fn entry(state: &SessionState, entry: Entry) -> Variant {
     let at = state.clock.session_time(entry.at()).as_secs_f64();
     let path = |id, name: Option<String>| {
         let path = root_path(state, id).or_else(|| state.replicated.path(id));
-        path.or(name).unwrap_or_else(|| tree::path_of(state, id))
+        path.or(name).unwrap_or_else(|| state.path_of(id))
     };
     let (kind, player, path, details, count) = match entry {
         Entry::Rejection(rejection) => {
@@ -229,10 +230,10 @@ fn details(state: &SessionState, entry: &TimelineEntry) -> String {
     // Converting an object to text would run its script while the state is borrowed.
     let show = |value| {
         let mut has_nodes = false;
-        variant::referred_nodes(value, &mut |_| has_nodes = true);
+        referred_nodes(value, &mut |_| has_nodes = true);
         let variant = variant::to_variant(value, &state.directory);
         match (value, variant.get_type()) {
-            (Value::Node(id), _) => tree::path_of(state, *id),
+            (Value::Node(id), _) => state.path_of(*id),
             (_, kind) if has_nodes => format!("{kind:?} with nodes"),
             (_, VariantType::STRING) => format!("\"{variant}\""),
             _ => variant.to_string(),

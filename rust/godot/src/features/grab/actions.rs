@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     features::sockets::{self, Occasion, Sockets},
-    scene::{shift, view},
+    scene::{deferred, shift, tree, view},
     send::{attach, propose},
     state::{Holder, HolderChange, NodeHandle, SessionHandle, SessionState, Shared},
 };
@@ -33,6 +33,8 @@ pub(crate) fn begin(
     shift::follow(session);
     let hold = Hold::new(grab, hand, trigger)?;
     session.ensure();
+    let id = hold.is_alive().then(|| hold.synced().class().id());
+    id.flatten().inspect(|id| deferred::need(session, *id));
     if !hold.is_alive() {
         return Ok(false);
     }
@@ -57,8 +59,8 @@ pub(crate) fn begin(
 fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Result<bool, String> {
     match session.with(|state| OwnershipStatus::of(state, hold.synced())) {
         OwnershipStatus::Unknown => {
-            let is_hidden =
-                session.with(|state| view::is_hidden(state, &hold.root().clone().upcast()));
+            let is_hidden = session
+                .with(|state| tree::is_hidden(state, &hold.root().clone().upcast::<Node>().into()));
             return Err(if is_hidden {
                 view::OUTSIDE
             } else {

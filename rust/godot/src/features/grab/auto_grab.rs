@@ -6,7 +6,7 @@ use synced_protocol::id::NodeId;
 use super::{actions, grabs::Grabs, handle::GrabHandle, holding_hand::Trigger};
 use crate::{
     features::sockets::Sockets,
-    scene::{report, view},
+    scene::{report, tree},
     state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
@@ -128,8 +128,9 @@ impl GrippingHand {
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
             let distance = bound.position()?.distance_to(self.position);
             let (root, synced) = (distance <= reach).then(|| bound.parts().ok())??;
-            (!sockets.locks(state, synced.class().id()?) && !view::is_hidden(state, &root.upcast()))
-                .then_some((grab, distance))
+            (!sockets.locks(state, synced.class().id()?)
+                && !tree::is_hidden(state, &root.upcast::<Node>().into()))
+            .then_some((grab, distance))
         });
         let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
         nearest.map(|(grab, _)| grab.clone())

@@ -34,6 +34,8 @@ impl LevelLoading {
                 fail(session, &file, "level_broken", advice);
             }
         }
+        self.loaded
+            .take_if(|_| session.with(|state| state.connection.is_offline()));
         if self.pending.is_none()
             && let Some(wanted) = session.with(|state| state.levels.take_order())
         {

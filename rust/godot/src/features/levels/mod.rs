@@ -6,11 +6,7 @@ mod mismatch;
 use godot::prelude::*;
 
 use self::loading::LevelLoading;
-use crate::{
-    engine::hierarchy,
-    scene::{authored, levels},
-    state::SessionHandle,
-};
+use crate::{engine::hierarchy, scene::levels, state::SessionHandle};
 
 /// Reports this player's level, and takes the player to the host's destination.
 #[derive(Debug, Default)]
@@ -36,7 +32,6 @@ impl LevelPass {
 
     /// May run scripts, and replace the current scene.
     pub(crate) fn load(&mut self, session: &SessionHandle) {
-        authored::reset_ended(session);
         self.loading.run(session);
     }
 }

@@ -7,7 +7,7 @@ use synced_transport::clock;
 
 use crate::{
     engine::{hierarchy, viewpoint},
-    scene::{attachments::holders, instance::SyncedParts, travel, tree},
+    scene::{attachments::holders, parts::SyncedParts, travel, tree},
     send::attach::{self, Caller, Target},
     state::{Journey, Origin, SessionHandle, SessionState, Stage},
 };
@@ -17,15 +17,16 @@ const DROP_OFFSET: Vector3 = Vector3::new(0.0, -0.3, -0.4);
 
 /// Runs once per frame. The feature that has held a node takes it back once it has arrived.
 pub(crate) fn advance(session: &SessionHandle) {
-    for (id, journey) in session.with(|state| state.travelers.journeys()) {
+    for journey in session.with(|state| state.travelers.journeys()) {
+        let id = journey.id;
         let end = match &journey.stage {
             Stage::ChangingRoom => None,
-            Stage::Arrived(now, until) => {
-                if put_back(session, *now, &journey) {
+            Stage::Arrived(until) => {
+                if put_back(session, id, &journey) {
                     session.with(|state| state.travelers.finish(id));
                     continue;
                 }
-                (clock::now() >= *until).then_some(*now)
+                (clock::now() >= *until).then_some(id)
             }
             Stage::InTransit(origin) => {
                 let parent = destination(session, origin);
@@ -68,6 +69,10 @@ fn proceed(
     if state.attachments.status(id, state.connection.me()) == GripStatus::Lost {
         return false;
     }
+    // An authored node gets its new id with the answer.
+    if id.is_derived() && state.proposals.has_node(id) {
+        return true;
+    }
     if let Some(parent) = destination
         && let Some(place) = travel::origin(state, &parent)
     {
@@ -96,7 +101,7 @@ fn proceed(
             .alive(id)
             .is_some_and(|node| node.binding().is_some())
     {
-        state.travelers.advance(id, travel::arrived(id));
+        state.travelers.advance(id, travel::arrived());
         return true;
     }
     is_in_transit == matches!(stage, Stage::InTransit(_))
@@ -138,16 +143,13 @@ fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> bool {
             .key
             .as_ref()
             .map_or(Some(mount.holder.anchor), |key| holders::find(state, key))?;
-        tree::resolve_parent(
-            state,
-            &ParentRef {
-                anchor,
-                ..mount.holder.clone()
-            },
-            &hierarchy::tree_root()?,
-        )?
-        .try_cast()
-        .ok()
+        let holder = ParentRef {
+            anchor,
+            ..mount.holder.clone()
+        };
+        Gd::clone(&*tree::resolve_parent(state, &holder)?)
+            .try_cast()
+            .ok()
     }) else {
         return false;
     };

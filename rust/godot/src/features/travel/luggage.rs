@@ -1,6 +1,7 @@
 //! The scenes that a room change takes along. They get new ids and instances in the new room.
 
 use synced_protocol::id::{NodeId, PlayerId};
+use synced_scene::SessionQueries;
 
 use crate::{
     scene::travel,
@@ -104,7 +105,7 @@ impl Luggage {
                 None if journey.key.is_none() && !journey.attachment.mount.is_hand() => continue,
                 None => {}
             }
-            journey.stage = travel::arrived(now);
+            (journey.id, journey.stage) = (now, travel::arrived());
             state.travelers.begin(id, journey);
         }
     }

@@ -7,21 +7,24 @@ use std::collections::BTreeSet;
 use godot::prelude::*;
 use synced_protocol::{
     id::{NodeId, SpawnerId},
+    mutation::Origin,
     whereabouts::SceneKey,
 };
+use synced_scene::LifeEvent;
 
 use crate::{
     engine::{background_load, hierarchy, level_list},
-    scene::report,
+    scene::{report, travel},
     state::{SessionHandle, SessionState},
 };
 
 /// Loads one file at a time, on another thread.
 #[derive(Debug, Default)]
-pub(super) struct LevelSearch {
-    /// The nodes of the present search, and of the next.
+pub(crate) struct LevelSearch {
+    /// The number of the session to which the ids belong.
+    session: u64,
+    /// The nodes of the present search.
     wanted: BTreeSet<NodeId>,
-    queued: BTreeSet<NodeId>,
     /// The nodes that no file has.
     failed: BTreeSet<NodeId>,
     files: Vec<String>,
@@ -29,14 +32,15 @@ pub(super) struct LevelSearch {
 }
 
 impl LevelSearch {
-    pub(super) fn want(&mut self, id: NodeId) {
-        if !self.failed.contains(&id) && !self.wanted.contains(&id) {
-            self.queued.insert(id);
-        }
-    }
-
     /// Runs the initializers of scripts.
-    pub(super) fn run(&mut self, session: &SessionHandle) {
+    pub(crate) fn run(&mut self, session: &SessionHandle) {
+        session.with(|state| {
+            let number = state.connection.session_number();
+            if std::mem::replace(&mut self.session, number) != number {
+                (self.wanted, self.failed) = Default::default();
+            }
+            self.wanted.retain(|id| state.replicated.contains(*id));
+        });
         if let Some(file) = self.loading.take_if(|file| background_load::is_done(file))
             && let Some(scene) = background_load::finish(&file)
         {
@@ -50,7 +54,7 @@ impl LevelSearch {
             background_load::begin(file);
             return;
         }
-        for id in std::mem::replace(&mut self.wanted, std::mem::take(&mut self.queued)) {
+        for id in std::mem::take(&mut self.wanted) {
             self.failed.insert(id);
             report::remote_error(
                 session,
@@ -60,9 +64,12 @@ impl LevelSearch {
             );
         }
         session.with(|state| {
-            if state.connection.is_idle() {
-                self.failed.clear();
-            }
+            self.wanted = std::mem::take(state.travelers.sought());
+            self.wanted.retain(|id| {
+                !(self.failed.contains(id)
+                    || state.scene.contains(*id)
+                    || state.lives.is_parked(*id))
+            });
             let homes: BTreeSet<_> = self
                 .wanted
                 .iter()
@@ -93,7 +100,7 @@ impl LevelSearch {
         };
         let nodes = level.find_children_ex("*").owned(false).done();
         let path_of = |node: &Gd<Node>| format!("{name}/{}", level.get_path_to(node));
-        let mut taken = Vec::new();
+        let (mut taken, mut found) = (Vec::new(), Vec::new());
         for node in nodes.iter_shared() {
             let path = path_of(&node);
             if let Some(spawner) = session.as_spawner(&node) {
@@ -120,13 +127,26 @@ impl LevelSearch {
                 None => (Some(node), format!("{path}/SyncedNode")),
             };
             let id = NodeId::derived(NodeId::ROOT, &path);
-            if let Some(root) = root.filter(|root| *root != level && self.wanted.remove(&id)) {
-                session.with(|state| {
-                    if state.travelers.parked(id).is_none() {
-                        state.roots.keep_home(&root, &path_of(&root));
-                        state.travelers.park(id, root.clone());
-                        taken.push(root);
-                    }
+            let mut wanted = session.with(|state| {
+                let is_it = |node: &NodeId| {
+                    let origin = state
+                        .replicated
+                        .get(*node)
+                        .map(|known| known.spawn().origin);
+                    *node == id || origin == Some(Origin::taken(id))
+                };
+                Vec::from_iter(self.wanted.iter().copied().filter(is_it))
+            });
+            if let Some((root, id)) = root.filter(|root| *root != level).zip(wanted.pop()) {
+                self.wanted.remove(&id);
+                // Each round of the level can have yielded another scene.
+                self.files
+                    .extend(wanted.first().map(|_| scene.get_path().to_string()));
+                session.with(|state| travel::keep_ids(state, id, &root, &path_of(&root)));
+                taken.push(root.clone());
+                found.push(LifeEvent::Found {
+                    id,
+                    root: root.into(),
                 });
             }
         }
@@ -136,12 +156,11 @@ impl LevelSearch {
         {
             node.set_owner(Gd::null_arg());
         }
-        for node in taken {
-            if let Some(mut parent) = node.get_parent() {
-                parent.remove_child(&node);
-            }
-        }
+        taken.iter().for_each(hierarchy::take_out);
         level.free();
+        found
+            .into_iter()
+            .for_each(|event| _ = session.report(event));
     }
 }
 

@@ -5,6 +5,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     voice::Scope,
 };
+use synced_scene::SessionQueries;
 use synced_voice::SenderSettings;
 
 use super::input::MicrophoneFault;

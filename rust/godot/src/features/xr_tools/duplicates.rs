@@ -34,7 +34,7 @@ pub(super) fn refuse(
     let is_duplicate = session.with(|state| {
         if state.travelers.journey(original).is_none()
             && matches!(pickable.stage, Stage::New { .. })
-            && let Some(journey) = travel::plan(state, original, travel::arrived(original))
+            && let Some(journey) = travel::plan(state, original, travel::arrived())
         {
             state.travelers.begin(original, journey);
         }

@@ -96,7 +96,7 @@ fn reclaim(session: &SessionHandle, id: NodeId, node: &Gd<Node3D>, zone: &Gd<Nod
     let is_pushed_out = session.with(|state| {
         state.attachments.shown(id).is_none()
             && sockets::content(state, zone)
-                .is_some_and(|content| attachments::is_missing(state, content))
+                .is_some_and(|content| synced_scene::tree::lacks(state, content))
     });
     is_pushed_out
         && attach::to_node(session, id, &snap_zones::target(node, zone), Caller::Addon).is_ok()

@@ -2,6 +2,7 @@
 
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
+use synced_scene::SessionQueries;
 
 use super::{carrier, levers, mirror, pickables, registry::XrTools, script, traveling};
 use crate::{

@@ -8,6 +8,7 @@ mod shape;
 use std::collections::BTreeMap;
 
 use synced_protocol::id::{NodeId, PlayerId};
+use synced_scene::SessionQueries;
 
 pub(crate) use self::shape::hand_shape;
 use self::{hand::HandTracker, head::HeadTrackers, output::Output};

@@ -10,6 +10,7 @@ use synced_protocol::{
     mutation::{Guard, Mutation, Transaction},
     time::Micros,
 };
+use synced_scene::SessionQueries;
 use synced_transport::clock;
 
 use crate::{
@@ -17,7 +18,7 @@ use crate::{
         pose::{self, GlobalPose},
         variant,
     },
-    scene::{confirm, confirmed_write::show_confirmed, tree},
+    scene::{confirm, confirmed_write::show_confirmed},
     state::{DetachedNode, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
@@ -40,14 +41,14 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, reparent: impl FnOnce(
         return;
     }
     session.with(|state| {
-        let earlier = state.waiting.take_detached(id);
+        let earlier = state.detached().remove(&id);
         let node = DetachedNode {
             pose,
             replaced: earlier.map(|node| node.replaced).unwrap_or_default(),
             due_at: clock::now() + PATIENCE,
             has_proposed: false,
         };
-        state.waiting.add_detached(id, node);
+        state.detached().insert(id, node);
     });
     advance(session, id, |node, id| assume_pose(session, node, id));
 }
@@ -57,7 +58,7 @@ pub(crate) fn run(session: &SessionHandle) {
     let detached: Vec<_> = session.with(|state| {
         let channel = state.connection.channel();
         let is_final = channel.is_some_and(|channel| !channel.is_within_commit());
-        let ids = state.waiting.detached();
+        let ids = state.detached().keys().copied();
         ids.take_while(|_| is_final).collect()
     });
     for id in detached {
@@ -74,10 +75,10 @@ fn advance(
     id: NodeId,
     step: impl FnOnce(&mut DetachedNode, NodeId) -> bool,
 ) {
-    if let Some(mut node) = session.with(|state| state.waiting.take_detached(id))
+    if let Some(mut node) = session.with(|state| state.detached().remove(&id))
         && step(&mut node, id)
     {
-        session.with(|state| state.waiting.add_detached(id, node));
+        session.with(|state| state.detached().insert(id, node));
     }
 }
 
@@ -144,7 +145,7 @@ fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) ->
             return false;
         }
         if !detached.has_proposed
-            && (is_due || tree::is_first_choice(state, node))
+            && (is_due || state.is_first_choice(node))
             && let Some(transaction) = transaction(detached, state, node)
         {
             detached.has_proposed = true;

@@ -10,10 +10,7 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use crate::{
-    engine::{
-        hierarchy::{self, self_and_ancestors},
-        math,
-    },
+    engine::{hierarchy::self_and_ancestors, math},
     scene::tree,
     state::{HolderKey, SceneNode, SessionState},
     tracker::Tracker,
@@ -73,7 +70,7 @@ pub(crate) fn reference(state: &SessionState, holder: &Gd<Node3D>) -> Option<Par
     {
         return None;
     }
-    let reference = tree::path_from(state, &holder, |node| {
+    let reference = tree::path_from(state, &holder.into(), |node| {
         state.directory.id_of(node.instance_id())
     });
     (!reference.path.contains('@')).then_some(reference)
@@ -85,7 +82,7 @@ pub(super) fn resolve(
     mount: &Mount,
     root: &Gd<Node3D>,
 ) -> Option<Gd<Node3D>> {
-    let holder = tree::resolve_parent(state, &mount.holder, &hierarchy::tree_root()?)?
+    let holder = Gd::clone(&*tree::resolve_parent(state, &mount.holder)?)
         .try_cast::<Node3D>()
         .ok()?;
     let is_valid = match mount.kind {

@@ -58,7 +58,7 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
         None => {}
     }
     session.with(|state| {
-        let has_instance = state.scene.contains(id) || state.travelers.parked(id).is_some();
+        let has_instance = state.scene.contains(id) || state.lives.is_parked(id);
         state.attachments.deactivate_if_idle(id, has_instance);
     });
 }
@@ -113,7 +113,7 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
             None
         }
         (Some(_), None) => unmount(state, id, old?, was_pending),
-        (None, shown) => (has_changed && shown?.mount.player != me && is_missing(state, id))
+        (None, shown) => (has_changed && shown?.mount.player != me && tree::lacks(state, id))
             .then_some(Sequel::ReportMissing),
     }
 }
@@ -129,7 +129,7 @@ fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
             .attachments
             .mounted(id)
             .is_some_and(|mounted| mounted.root.instance_id_unchecked() == root.instance_id());
-    (is_requested || is_known && !state.waiting.is_ending(id)).then_some(root)
+    (is_requested || is_known && !state.lives.is_ending(id)).then_some(root)
 }
 
 /// Steers a body that another player has caught. Returns whether it is still flying here.
@@ -172,19 +172,6 @@ fn is_current(state: &SessionState, id: NodeId) -> bool {
         node.root().instance_id_unchecked() == mounted.root.instance_id_unchecked()
     }) && mounted.holders.iter().all(is_found)
         && !has_returned
-}
-
-/// Whether a node of the session should be in this game's scene, but is not.
-pub(crate) fn is_missing(state: &SessionState, id: NodeId) -> bool {
-    let is_expected = state.replicated.displaced().contains(&id)
-        || state.travelers.parked(id).is_some()
-        || state.waiting.is_away(id);
-    id.is_derived()
-        && !id.is_part()
-        && !state.scene.contains(id)
-        && !is_expected
-        && state.connection.is_up()
-        && tree::replicated_parent(state, id).is_some()
 }
 
 /// A socket's filter applies only to an insertion that this game `is_witnessing`, because a node

@@ -6,15 +6,19 @@ use godot::{
     prelude::*,
 };
 use synced_protocol::id::NodeId;
+use synced_scene::LifeEvent;
 
 use crate::{
-    engine::{hierarchy::self_and_ancestors, pose::GlobalPose},
+    engine::{
+        hierarchy::{self_and_ancestors, take_out},
+        pose::GlobalPose,
+    },
     scene::{confirm, travel},
     state::SessionHandle,
 };
 
 /// Prepares the rescue of a node that is leaving the tree. `home` is its parent from before the
-/// session reparented it. Returns whether the node outlasts its parent by dropping.
+/// session reparented it. Returns whether the node is a traveler.
 pub(crate) fn prepare(
     session: &SessionHandle,
     id: NodeId,
@@ -31,7 +35,7 @@ pub(crate) fn prepare(
             take_out(root);
             handle.with(&park);
         });
-        return false;
+        return true;
     }
     if let Some((freed, parent)) = home.and_then(|home| find_refuge(session, id, root, home)) {
         let pose = GlobalPose::of(root);
@@ -39,7 +43,7 @@ pub(crate) fn prepare(
             drop_into(&handle, id, root, &parent, pose)
         });
     }
-    home.is_some()
+    false
 }
 
 /// Moves a root that is outside the tree to `parent`, until the session has decided on its place.
@@ -56,7 +60,7 @@ pub(crate) fn drop_into(
         if let Some(pose) = pose {
             pose.apply(root);
         }
-        session.with(|state| state.waiting.mark_unloaded(id));
+        session.with(|state| state.note(LifeEvent::Rescued(id)));
     }
 }
 
@@ -71,8 +75,7 @@ fn confirm_pose(session: &SessionHandle, id: NodeId) {
                 .get(id)
                 .is_some_and(|node| node.config().is_pose(property.0.into()))
         });
-        if !state.waiting.is_ending(id) && travel::carrier(state, id) == Some(state.connection.me())
-        {
+        if !state.lives.is_ending(id) && travel::carrier(state, id) == Some(state.connection.me()) {
             confirm::propose_settled(
                 state,
                 id,
@@ -124,10 +127,4 @@ fn after_exit(mut ancestor: Gd<Node>, root: &Gd<Node>, rescue: impl Fn(&Gd<Node>
         }
     });
     ancestor.connect_flags("tree_exited", &on_exit, ConnectFlags::ONE_SHOT);
-}
-
-fn take_out(root: &Gd<Node>) {
-    if let Some(mut parent) = root.get_parent() {
-        parent.remove_child(root);
-    }
 }

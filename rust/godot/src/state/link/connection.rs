@@ -409,6 +409,11 @@ impl SessionConnection {
         is_new.then_some(self.me)
     }
 
+    /// Whether `session_joined` has been emitted in this session.
+    pub(crate) const fn has_shown_join(&self) -> bool {
+        self.is_joined_explicitly() && self.notified_scene.is_some()
+    }
+
     /// Marks the connection as lost. Returns whether it was connected before.
     pub(crate) fn reconnecting(&mut self) -> bool {
         let was_up = self.state == ConnectionState::Joined;

@@ -3,14 +3,12 @@
 pub(super) mod connection;
 pub(super) mod guest_paths;
 pub(super) mod invitation;
-pub(super) mod levels;
 pub(super) mod local_session;
 pub(super) mod peer;
 pub(super) mod presence;
 pub(super) mod replay;
 pub(super) mod room_change;
 pub(super) mod room_requests;
-pub(super) mod roster;
 pub(super) mod route;
 pub(super) mod threads;
 pub(super) mod world_saves;

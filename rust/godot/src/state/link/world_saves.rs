@@ -1,8 +1,62 @@
-//! The saved world of a hosting game.
+//! The scenes and the saved world of a hosting game.
 
-use std::{collections::BTreeSet, thread::JoinHandle};
+use std::{collections::HashSet, sync::mpsc::Sender, thread::JoinHandle};
 
 use synced_protocol::{id::NodeId, moderation::RoomBan};
+use synced_server_core::scene_rules::SceneDescription;
+
+/// What a hosting game has told its server about its scenes.
+#[derive(Debug, Default)]
+pub(crate) struct DescribedScenes {
+    /// `None` unless the game hosts guests without fixed scene rules.
+    server: Option<Sender<SceneDescription>>,
+    nodes: HashSet<NodeId>,
+    /// Each spawner, with an index in its list.
+    scenes: HashSet<(NodeId, u16)>,
+    /// The nodes that differ from their descriptions, until the server has read those.
+    doubted: HashSet<NodeId>,
+    has_news: bool,
+}
+
+impl DescribedScenes {
+    pub(crate) fn new(server: Option<Sender<SceneDescription>>) -> Self {
+        Self {
+            server,
+            ..Self::default()
+        }
+    }
+
+    /// Returns `true` once for each authored node, until its instance is [replaced](Self::forget).
+    pub(crate) fn lacks_node(&mut self, id: NodeId) -> bool {
+        self.server.is_some() && self.nodes.insert(id)
+    }
+
+    pub(crate) fn forget(&mut self, id: NodeId) {
+        self.nodes.remove(&id);
+    }
+
+    /// Returns `true` once for each spawnable scene.
+    pub(crate) fn lacks_scene(&mut self, spawner: NodeId, index: u16) -> bool {
+        self.server.is_some() && self.scenes.insert((spawner, index))
+    }
+
+    pub(crate) fn send(&mut self, description: SceneDescription) {
+        let server = self.server.as_ref();
+        self.has_news |= server.is_some_and(|server| server.send(description).is_ok());
+    }
+
+    pub(crate) const fn doubted(&mut self) -> &mut HashSet<NodeId> {
+        &mut self.doubted
+    }
+
+    pub(crate) fn is_doubted(&self, id: NodeId) -> bool {
+        self.doubted.contains(&id)
+    }
+
+    pub(crate) fn take_news(&mut self) -> bool {
+        std::mem::take(&mut self.has_news)
+    }
+}
 
 /// What a hosting game knows about its world beyond the session's events.
 #[derive(Debug)]
@@ -11,8 +65,8 @@ pub(crate) struct HostedWorld {
     pub game: String,
     /// Whether the world comes from a file.
     pub is_loaded: bool,
-    /// The scene nodes that were already despawned in the saved world.
-    pub despawned: BTreeSet<NodeId>,
+    /// Leads to the server, unless that has fixed scene rules or no guests.
+    pub scenes: Option<Sender<SceneDescription>>,
     /// The bans of the saved world and of this game, which the client's copy of the world lacks.
     pub bans: Vec<RoomBan>,
 }

@@ -15,8 +15,9 @@ use synced_protocol::{
     mutation::ParentRef,
     time::Micros,
 };
+use synced_scene::{ReplicatedNodes, visits};
 
-use super::{replicated::ReplicatedNodes, travelers::HolderKey, visits};
+use super::travelers::HolderKey;
 
 /// The number of other players' actions that can wait for the end of a frame.
 const ACTIONS_MAX: usize = 256;
@@ -254,6 +255,23 @@ impl Attachments {
                 mounted.has_final_pose = false;
             }
             self.entry(id).confirm(confirmed, at);
+        }
+    }
+
+    /// Hands the hold of an authored node over to the scene that replaces it.
+    pub(crate) fn rename(&mut self, former: NodeId, id: NodeId) {
+        self.activate(former);
+        if let Some(state) = self.states.remove(&former) {
+            self.active.remove(&former);
+            *self.entry(id) = state;
+        }
+        if let Some(mounted) = self.take_mounted(former) {
+            self.put_mounted(id, mounted);
+        }
+        let changes = Vec::from_iter(self.changes.extract_if(.., |key, _| key.0 == former));
+        for ((_, root), change) in changes {
+            self.changes
+                .insert((id, root), HolderChange { id, ..change });
         }
     }
 

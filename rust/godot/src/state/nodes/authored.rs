@@ -1,8 +1,10 @@
 //! The state that the scene's own nodes had before a session changed them.
 
 use std::{
-    collections::{HashMap, HashSet},
+    cell::RefCell,
+    collections::{HashMap, HashSet, VecDeque},
     mem,
+    rc::Rc,
 };
 
 use godot::prelude::*;
@@ -64,6 +66,23 @@ pub(crate) struct AuthoredScene {
     initial: HashSet<NodeId>,
     /// Whether this game hosts the state of an orphaned session.
     is_continued: bool,
+    /// The work between two sessions that is left for later frames, in its order.
+    chores: VecDeque<Chore>,
+}
+
+/// A step from one session's scene to the next one's.
+#[derive(Debug)]
+pub(crate) enum Chore {
+    /// Free a scene that was spawned in the last session.
+    Free(Gd<Node>),
+    /// Leave the values alone that scripts have assigned since.
+    Compare(Rc<RefCell<AuthoredNode>>),
+    RestoreDespawned,
+    RestoreParent(Rc<RefCell<AuthoredNode>>),
+    RestoreValues(Rc<RefCell<AuthoredNode>>),
+    /// List the nodes for the next session.
+    Begin,
+    Record(NodeId),
 }
 
 impl AuthoredScene {
@@ -75,10 +94,21 @@ impl AuthoredScene {
         self.stage = stage;
     }
 
+    pub(crate) const fn chores(&mut self) -> &mut VecDeque<Chore> {
+        &mut self.chores
+    }
+
+    /// Whether the next session's events must wait until the scene is prepared.
+    pub(crate) fn holds_events(&self) -> bool {
+        matches!(self.chores.back(), Some(Chore::Begin | Chore::Record(_)))
+    }
+
     pub(crate) fn begin(&mut self, initial: &[NodeId]) {
         self.is_continued = self.stage == AuthoredStage::Orphaned;
         self.stage = AuthoredStage::InSession;
         self.initial = initial.iter().copied().collect();
+        self.chores
+            .extend(initial.iter().copied().map(Chore::Record));
     }
 
     /// Gives up an orphaned session. Returns whether there was one.
@@ -120,10 +150,11 @@ impl AuthoredScene {
         self.nodes.insert(node.node.instance_id_unchecked(), node);
     }
 
-    /// Takes all nodes, parents first and siblings in their order.
+    pub(crate) fn remove(&mut self, node: &NodeHandle) -> Option<AuthoredNode> {
+        self.nodes.remove(&node.instance_id_unchecked())
+    }
+
     pub(crate) fn take(&mut self) -> Vec<AuthoredNode> {
-        let mut nodes: Vec<_> = mem::take(&mut self.nodes).into_values().collect();
-        nodes.sort_by_cached_key(|node| (node.parent_path.get_name_count(), node.index));
-        nodes
+        mem::take(&mut self.nodes).into_values().collect()
     }
 }

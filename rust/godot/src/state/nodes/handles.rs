@@ -3,13 +3,12 @@
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
-    mutation::Lane,
     value::Value,
     view::{Audience, VisibilityChange},
 };
 use synced_server_core::scene_rules::SpawnerPolicy;
 
-use super::replication_config::ReplicationConfig;
+use super::replication_config::{PropertyList, ReplicationConfig};
 use crate::engine::{handle::Handle, spawnable_scene::SceneFault};
 
 /// A `SyncedNode`.
@@ -41,7 +40,7 @@ pub(crate) trait NodeClass {
     /// The settings from the inspector.
     fn config(&self) -> ReplicationConfig;
     /// The properties of [`Self::config`], which are cheaper to get alone.
-    fn properties(&self) -> Vec<(String, Lane)>;
+    fn properties(&self) -> PropertyList;
     /// Makes the node a part of a spawned scene, before it enters the tree.
     fn assign(&self, spawned: SpawnedPart);
     /// The root of the spawned scene that contains the node.

@@ -1,5 +1,7 @@
 //! A `SyncedNode`'s inspector settings, converted to protocol types.
 
+use std::{cell::RefCell, collections::HashMap, rc::Rc};
+
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     limits::{MAX_NAME_BYTES, MAX_PROPERTIES},
@@ -29,12 +31,18 @@ const ROTATIONS: [&str; 9] = [
     "angular_velocity",
 ];
 
+/// Beyond this number of different lists, the known ones are forgotten.
+const LISTS_MAX: usize = 1_024;
+
+/// Shared by all nodes that list the same properties.
+pub(crate) type PropertyList = Rc<[(String, Lane)]>;
+
 /// The settings of one `SyncedNode`, fixed while it is in the tree.
 #[derive(Debug, Clone)]
 pub(crate) struct ReplicationConfig {
     pub policy: Policy,
     /// The canonical path and lane of each property. The index in the list is the property's id.
-    pub properties: Vec<(String, Lane)>,
+    pub properties: PropertyList,
     pub rest_time: Micros,
     /// Whether variables are read without a report of their change. A script can change this.
     pub polls_changes: bool,
@@ -72,11 +80,36 @@ impl ReplicationConfig {
     }
 
     /// The properties in the order that all machines use: confirmed before live, each in inspector
-    /// order.
+    /// order. Each list is parsed once, whatever the number of instances.
     pub(crate) fn properties(
         confirmed: &PackedStringArray,
         live: &PackedStringArray,
         root: Option<&Gd<Node>>,
+    ) -> PropertyList {
+        thread_local! {
+            static KNOWN: RefCell<HashMap<(String, bool), PropertyList>> = RefCell::default();
+        }
+        let is_body = !live.is_empty() && root.is_some_and(|root| RigidBody::of(root).is_some());
+        let mut listed = String::with_capacity(64);
+        for paths in [confirmed, live] {
+            for path in paths.as_slice() {
+                listed.extend(path.chars().iter().chain(&['\0']));
+            }
+            listed.push('\n');
+        }
+        KNOWN.with_borrow_mut(|known| {
+            if known.len() > LISTS_MAX {
+                known.clear();
+            }
+            let parse = || Self::parse(confirmed, live, is_body).into();
+            Rc::clone(known.entry((listed, is_body)).or_insert_with(parse))
+        })
+    }
+
+    fn parse(
+        confirmed: &PackedStringArray,
+        live: &PackedStringArray,
+        is_body: bool,
     ) -> Vec<(String, Lane)> {
         let lane = |paths: &PackedStringArray, lane: Lane| -> Vec<_> {
             paths
@@ -86,7 +119,6 @@ impl ReplicationConfig {
                 .collect()
         };
         let mut live = lane(live, Lane::Live);
-        let is_body = root.is_some_and(|root| RigidBody::of(root).is_some());
         if is_body && live.iter().any(|(path, _)| POSITIONS.contains(&&**path)) {
             let is_body_state = |path: &str| POSITIONS.contains(&path) || ROTATIONS.contains(&path);
             let body_state = live.iter_mut().filter(|(path, _)| is_body_state(path));
@@ -161,11 +193,6 @@ impl ReplicationConfig {
             )
         };
         state.map(warning).collect()
-    }
-
-    /// Whether the inspector settings can keep the node out of a view that has its parent.
-    pub(crate) const fn may_be_outside(&self) -> bool {
-        !self.policy.visibility.is_public || self.policy.visibility.radius_cm > 0
     }
 
     /// Whether one of these paths is a live property.

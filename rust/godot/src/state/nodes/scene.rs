@@ -1,26 +1,25 @@
 //! The `SyncedNode`s and `SyncedSpawner`s in the local scene tree.
 
-use std::collections::{BTreeSet, HashMap};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    rc::Rc,
+};
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     limits::MAX_NODES,
 };
-use synced_server_core::scene_rules::{SpawnerPolicies, SpawnerPolicy};
+use synced_scene::{NodeMap, PropertyKey, visits};
 
 use super::{
     handles::SpawnerHandle,
-    node_map::NodeMap,
     scene_node::{Activity, SceneNode},
-    visits,
+    snapshot::Snapshot,
 };
 use crate::{
     engine::transform_listener,
-    state::values::{
-        live_property::LiveProperty,
-        synced_property::{PropertyKey, SyncedProperty},
-    },
+    state::values::{live_property::LiveProperty, synced_property::SyncedProperty},
     tracker::Tracker,
 };
 
@@ -30,8 +29,8 @@ pub(crate) struct SceneNodes {
     /// A node is large, and the table's spare slots would count against the session's memory.
     nodes: NodeMap<Box<SceneNode>>,
     spawners: HashMap<SpawnerId, SpawnerHandle>,
-    /// Shared with this game's embedded server, if any.
-    spawner_policies: SpawnerPolicies,
+    /// The values of the nodes whose binding is spread over frames.
+    snapshots: BTreeMap<NodeId, Rc<Snapshot>>,
     /// The node that is being reparented. Its descendants stay registered while they leave and
     /// reenter the tree.
     moving: Option<Gd<Node>>,
@@ -199,6 +198,7 @@ impl SceneNodes {
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
         self.changed(id);
         let node = *self.nodes.remove(&id)?;
+        self.snapshots.remove(&id);
         self.confirming.remove(&id);
         self.confirming_count -= usize::from(node.config().confirms_contacts);
         if node.tracker().is_some() {
@@ -270,20 +270,16 @@ impl SceneNodes {
         spawners.filter(|spawner| spawner.is_instance_valid())
     }
 
-    /// Registers a spawner that has entered the tree, with its policy.
-    pub(crate) fn add_spawner(
-        &mut self,
-        id: SpawnerId,
-        spawner: SpawnerHandle,
-        policy: SpawnerPolicy,
-    ) {
-        self.spawner_policies.set(id.spawner, policy);
+    pub(crate) fn add_spawner(&mut self, id: SpawnerId, spawner: SpawnerHandle) {
         self.spawners.insert(id, spawner);
     }
 
-    /// The policies of all current and former spawners in this scene.
-    pub(crate) const fn spawner_policies(&self) -> &SpawnerPolicies {
-        &self.spawner_policies
+    pub(crate) const fn snapshots(&self) -> &BTreeMap<NodeId, Rc<Snapshot>> {
+        &self.snapshots
+    }
+
+    pub(crate) const fn snapshots_mut(&mut self) -> &mut BTreeMap<NodeId, Rc<Snapshot>> {
+        &mut self.snapshots
     }
 
     pub(crate) fn remove_spawner(&mut self, id: SpawnerId) {

@@ -16,16 +16,21 @@ use synced_world::Proposer;
 
 use super::{handles::NodeHandle, replication_config::ReplicationConfig, shared_body::SharedBody};
 use crate::{
-    engine::{property::PropertyTarget, transform_listener::TransformListener},
+    engine::{
+        concealment::Concealment, property::PropertyTarget, transform_listener::TransformListener,
+    },
     state::values::synced_property::SyncedProperty,
     tracker::Tracker,
 };
+
+/// A node that may have been freed. Unlike a `Gd`, it can still be cloned then.
+pub(crate) type TreeNode = std::rc::Rc<Gd<Node>>;
 
 /// One `SyncedNode` in the tree.
 #[derive(Debug)]
 pub(crate) struct SceneNode {
     node: NodeHandle,
-    root: Gd<Node>,
+    root: TreeNode,
     config: ReplicationConfig,
     /// The root of the spawned scene that contains the node. `None` if the node is part of every
     /// player's scene.
@@ -41,6 +46,10 @@ pub(crate) struct SceneNode {
     body: Option<SharedBody>,
     /// Whether `entered_view` was emitted, and `left_view` has not been since.
     has_entered_view: bool,
+    /// What hides the root, while the node is outside the view.
+    concealment: Option<Concealment>,
+    /// The properties, from their first use until the binding.
+    targets: Option<Vec<PropertyTarget>>,
     is_declared: bool,
     activity: Activity,
     /// One for each node whose transform is synced, once the node has rested.
@@ -136,7 +145,7 @@ impl SceneNode {
         Self {
             body: SharedBody::new(&root, &config),
             node,
-            root,
+            root: root.into(),
             config,
             spawned_with,
             home,
@@ -144,6 +153,8 @@ impl SceneNode {
             binding: None,
             receives_live,
             has_entered_view: false,
+            concealment: None,
+            targets: None,
             is_declared: false,
             activity: Activity::Changed,
             listeners: Vec::new(),
@@ -154,7 +165,11 @@ impl SceneNode {
         &self.node
     }
 
-    pub(crate) const fn root(&self) -> &Gd<Node> {
+    pub(crate) fn root(&self) -> &Gd<Node> {
+        &self.root
+    }
+
+    pub(crate) const fn tree_node(&self) -> &TreeNode {
         &self.root
     }
 
@@ -264,8 +279,21 @@ impl SceneNode {
         !std::mem::replace(&mut self.has_entered_view, true)
     }
 
+    pub(crate) const fn targets_mut(&mut self) -> &mut Option<Vec<PropertyTarget>> {
+        &mut self.targets
+    }
+
+    pub(crate) const fn concealment(&self) -> Option<&Concealment> {
+        self.concealment.as_ref()
+    }
+
+    pub(crate) const fn take_concealment(&mut self) -> Option<Concealment> {
+        self.concealment.take()
+    }
+
     /// Discards what this player knew of the node's motion.
-    pub(crate) fn left_view(&mut self) {
+    pub(crate) fn left_view(&mut self, concealment: Concealment) {
+        self.concealment = Some(concealment);
         self.has_entered_view = false;
         self.tracker.iter_mut().for_each(Tracker::forget_remote);
         self.living_body().into_iter().for_each(SharedBody::thaw);

@@ -1,4 +1,4 @@
-//! Records of nodes that are being spawned, pooled, detached or removed.
+//! Records of nodes that are being spawned, pooled or detached.
 
 use godot::prelude::*;
 use synced_protocol::{
@@ -42,7 +42,9 @@ pub(crate) struct SpawnedInstance {
 /// The data needed to spawn an instance again.
 #[derive(Debug, Clone)]
 pub(crate) struct PooledScene {
+    /// The id, and the number of the session in which it is valid.
     pub id: NodeId,
+    pub session: u64,
     pub root: Gd<Node>,
     pub spawner: SpawnerHandle,
     /// The scene's index in the spawner's list.
@@ -59,46 +61,31 @@ pub(crate) struct ReturnedScene {
     pub instance: SceneInstance,
 }
 
-/// A `SyncedNode` that left the tree in this frame.
-#[derive(Debug)]
-pub(crate) struct Departure {
-    /// The last values of this player's streams that the leader will not confirm by itself.
-    pub last_values: Vec<(PropertyId, Value)>,
-    pub id: NodeId,
-    pub node: InstanceId,
-    pub root: Option<Gd<Node>>,
-    /// The root's former parent. If it also left the tree, a whole level was unloaded.
-    pub parent: Option<Gd<Node>>,
-    pub path: String,
-    /// The root's path, with a trailing slash.
-    pub root_path: String,
-    /// The root's original path, if the node is part of every player's scene.
-    pub home: Option<String>,
-    /// Whether the node is a scene node that this player controlled.
-    pub is_let_go: bool,
-    pub may_write: bool,
-    /// Whether only the host may despawn this scene node, and this player is a guest.
-    pub is_protected: bool,
-    /// Whether the root is the root of a scene that a script has loaded, such as a level.
-    pub is_opened_scene: bool,
-    /// The number of synced properties.
-    pub listed: usize,
-    /// Whether the node is a scene node that the session has reparented.
-    pub outlasts_parent: bool,
-    /// The pose of such a node.
-    pub pose: Option<GlobalPose>,
+/// This player's instances that are in the tree, and have yet to be proposed.
+#[derive(Debug, Default)]
+pub(crate) struct UnsentSpawns {
+    /// Those that were spawned while another was entering the tree. That one is proposed first.
+    nested: Option<Vec<SpawnedInstance>>,
+    returned: Vec<ReturnedScene>,
 }
 
-/// The original location of a scene node.
-#[derive(Debug)]
-pub(crate) struct HomeLocation {
-    /// The instance of the level around the node.
-    pub level: Option<InstanceId>,
-    /// The path below the tree's root.
-    pub path: String,
-    /// The scenes whose files may contain the node, as `(root path, file)` pairs. The outermost
-    /// scene comes first, because it may override the scenes that it instantiates.
-    pub scenes: Vec<(String, String)>,
+impl UnsentSpawns {
+    /// Replaces the list that collects nested spawns, and returns the previous list.
+    pub(crate) const fn replace_nested(
+        &mut self,
+        list: Option<Vec<SpawnedInstance>>,
+    ) -> Option<Vec<SpawnedInstance>> {
+        std::mem::replace(&mut self.nested, list)
+    }
+
+    /// That list, while a scene that this player spawns is entering the tree.
+    pub(crate) const fn nested(&mut self) -> Option<&mut Vec<SpawnedInstance>> {
+        self.nested.as_mut()
+    }
+
+    pub(crate) const fn returned(&mut self) -> &mut Vec<ReturnedScene> {
+        &mut self.returned
+    }
 }
 
 #[derive(Debug)]

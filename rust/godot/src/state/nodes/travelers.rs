@@ -26,6 +26,8 @@ pub(crate) struct HolderKey {
 /// A node that this player takes along.
 #[derive(Debug, Clone)]
 pub(crate) struct Journey {
+    /// The node's present id. It gets a new one in another room, or when it leaves its level.
+    pub id: NodeId,
     pub stage: Stage,
     /// The attachment that the node gets back.
     pub attachment: Attachment,
@@ -42,8 +44,8 @@ pub(crate) enum Stage {
     /// The node is on its way to this place.
     Entering(Rc<Origin>),
     ChangingRoom,
-    /// The node has this id now, and waits for its holder until this local time.
-    Arrived(NodeId, Micros),
+    /// The node waits for its holder until this local time.
+    Arrived(Micros),
 }
 
 /// Where a journey between levels has begun. The nodes may have been freed.
@@ -59,92 +61,61 @@ pub(crate) struct Origin {
 pub(crate) struct Travelers {
     /// By the id that each node had at the start.
     journeys: BTreeMap<NodeId, Journey>,
-    /// The instances outside the tree, whose nodes are in no level that this game has open.
-    parked: BTreeMap<NodeId, Gd<Node>>,
-    /// The instances that have left the tree in this frame, and are parked if their parents follow.
-    leaving: Vec<Gd<Node>>,
-    /// The scene nodes whose instance has come from another level.
-    visitors: BTreeSet<NodeId>,
+    /// The nodes whose instance or spawner must be looked for in the levels' files.
+    sought: BTreeSet<NodeId>,
     /// The spawners of closed levels, outside the tree.
     spawners: BTreeMap<SpawnerId, SpawnerHandle>,
 }
 
 impl Travelers {
-    pub(crate) fn journey(&self, id: NodeId) -> Option<&Journey> {
-        self.journeys.get(&id)
+    /// The key of a node's journey, by its first or its present id.
+    fn key(&self, id: NodeId) -> NodeId {
+        let mut journeys = self.journeys.iter();
+        journeys
+            .find(|(_, journey)| journey.id == id)
+            .map_or(id, |(key, _)| *key)
     }
 
-    pub(crate) fn journeys(&self) -> Vec<(NodeId, Journey)> {
-        self.journeys
-            .iter()
-            .map(|(id, journey)| (*id, journey.clone()))
-            .collect()
+    pub(crate) fn journey(&self, id: NodeId) -> Option<&Journey> {
+        self.journeys.get(&self.key(id))
+    }
+
+    pub(crate) fn journeys(&self) -> Vec<Journey> {
+        self.journeys.values().cloned().collect()
     }
 
     pub(crate) fn begin(&mut self, id: NodeId, journey: Journey) {
-        self.journeys.insert(id, journey);
+        self.journeys.insert(self.key(id), journey);
     }
 
     pub(crate) fn advance(&mut self, id: NodeId, stage: Stage) {
-        if let Some(journey) = self.journeys.get_mut(&id) {
+        if let Some(journey) = self.journeys.get_mut(&self.key(id)) {
             journey.stage = stage;
         }
     }
 
+    pub(crate) fn rename(&mut self, former: NodeId, id: NodeId) {
+        for journey in self.journeys.values_mut() {
+            let names = [&mut journey.id, &mut journey.attachment.mount.holder.anchor];
+            names
+                .into_iter()
+                .filter(|name| **name == former)
+                .for_each(|name| *name = id);
+        }
+    }
+
     pub(crate) fn finish(&mut self, id: NodeId) {
-        self.journeys.remove(&id);
+        self.journeys.remove(&self.key(id));
     }
 
     /// Returns the present id of a node that waits for its holder.
     pub(crate) fn arrived(&self, id: NodeId) -> Option<NodeId> {
-        match self.journey(id)?.stage {
-            Stage::Arrived(now, _) => Some(now),
-            _ => None,
-        }
+        let journey = self.journey(id)?;
+        matches!(journey.stage, Stage::Arrived(_)).then_some(journey.id)
     }
 
-    pub(crate) fn add_leaving(&mut self, root: Gd<Node>) {
-        self.leaving.push(root);
-    }
-
-    pub(crate) fn end_frame(&mut self) {
-        self.leaving.clear();
-    }
-
-    /// Whether a node that has left the tree is part of an instance that is parked, or may be.
-    pub(crate) fn may_travel(&self, node: &Gd<Node>) -> bool {
-        self.shelters(node) || contains(self.leaving.iter(), node)
-    }
-
-    pub(crate) fn park(&mut self, id: NodeId, root: Gd<Node>) {
-        self.parked.insert(id, root);
-    }
-
-    pub(crate) fn parked(&self, id: NodeId) -> Option<&Gd<Node>> {
-        self.parked.get(&id).filter(|root| root.is_instance_valid())
-    }
-
-    /// Whether a node outside the tree is part of a parked instance.
-    pub(crate) fn shelters(&self, node: &Gd<Node>) -> bool {
-        contains(self.parked.values(), node)
-    }
-
-    /// Returns a parked instance, unless the game has freed it or put it back.
-    pub(crate) fn unpark(&mut self, id: NodeId) -> Option<Gd<Node>> {
-        self.parked.remove(&id).filter(is_orphan)
-    }
-
-    pub(crate) fn add_visitor(&mut self, id: NodeId) {
-        self.visitors.insert(id);
-    }
-
-    pub(crate) fn take_visitor(&mut self, id: NodeId) -> bool {
-        self.visitors.remove(&id)
-    }
-
-    /// The parked nodes and the visitors.
-    pub(crate) fn instances(&self) -> impl Iterator<Item = NodeId> {
-        self.parked.keys().chain(&self.visitors).copied()
+    pub(crate) const fn sought(&mut self) -> &mut BTreeSet<NodeId> {
+        &mut self.sought
     }
 
     pub(crate) fn spawner(&self, id: SpawnerId) -> Option<&SpawnerHandle> {
@@ -159,22 +130,8 @@ impl Travelers {
     pub(crate) fn end_session(&mut self) -> Vec<Gd<Node>> {
         self.journeys
             .retain(|_, journey| matches!(journey.stage, Stage::ChangingRoom));
-        let spawners = std::mem::take(&mut self.spawners)
-            .into_values()
-            .map(|spawner| spawner.node().clone());
-        std::mem::take(&mut self.parked)
-            .into_values()
-            .chain(spawners)
-            .filter(is_orphan)
-            .collect()
+        self.sought.clear();
+        let spawners = std::mem::take(&mut self.spawners).into_values();
+        spawners.map(|spawner| spawner.node().clone()).collect()
     }
-}
-
-fn is_orphan(node: &Gd<Node>) -> bool {
-    node.is_instance_valid() && node.get_parent().is_none()
-}
-
-fn contains<'a>(mut roots: impl Iterator<Item = &'a Gd<Node>>, node: &Gd<Node>) -> bool {
-    node.is_instance_valid()
-        && roots.any(|root| root.is_instance_valid() && (root == node || root.is_ancestor_of(node)))
 }

@@ -1,11 +1,11 @@
-//! This player's observers, and the nodes of the local scene that are outside its view.
+//! This player's observers, and the nodes whose locations it reports.
 
-use std::{collections::HashMap, mem};
+use std::mem;
 
 use godot::{classes::Node, prelude::*};
-use synced_protocol::{id::NodeId, time::Micros, view::Observers};
+use synced_protocol::view::Observers;
+use synced_scene::Turns;
 
-use super::turns::Turns;
 use crate::engine::{concealment::Concealment, game_server, viewpoint};
 
 /// The main thread's part of this player's view. The nodes inside it are the replicated ones.
@@ -15,23 +15,12 @@ pub(crate) struct LocalView {
     observer_nodes: Vec<Gd<Node>>,
     /// The positions that the network thread has been told.
     observers: Observers,
-    outside: HashMap<NodeId, OutsideNode>,
-    /// The scene nodes outside the view that the session may lack.
-    undeclared: Turns,
     /// Hidden nodes that have left the tree. Showing them may run scripts, so it is done later.
     released: Vec<Concealment>,
     /// The bound nodes with a radius.
     ranged: Turns,
     /// The nodes with a radius that this player is likely to move.
     moving: Turns,
-}
-
-#[derive(Debug)]
-struct OutsideNode {
-    /// `None` if the root belongs to another `SyncedNode`.
-    concealment: Option<Concealment>,
-    /// The local time since which the node has been expected to enter the view.
-    expected_since: Option<Micros>,
 }
 
 impl LocalView {
@@ -76,69 +65,8 @@ impl LocalView {
         })
     }
 
-    pub(crate) fn is_outside(&self, id: NodeId) -> bool {
-        self.outside.contains_key(&id)
-    }
-
-    pub(crate) fn has_outside(&self) -> bool {
-        !self.outside.is_empty()
-    }
-
-    /// The nodes outside the view, in ascending order.
-    pub(crate) fn outside(&self) -> Vec<NodeId> {
-        let mut nodes: Vec<_> = self.outside.keys().copied().collect();
-        nodes.sort_unstable();
-        nodes
-    }
-
-    /// The game's own value of `visible`, if the node's root is hidden.
-    pub(crate) fn was_visible(&self, id: NodeId) -> Option<bool> {
-        self.outside.get(&id)?.concealment.as_ref()?.was_visible()
-    }
-
-    pub(crate) fn add_outside(&mut self, id: NodeId, concealment: Option<Concealment>) {
-        self.outside.insert(
-            id,
-            OutsideNode {
-                concealment,
-                expected_since: None,
-            },
-        );
-    }
-
-    /// Stops treating a node as outside, and queues its root to be shown. Returns whether it was
-    /// outside.
-    pub(crate) fn release(&mut self, id: NodeId) -> bool {
-        let Some(node) = self.outside.remove(&id) else {
-            return false;
-        };
-        self.undeclared.remove(id);
-        self.released.extend(node.concealment);
-        true
-    }
-
-    pub(crate) fn next_released(&mut self) -> Option<Concealment> {
-        self.released.pop()
-    }
-
-    /// Records that the session may lack a node, if that node is outside the view.
-    pub(crate) fn doubt(&mut self, id: NodeId) {
-        if let Some(node) = self.outside.get_mut(&id) {
-            node.expected_since = None;
-            self.undeclared.insert(id);
-        }
-    }
-
-    /// Records whether a node should be in the view by now. Returns for how long that has been so.
-    pub(crate) fn expect(&mut self, id: NodeId, is_expected: bool, now: Micros) -> Micros {
-        self.outside.get_mut(&id).map_or(Micros::ZERO, |node| {
-            node.expected_since = is_expected.then(|| node.expected_since.unwrap_or(now));
-            now.since(node.expected_since.unwrap_or(now))
-        })
-    }
-
-    pub(crate) const fn undeclared_mut(&mut self) -> &mut Turns {
-        &mut self.undeclared
+    pub(crate) const fn released(&mut self) -> &mut Vec<Concealment> {
+        &mut self.released
     }
 
     pub(crate) const fn ranged_mut(&mut self) -> &mut Turns {
@@ -149,7 +77,7 @@ impl LocalView {
         &mut self.moving
     }
 
-    /// Stops reporting locations. Nodes stay outside until they are released.
+    /// Stops reporting locations.
     pub(in crate::state) fn end_session(&mut self) {
         (self.ranged, self.moving) = Default::default();
     }

@@ -9,9 +9,9 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_scene::{IdHasher, PropertyKey};
 
-use super::synced_property::PropertyKey;
-use crate::{engine::property::PropertyTarget, state::nodes::node_map::IdHasher};
+use crate::engine::property::PropertyTarget;
 
 /// One stream for each property that another player has changed since it was last confirmed.
 ///

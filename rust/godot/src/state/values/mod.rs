@@ -3,7 +3,5 @@
 pub(super) mod clock;
 pub(super) mod live_property;
 pub(super) mod live_streams;
-pub(super) mod proposals;
 pub(super) mod stray_write;
 pub(super) mod synced_property;
-pub(super) mod write_order;

@@ -1,11 +1,9 @@
 //! A synced property of a node in the scene.
 
-use std::ops::RangeInclusive;
-
 use godot::builtin::VariantType;
 use synced_client::reconcile::OptimisticValue;
 use synced_protocol::{
-    id::{ClientSeq, LogIndex, NodeId, PropertyId},
+    id::{ClientSeq, LogIndex},
     mutation::Lane,
     time::Micros,
 };
@@ -16,31 +14,6 @@ use crate::engine::{
     raw::EngineValue,
     variant,
 };
-
-/// Identifies a property in the session.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct PropertyKey {
-    pub node: NodeId,
-    pub property: PropertyId,
-}
-
-impl PropertyKey {
-    /// The keys of a node's properties, in order.
-    pub(crate) fn all_of(node: NodeId) -> impl Iterator<Item = Self> {
-        (0..)
-            .map(PropertyId)
-            .map(move |property| Self { node, property })
-    }
-
-    /// The range of all keys of a node.
-    pub(crate) fn range_of(node: NodeId) -> RangeInclusive<Self> {
-        let key = |index| Self {
-            node,
-            property: PropertyId(index),
-        };
-        key(0)..=key(u8::MAX)
-    }
-}
 
 #[derive(Debug)]
 pub(crate) struct SyncedProperty {

@@ -105,7 +105,7 @@ fn before_end(player: PlayerId, round: Round, context: &mut LeaderContext<'_, '_
 }
 
 /// Commits the streams that a player's report ends: its own in the levels that it leaves, and those
-/// of guests in the levels that the host enters.
+/// of guests in the levels that the host enters or may now take over.
 fn before_report(player: PlayerId, report: &Whereabouts, context: &mut LeaderContext<'_, '_>) {
     let (world, open) = (context.world, keys(report).collect::<BTreeSet<_>>());
     let before = world
@@ -130,6 +130,13 @@ fn before_report(player: PlayerId, report: &Whereabouts, context: &mut LeaderCon
     }
     if player == world.host() {
         hand_over(open.into_iter(), player, context);
+    } else if let Some(host) = world.player(world.host()).and_then(Player::whereabouts) {
+        let started = report.scenes.iter().filter(|scene| scene.has_started);
+        let due = started.map(|scene| scene.round.level).filter(|level| {
+            let entry = world.level(*level).filter(|_| host.scene(*level).is_some());
+            entry.is_some_and(|entry| !entry.is_started && entry.authority == player)
+        });
+        hand_over(due, world.host(), context);
     }
 }
 

@@ -493,6 +493,9 @@ impl LeaderState {
         if mirror::is_opening(&transaction) {
             return self.open_mirror(from, player, seq, &transaction, context);
         }
+        let world = context.log.latest_world(context.world);
+        let corrections = context.rules.learn_from_host(world);
+        self.append_as_server(corrections, context);
         // A write must not pass for that of another property because its node is not committed yet.
         if context.rules.has_balances() {
             context.log.speculate(context.world, context.io);

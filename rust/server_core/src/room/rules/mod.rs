@@ -6,6 +6,8 @@ pub(crate) mod mod_rules;
 pub mod scene_rules;
 mod services;
 
+use std::sync::mpsc::Receiver;
+
 use synced_protocol::{
     id::{NodeId, PlayerId},
     intent::TransactionId,
@@ -21,7 +23,7 @@ use synced_world::{ExportedNodes, Player, World};
 pub(super) use self::services::Trigger;
 use self::{
     game_rules::RuleSet,
-    scene_rules::{Balances, SceneRules, SpawnerPolicies, WorldUpdate},
+    scene_rules::{Balances, HostedScenes, SceneDescription, SceneRules, WorldUpdate},
     services::LeaderServices,
 };
 use crate::{config::APPEND_QUEUE_MAX, secret::Secret};
@@ -30,8 +32,9 @@ use crate::{config::APPEND_QUEUE_MAX, secret::Secret};
 #[derive(Debug)]
 pub(super) struct ActiveRules {
     /// `None` on a server that does not know the game's scenes.
-    spawner_policies: Option<SpawnerPolicies>,
     scenes: Option<SceneRules>,
+    /// Takes the place of those in a hosting game.
+    hosted: Option<Box<HostedScenes>>,
     game_rules: RuleSet,
     next_tick_at: Option<Micros>,
     /// Whether the world was compared with the scene rules in this term.
@@ -46,8 +49,8 @@ pub(super) struct ActiveRules {
 impl ActiveRules {
     pub(super) fn new(secret: Secret) -> Self {
         Self {
-            spawner_policies: None,
             scenes: None,
+            hosted: None,
             game_rules: RuleSet::new(),
             next_tick_at: None,
             is_world_checked: false,
@@ -62,13 +65,12 @@ impl ActiveRules {
     }
 
     pub(super) fn set_scene_rules(&mut self, scenes: SceneRules) {
-        self.spawner_policies = Some(scenes.spawner_policies().clone());
         self.scenes = Some(scenes);
         self.is_world_checked = false;
     }
 
     pub(super) fn clear_scene_rules(&mut self) {
-        (self.spawner_policies, self.scenes) = (None, None);
+        self.scenes = None;
     }
 
     /// Makes the next [`Self::update_world`] check the world again. The previous leader may have
@@ -96,8 +98,15 @@ impl ActiveRules {
         })
     }
 
-    pub(super) fn set_spawner_policies(&mut self, policies: SpawnerPolicies) {
-        self.spawner_policies = Some(policies);
+    pub(super) fn follow_host(&mut self, descriptions: Receiver<SceneDescription>) {
+        self.hosted = Some(Box::new(HostedScenes::new(descriptions)));
+    }
+
+    /// Takes the host's new descriptions. Returns the transactions that correct what guests have
+    /// added before.
+    pub(super) fn learn_from_host(&mut self, world: &World) -> Vec<Transaction> {
+        let hosted = self.hosted.as_mut();
+        hosted.map_or_else(Vec::new, |hosted| hosted.learn(world))
     }
 
     pub(super) fn exported_nodes(&self) -> Option<&dyn ExportedNodes> {
@@ -189,14 +198,13 @@ impl ActiveRules {
         transaction
             .guards
             .retain(|guard| !matches!(guard, Guard::SpawnLimit { .. }));
-        if let Some(policies) = &self.spawner_policies {
-            policies.enforce(world, player, transaction)?;
-        }
         if let Some(balances) = self.balances_for(world, player) {
             balances.check_part(world, player, transaction)?;
         }
         if let Some(scenes) = &mut self.scenes {
             scenes.correct(now, world, player, transaction)?;
+        } else if let Some(hosted) = &mut self.hosted {
+            hosted.correct(now, world, player, transaction)?;
         }
         let (game_rules, mut services) =
             self.split(Trigger::Proposal(world.log_index(), player, attempt));
@@ -205,7 +213,7 @@ impl ActiveRules {
         }
         // The rules may have replaced values, and every receiver has to decode the entry.
         if transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
-            || self.scenes.is_some() && outgrows_entry(transaction)
+            || (self.scenes.is_some() || self.hosted.is_some()) && outgrows_entry(transaction)
         {
             return Err(Rejection::TooLarge(Limit::MutationBytes));
         }

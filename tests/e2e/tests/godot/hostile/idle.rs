@@ -236,6 +236,7 @@ fn enter(level: &str) -> Mutation {
             round,
             is_level: true,
             visit: 0,
+            has_started: true,
         }],
         ..Whereabouts::default()
     }))

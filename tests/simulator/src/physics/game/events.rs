@@ -1,7 +1,7 @@
 //! Applies the session's events, as `rust/godot/src/receive` does.
 
 use synced_client::{
-    event::{MethodCall, SessionEvent, SpawnedNode},
+    event::{MethodCall, SessionEvent},
     playout::{DelaySlew, Meaning, ValueStream},
 };
 use synced_physics::{
@@ -15,8 +15,8 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
-    whereabouts::SceneKey,
 };
+use synced_scene::Game as _;
 
 use super::{Ball, ConfirmedContact, Game, POSITION, Paddle, Pending, position_in};
 use crate::{bug::InjectedBug, physics::engine::Sphere};
@@ -31,8 +31,14 @@ const BALL: BodyConfig = BodyConfig {
 impl Game {
     pub(super) fn receive(&mut self) {
         while let Some(event) = self.channel.next_event() {
-            self.apply(event);
+            self.apply(&event);
+            let changes_nodes = event.is_part_of_commit();
+            self.tree.apply(event);
+            if changes_nodes {
+                self.follow_tree();
+            }
         }
+        self.tree.end_frame();
         self.activity.applied(self.now);
         while let Some(message) = self.channel.next_message() {
             receive_notice(
@@ -45,33 +51,15 @@ impl Game {
         }
     }
 
-    fn apply(&mut self, event: SessionEvent) {
-        match event {
+    fn apply(&mut self, event: &SessionEvent) {
+        match *event {
             SessionEvent::Joined(joined) => {
                 (self.me, self.joined_at) = (joined.player, Some(joined.log_index))
             }
             SessionEvent::Clock(estimate) => {
                 (self.clock_offset_us, self.round_trip) = (estimate.offset_us, estimate.round_trip)
             }
-            SessionEvent::PlayerJoined(player) => {
-                self.players.insert(player.player, player);
-            }
-            SessionEvent::WhereaboutsChanged(player, to) => {
-                self.players
-                    .entry(player)
-                    .and_modify(|entry| entry.whereabouts = Some(to));
-            }
-            SessionEvent::LevelChanged(level, entry) => {
-                self.levels.remove(&level);
-                self.levels.extend(entry.map(|entry| (level, entry)));
-            }
-            SessionEvent::Reparented { node, parent } => {
-                self.scenes.insert(node, SceneKey::of(&parent.path));
-            }
-            SessionEvent::PlayerLeft(player) => {
-                self.players.remove(&player);
-                self.activity.remove(player);
-            }
+            SessionEvent::PlayerLeft(player) => self.activity.remove(player),
             SessionEvent::PlayoutDelay { player, delay } => {
                 // The paddles are live values, and no trackers.
                 let (now, delay) = (self.session_time(self.now), delay.values);
@@ -80,12 +68,9 @@ impl Game {
                     .or_insert(DelaySlew::new(delay))
                     .aim(now, delay);
             }
-            SessionEvent::Spawned(node) => self.add(&node),
-            SessionEvent::Despawned { node } => {
-                self.paddles.remove(&node);
-                self.balls.remove(node);
-            }
-            SessionEvent::PropertySet { node, value, .. } => self.set_confirmed(node, &value),
+            SessionEvent::PropertySet {
+                node, ref value, ..
+            } => self.set_confirmed(node, value),
             SessionEvent::OwnerChanged { node, to, .. } => {
                 let Some(ball) = self.balls.get_mut(node) else {
                     return;
@@ -96,7 +81,7 @@ impl Game {
                     self.channel.forget_live(node);
                 }
             }
-            SessionEvent::AttachmentChanged(node, held) => {
+            SessionEvent::AttachmentChanged(node, ref held) => {
                 self.confirm_holder(node, held.as_deref())
             }
             SessionEvent::SimulatorChanged { node, to } => {
@@ -107,13 +92,16 @@ impl Game {
                 }
             }
             SessionEvent::LiveValue {
-                node, stamp, value, ..
-            } => self.set_live(node, stamp, value),
-            SessionEvent::Called(call) if call.method == Verdict::METHOD => {
-                self.confirm_verdict(&call)
+                node,
+                stamp,
+                ref value,
+                ..
+            } => self.set_live(node, stamp, value.clone()),
+            SessionEvent::Called(ref call) if call.method == Verdict::METHOD => {
+                self.confirm_verdict(call)
             }
-            SessionEvent::Called(call) => self.confirm_contacts(&call),
-            SessionEvent::CommitEnd(end) => {
+            SessionEvent::Called(ref call) => self.confirm_contacts(call),
+            SessionEvent::CommitEnd(ref end) => {
                 self.log_index = end.log_index;
                 self.records.commit_ended(end.log_index);
                 if let Some(seq) = end.own {
@@ -132,16 +120,30 @@ impl Game {
         }
     }
 
-    fn add(&mut self, node: &SpawnedNode) {
-        let simulator = self.as_read(node.simulator);
-        let Some(property) = node.spawn.properties.first() else {
+    /// Gives each node that the tree has bound a ball or a paddle, until the session loses the
+    /// node.
+    fn follow_tree(&mut self) {
+        let ids = self.balls.keys().chain(self.paddles.keys()).copied();
+        for id in Vec::from_iter(ids.filter(|id| !self.tree.replicated().contains(*id))) {
+            self.paddles.remove(&id);
+            self.balls.remove(id);
+        }
+        let new = self.tree.bound().filter(|id| self.ownership(*id).is_none());
+        Vec::from_iter(new).into_iter().for_each(|id| self.add(id));
+    }
+
+    fn add(&mut self, id: NodeId) {
+        let Some(node) = self.tree.replicated().get(id) else {
+            return;
+        };
+        let (simulator, held) = (self.as_read(node.simulator()), node.attachment().cloned());
+        let Some(property) = node.spawn().properties.first() else {
             return;
         };
         let Some(position) = position_in(&property.value) else {
             return;
         };
-        let id = node.spawn.node;
-        let ownership = NodeOwnership::new(node.spawn.owner, simulator);
+        let ownership = NodeOwnership::new(node.owner(), simulator);
         if property.lane == Lane::Live {
             let stream = ValueStream::new(Meaning::default());
             self.paddles.insert(
@@ -174,7 +176,7 @@ impl Game {
                 jump: Default::default(),
             },
         );
-        self.confirm_holder(id, node.attachment.as_deref());
+        self.confirm_holder(id, held.as_ref());
     }
 
     fn set_confirmed(&mut self, id: NodeId, value: &Value) {
@@ -237,10 +239,12 @@ impl Game {
             Some(InjectedBug::PredictedReporter) => ownership.mover(self.me).player(self.me),
             _ => ownership.sender(),
         };
-        let Some(report) = self
-            .records
-            .admit(call, self.me, sender, self.players.keys().copied())
-        else {
+        let Some(report) = self.records.admit(
+            call,
+            self.me,
+            sender,
+            self.tree.roster().players().keys().copied(),
+        ) else {
             return;
         };
         for contact in &report.contacts {

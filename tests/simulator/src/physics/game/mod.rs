@@ -15,23 +15,21 @@ use synced_client::{
     playout::{DelaySlew, ValueStream},
 };
 use synced_physics::{
-    Arbiter, AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, Mode, Mover,
-    NodeOwnership, ObjectId, PhysicsPass, Placement, ReportedContact, Role, Scene,
+    Arbiter, AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, Jurisdiction,
+    Mode, Mover, NodeOwnership, ObjectId, PhysicsPass, Placement, ReportedContact, Role, Scene,
     SimulatorActivity,
 };
 use synced_protocol::{
     contact::ContactClaim,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
-    message::PlayerEntry,
     time::Micros,
     value::{BodyState, Value},
-    whereabouts::{LevelEntry, SceneKey},
 };
 use synced_testbed::builders;
 
 use self::balls::Balls;
 use super::engine::{Obstacle, Sphere};
-use crate::bug::InjectedBug;
+use crate::{bug::InjectedBug, levels::TreeGame};
 
 /// Where a ball is held, relative to the paddle. A dropped ball rolls off the paddle.
 pub(super) const GRIP: Vec3 = Vec3::new(0.1, 0.3, 0.0);
@@ -48,10 +46,8 @@ pub(super) struct Game {
     now: Micros,
     length: Micros,
     me: PlayerId,
-    players: BTreeMap<PlayerId, PlayerEntry>,
-    levels: BTreeMap<SceneKey, LevelEntry>,
-    /// The scene around each node that was reparented.
-    scenes: BTreeMap<NodeId, SceneKey>,
+    /// The players, the levels and the nodes. Each bound node has a ball or a paddle.
+    tree: TreeGame,
     /// The log index at the join, and the present one.
     joined_at: Option<LogIndex>,
     log_index: LogIndex,
@@ -132,9 +128,7 @@ impl Game {
             now: Micros::ZERO,
             length,
             me: PlayerId::SERVER,
-            players: BTreeMap::new(),
-            levels: BTreeMap::new(),
-            scenes: BTreeMap::new(),
+            tree: TreeGame::new(0, 0, None),
             joined_at: None,
             log_index: LogIndex::ZERO,
             clock_offset_us: 0,
@@ -210,8 +204,8 @@ impl Game {
     }
 
     pub(super) fn rival(&self, counter: u32) -> Option<Vec3> {
-        let mut others = self.players.keys().filter(|player| **player != self.me);
-        others.find_map(|player| self.position(NodeId::spawned(*player, counter)))
+        let mut others = self.players().filter(|player| *player != self.me);
+        others.find_map(|player| self.position(NodeId::spawned(player, counter)))
     }
 
     /// The paddles of the other players.

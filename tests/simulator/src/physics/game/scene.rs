@@ -13,6 +13,7 @@ use synced_protocol::{
     value::Value,
     whereabouts::{LevelEntry, SceneKey},
 };
+use synced_scene::Game as _;
 use synced_testbed::builders;
 
 use super::{Ball, Game, HEAD, Pending, shown_at};
@@ -31,24 +32,26 @@ impl Jurisdiction for Game {
     }
 
     fn players(&self) -> impl Iterator<Item = PlayerId> {
-        self.players.keys().copied()
+        self.tree.roster().players().keys().copied()
     }
 
     fn player(&self, id: PlayerId) -> Option<&PlayerEntry> {
-        self.players.get(&id)
+        self.tree.roster().players().get(&id)
     }
 
     fn level(&self, level: SceneKey) -> Option<LevelEntry> {
-        self.levels.get(&level).copied()
+        self.tree.levels().rounds().level(level)
     }
 
     fn contact_node(&self, id: NodeId) -> Option<ContactNode> {
         let ownership = *self.ownership(id)?;
         let is_head =
             self.paddles.contains_key(&id) && id == NodeId::spawned(ownership.owner(), HEAD);
+        let path = &self.tree.replicated().get(id)?.spawn().parent.path;
+        let path = Some(path).filter(|path| !path.is_empty());
         Some(ContactNode {
             ownership,
-            level: self.scenes.get(&id).copied().unwrap_or_default(),
+            level: path.map(|path| SceneKey::of(path)).unwrap_or_default(),
             is_accepted: ownership.owner() != PlayerId::SERVER,
             is_restricted: false,
             confirms_contacts: Some(!is_head),

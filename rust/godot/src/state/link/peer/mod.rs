@@ -26,11 +26,12 @@ use synced_protocol::{
     short_text::Reason,
     time::Micros,
 };
+use synced_scene::SessionRoster;
 use synced_transport::clock;
 
 pub(crate) use self::remote_end::RemoteEnd;
 use self::{ids::PeerIds, patience::Patience};
-use super::{connection::SessionConnection, roster::SessionRoster};
+use super::connection::SessionConnection;
 use crate::engine::game_server;
 
 const SERVER_ID: i32 = 1;

@@ -9,11 +9,12 @@ mod resting;
 
 use godot::obj::InstanceId;
 use synced_protocol::{id::NodeId, time::Micros};
+use synced_scene::{NodeMap, PropertyKey};
 
 use self::resting::{RestingNodes, Tier};
 pub(crate) use self::resting::{RestingProperty, SMALL_LEVEL_NODES, Source, TURNS};
-use super::{node_map::NodeMap, scene::SceneNodes, scene_node::SceneNode};
-use crate::{engine::property::PropertyTarget, state::values::synced_property::PropertyKey};
+use super::{scene::SceneNodes, scene_node::SceneNode};
+use crate::engine::property::PropertyTarget;
 
 /// A node is read in every frame for this long after a change.
 const RECENT_TIME: Micros = Micros::from_secs(1);

@@ -4,15 +4,13 @@ use std::{collections::BTreeMap, ops::Bound};
 
 use godot::obj::InstanceId;
 use synced_protocol::{id::NodeId, time::Micros};
+use synced_scene::visits;
 use synced_transport::clock;
 
-use crate::{
-    engine::{
-        cache,
-        property::{PropertyReader, PropertyTarget},
-        raw::EngineValue,
-    },
-    state::nodes::visits,
+use crate::engine::{
+    cache,
+    property::{PropertyReader, PropertyTarget},
+    raw::EngineValue,
 };
 
 /// The number of frames between two reads of a property that this player may not write, while its

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::PROTOCOL_VERSION,
-    mutation::{Access, Lane, Policy},
+    mutation::{Access, Lane, Policy, PropertySpec},
     value::Value,
     versions::BASELINE_PROTOCOL,
 };
@@ -95,6 +95,17 @@ pub struct PropertyRules {
     /// Whether the property accepts only values of that value's type.
     #[serde(default)]
     pub is_typed: bool,
+}
+
+impl From<PropertySpec> for PropertyRules {
+    fn from(PropertySpec { path, lane, value }: PropertySpec) -> Self {
+        Self {
+            path,
+            lane,
+            value: Some(value),
+            is_typed: false,
+        }
+    }
 }
 
 impl PropertyRules {

@@ -4,6 +4,7 @@
 mod balances;
 mod correction;
 mod file;
+mod hosted;
 mod instance;
 mod spawners;
 mod update;
@@ -26,14 +27,18 @@ use synced_protocol::{
 };
 use synced_world::{ExportedNodes, Player, World};
 
-use self::correction::{Corrector, default_policy};
-pub(super) use self::{balances::Balances, update::log_proposed};
+pub(super) use self::{balances::Balances, hosted::HostedScenes, update::log_proposed};
+use self::{
+    correction::{Corrector, default_policy},
+    spawners::SpawnerPolicies,
+};
 pub use self::{
     file::{
         NodeRules, OpenedScene, PropertyRules, SceneEntry, SceneRulesFile, SectionRules,
         SpawnerRules,
     },
-    spawners::{SpawnerPolicies, SpawnerPolicy},
+    hosted::SceneDescription,
+    spawners::SpawnerPolicy,
     update::WorldUpdate,
 };
 
@@ -60,6 +65,8 @@ pub struct SceneRules {
     sections: Arc<[SectionRules]>,
     spawner_policies: SpawnerPolicies,
     balances: Balances,
+    /// Whether further rules may follow, so that unknown nodes keep their settings until then.
+    is_partial: bool,
     corrected: LogThrottle,
     refused: LogThrottle,
     unknown: LogThrottle,
@@ -223,10 +230,6 @@ impl SceneRules {
         declared.map(|(id, _)| *id)
     }
 
-    pub(crate) const fn spawner_policies(&self) -> &SpawnerPolicies {
-        &self.spawner_policies
-    }
-
     /// Returns `None` if the game has no balances.
     pub(crate) fn balances(&self) -> Option<&Balances> {
         Some(&self.balances).filter(|balances| !balances.is_empty())
@@ -251,6 +254,7 @@ impl SceneRules {
         player: PlayerId,
         transaction: &mut Transaction,
     ) -> Result<(), Rejection> {
+        self.spawner_policies.enforce(world, player, transaction)?;
         let is_counted = |step: &&Mutation| !matches!(step, Mutation::Locate { .. });
         let count = transaction.steps.iter().filter(is_counted).count();
         for step in &mut transaction.steps {
@@ -284,7 +288,7 @@ impl SceneRules {
             let Origin::Scene { spawner, scene } = root.origin else {
                 return Err(Rejection::ForeignId(root.node));
             };
-            if !self.can_spawn(root.origin) && !corrector.is_trusted() {
+            if !self.can_spawn(root.origin) && !corrector.is_trusted() && !self.is_partial {
                 return Err(Rejection::against_rules(
                     "the scene rules lack this spawner or scene: save it in a scene, and export \
                      them again",
@@ -456,6 +460,9 @@ impl SceneRules {
             balances: &self.balances,
         };
         let Some(known) = self.declared.get(&spawn.node) else {
+            if self.is_partial {
+                return Ok(());
+            }
             self.check_unknown_limit(world, player, spawn.node)?;
             let policy = default_policy(spawn);
             if spawn.policy != policy && self.unknown.allows(now) {

@@ -1,9 +1,6 @@
 //! Restricts which players may use a spawner, and how often.
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, PoisonError, RwLock},
-};
+use std::{collections::HashMap, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
@@ -36,25 +33,18 @@ impl Default for SpawnerPolicy {
     }
 }
 
-/// The policies of a game's spawners. Clones share their state, so that a hosting game can add
-/// spawners while its server runs. Until then, a spawner has the default policy.
+/// The policies of a game's spawners. Any other spawner has the default policy.
 #[derive(Debug, Default, Clone)]
-pub struct SpawnerPolicies(Arc<RwLock<HashMap<NodeId, SpawnerPolicy>>>);
+pub(crate) struct SpawnerPolicies(Arc<HashMap<NodeId, SpawnerPolicy>>);
 
 impl SpawnerPolicies {
     /// Sets the policy of the spawner with this [id](synced_protocol::id::SpawnerId::spawner).
-    pub fn set(&self, spawner: NodeId, policy: SpawnerPolicy) {
-        let mut policies = self.0.write().unwrap_or_else(PoisonError::into_inner);
-        if policy == SpawnerPolicy::default() {
-            policies.remove(&spawner);
-        } else {
-            policies.insert(spawner, policy);
-        }
+    pub(super) fn set(&mut self, spawner: NodeId, policy: SpawnerPolicy) {
+        Arc::make_mut(&mut self.0).insert(spawner, policy);
     }
 
     /// Returns whether a player who is not the host, and who has `roles`, may use the spawner.
-    #[must_use]
-    pub fn allows(&self, spawner: NodeId, roles: &[Role]) -> bool {
+    pub(super) fn allows(&self, spawner: NodeId, roles: &[Role]) -> bool {
         match self.of(spawner).access {
             Access::Anyone => true,
             Access::Role(role) => roles.contains(&role),
@@ -90,7 +80,6 @@ impl SpawnerPolicies {
     }
 
     fn of(&self, spawner: NodeId) -> SpawnerPolicy {
-        let policies = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        policies.get(&spawner).copied().unwrap_or_default()
+        self.0.get(&spawner).copied().unwrap_or_default()
     }
 }

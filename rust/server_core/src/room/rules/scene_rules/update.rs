@@ -50,6 +50,17 @@ impl WorldUpdate {
                         compare(id, &declared.rules);
                     }
                 }
+                origin if let Some(top) = origin.taken_from() => {
+                    let root = scenes.declared.get(&top).map(|declared| &declared.root);
+                    for former in root.into_iter().flat_map(|root| scenes.nodes_below(root)) {
+                        let now = if former == top {
+                            id
+                        } else {
+                            former.as_part_of(id)
+                        };
+                        compare(now, &scenes.declared[&former].rules);
+                    }
+                }
                 Origin::Scene { spawner, scene } => {
                     if let Some([root, parts @ ..]) = scenes.spawnable(spawner.spawner, scene) {
                         compare(id, root);

@@ -1,0 +1,90 @@
+//! Keeps what scripts do to the nodes of a large scene that wait for their binding.
+//!
+//! Such a node is bound as soon as it is used. A value that a script has written meanwhile then
+//! stays, and change detection sends it or reports it like any other write.
+
+use std::rc::Rc;
+
+use synced_protocol::{id::NodeId, mutation::Lane};
+use synced_scene::LifeEvent;
+
+use super::{targets, tree};
+use crate::{
+    engine::pose,
+    state::{SessionHandle, SessionState, Snapshot},
+};
+
+/// Records the values of the nodes that begin to wait. Runs scripts.
+pub(crate) fn begin(session: &SessionHandle, nodes: &[NodeId]) {
+    let mut urgent = Vec::new();
+    for &id in nodes {
+        let targets = targets::resolve(session, id).unwrap_or_default();
+        let watched = session.with(|state| {
+            let node = state.scene.get(id)?;
+            // Hands, and what they hold, must go on.
+            let is_urgent = node.tracker().is_some() || state.attachments.get(id).is_some();
+            urgent.extend(is_urgent.then_some(id));
+            // Physics moves a body, and the binding of an ancestor changes a global pose.
+            let is_watched = |(path, lane): &(String, Lane)| {
+                *lane != Lane::Body
+                    && !(pose::is_global(path) && tree::synced_ancestors(state, id).count() > 0)
+            };
+            Some(Vec::from_iter(
+                node.config().properties.iter().map(is_watched),
+            ))
+        });
+        if let Some(watched) = watched {
+            let snapshot = Rc::new(Snapshot::of(targets.into_iter().zip(watched)));
+            session.with(|state| _ = state.scene.snapshots_mut().entry(id).or_insert(snapshot));
+        }
+    }
+    urgent.into_iter().for_each(|id| need(session, id));
+}
+
+/// Whether a node waits for a later frame.
+pub(crate) fn is_deferred(state: &SessionState, id: NodeId) -> bool {
+    state.lives.is_waiting(id) && state.scene.snapshots().contains_key(&id)
+}
+
+/// Binds a node now if it waits for a later frame. Runs scripts.
+pub(crate) fn need(session: &SessionHandle, id: NodeId) {
+    if session.with(|state| is_deferred(state, id)) {
+        session.report(LifeEvent::Needed(id));
+    }
+}
+
+/// Like [`need`], if a script has written the node.
+pub(crate) fn need_if_written(session: &SessionHandle, id: NodeId) {
+    let snapshot = session.with(|state| state.scene.snapshots().get(&id).cloned());
+    if snapshot.is_some_and(|snapshot| snapshot.has_writes()) {
+        need(session, id);
+    }
+}
+
+/// Binds all waiting nodes that scripts have written, so that no operation overtakes a write.
+pub(crate) fn bind_written(session: &SessionHandle) {
+    let waiting = session.with(|state| {
+        let snapshots = state
+            .scene
+            .snapshots()
+            .iter()
+            .filter(|_| state.lives.has_waiting());
+        Vec::from_iter(snapshots.map(|(id, snapshot)| (*id, Rc::clone(snapshot))))
+    });
+    for (id, _) in waiting.iter().filter(|(_, snapshot)| snapshot.has_writes()) {
+        need(session, *id);
+    }
+}
+
+/// Finds out what scripts have written to a node, before the session changes it. Runs getters.
+pub(super) fn close(session: &SessionHandle, id: NodeId) {
+    if let Some(mut snapshot) = session.with(|state| state.scene.snapshots_mut().remove(&id)) {
+        Rc::make_mut(&mut snapshot).close();
+        session.with(|state| state.scene.snapshots_mut().insert(id, snapshot));
+    }
+}
+
+/// Returns the snapshot of a node that has waited, until it is bound.
+pub(super) fn snapshot(state: &SessionState, id: NodeId) -> Option<Rc<Snapshot>> {
+    state.scene.snapshots().get(&id).cloned()
+}

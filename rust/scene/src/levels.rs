@@ -1,0 +1,55 @@
+//! Tells the session which scenes a game has open. The world decides when their rounds end.
+
+use synced_protocol::{
+    mutation::Mutation,
+    whereabouts::{Destination, LevelText},
+};
+
+use crate::{
+    game::Game,
+    proposals::{OptimisticChange, Proposal},
+};
+
+/// Sends all players to a level. That restarts it if this host is in it.
+pub fn send_all_to<G: Game>(game: &mut G, file: LevelText) {
+    let (open, levels) = (game.level_of_file(file.as_str()), game.levels());
+    let ends = open.map(|level| levels.rounds().restart_of(level));
+    let destination = Destination {
+        number: levels.destination().number.wrapping_add(1),
+        file,
+        ends: ends.unwrap_or_default(),
+    };
+    game.levels_mut().head_for(&destination, false);
+    report(game);
+}
+
+/// Follows a new destination of the host. A player who joins may be there already.
+pub fn follow_host<G: Game>(game: &mut G, is_joining: bool) {
+    let host = game.roster().whereabouts(game.roster().acting_host());
+    if let Some(host) = host.filter(|host| host.destination.supersedes(game.levels().destination()))
+    {
+        let destination = host.destination;
+        let has_arrived = is_joining && game.level_of_file(destination.file.as_str()).is_some();
+        game.levels_mut().head_for(&destination, has_arrived);
+    }
+}
+
+/// Tells the session where this player is, if that has changed. A new node gets the round of the
+/// last report, so this must precede each spawn and declaration.
+pub fn report<G: Game>(game: &mut G) {
+    game.before_report();
+    if is_player(game) && game.levels().is_report_due(game.now()) {
+        let own = game.whereabouts();
+        if let Some(own) = game.levels_mut().report(own) {
+            let step = Mutation::SetWhereabouts(own);
+            game.propose(Proposal::new(step, OptimisticChange::Whereabouts));
+        }
+    }
+    for end in game.levels_mut().take_ends() {
+        game.propose(end);
+    }
+}
+
+pub(crate) fn is_player<G: Game>(game: &G) -> bool {
+    game.link().is_joined() && !game.link().is_replaying
+}
