@@ -111,8 +111,8 @@ impl LevelState {
             && self.rounds.level(level).is_none()
     }
 
-    /// Finds the levels whose nodes have become synced. `is_settled` tells whether no node is waiting,
-    /// and `pending` has the undecided proposals.
+    /// Finds the levels whose nodes have become synced. `is_settled` tells whether no node is
+    /// waiting, and `pending` has the undecided proposals.
     pub(crate) fn advance(
         &mut self,
         now: Micros,
