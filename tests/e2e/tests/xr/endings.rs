@@ -4,7 +4,7 @@
 use synced_harness::{Failure, Outcome, feeder::Motions, player::Player};
 
 use crate::{
-    fixture::{IS_CAPTURING, XrFixture},
+    fixture::{IS_CAPTURING, SIGNALED_STARTS, XrFixture},
     threads::{CAPTURE, Thread},
 };
 
@@ -29,6 +29,7 @@ fn sampling_runs_from_the_first_owned_tracker_to_the_last() -> Outcome {
         ann.run("for node in synced_nodes(): node.request_ownership()")?;
         ann.until(IS_CAPTURING)?;
     }
+    ann.until(&format!("{SIGNALED_STARTS} == 1"))?;
     ann.quit()
 }
 
@@ -36,14 +37,14 @@ fn sampling_runs_from_the_first_owned_tracker_to_the_last() -> Outcome {
 fn uninitializing_the_interface_ends_sampling_but_not_the_session() -> Outcome {
     let fixture = XrFixture::begin("xr-uninitialize", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
-    ann.until("journal.count(&\"capture_started\") == 1")?;
+    ann.until(&format!("{SIGNALED_STARTS} == 1"))?;
     ann.run("XRServer.find_interface(\"OpenXR\").uninitialize()")?;
     assert_eq!(
         capture_threads(&ann)?,
         0,
         "the sampling thread outlived the XR interface"
     );
-    ann.until("journal.count(&\"capture_lost\") == 1")?;
+    ann.until(&format!("{SIGNALED_STARTS} == 0"))?;
     assert_session_continues(&mut ann)?;
     ann.quit()
 }
@@ -52,14 +53,15 @@ fn uninitializing_the_interface_ends_sampling_but_not_the_session() -> Outcome {
 fn the_runtimes_death_ends_sampling_but_not_the_session() -> Outcome {
     let mut fixture = XrFixture::begin("xr-runtime-dies", Motions::circles(600.0))?;
     let mut ann = fixture.host("ann")?;
+    ann.until(&format!("{SIGNALED_STARTS} == 1"))?;
     fixture.monado.kill()?;
-    ann.until("journal.count(&\"capture_lost\") == 1")?;
+    ann.until(&format!("{SIGNALED_STARTS} == 0"))?;
     until_no_thread(&mut ann)?;
     assert_session_continues(&mut ann)?;
     // Sampling does not restart by itself with the old XR session.
     fixture.monado.restart()?;
     assert_session_continues(&mut ann)?;
-    assert_eq!(ann.get::<u32>("journal.count(&\"capture_started\")")?, 1);
+    assert_eq!(ann.get::<u32>(SIGNALED_STARTS)?, 0);
     ann.quit_expecting(&FAULTS_OF_A_LOST_SESSION)
 }
 

@@ -10,7 +10,7 @@ use synced_harness::{
     print_uncaptured,
 };
 
-use crate::fixture::{IS_CAPTURING, XrFixture};
+use crate::fixture::{IS_CAPTURING, SIGNALED_STARTS, XrFixture};
 
 const CAPTURE: &str = "SyncedSession.debug.get_stats().capture";
 const WARNING: &str = "head and hands are sampled once per frame";
@@ -100,9 +100,8 @@ fn falls_back_and_returns(fault: RuntimeFault, reason: &str) -> Outcome {
         scene.runtime.set(RuntimeFault::None)?;
         scene.ann.until(IS_CAPTURING)
     })?;
-    let signals = "[journal.count(&'capture_started'), journal.count(&'capture_lost')]";
-    let [started, lost]: [u32; 2] = scene.ann.get(signals)?;
-    assert!(lost >= 1 && started == lost + 1, "{started} and {lost}");
+    let has_returned = format!("journal.count(&'capture_lost') >= 1 and {SIGNALED_STARTS} == 1");
+    scene.ann.until(&has_returned)?;
     assert_eq!(scene.ann.count_in_log(WARNING), 1);
     scene.end()
 }

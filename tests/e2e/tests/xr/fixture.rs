@@ -17,6 +17,11 @@ pub(crate) const IS_CAPTURING: &str = "\
      and SyncedSession.debug.get_stats().capture.trackers.values()\
      .filter(func(it): return it.is_on_openxr_thread).size() == 3";
 
+/// Is 1 while the game's last signal was `capture_started`, and 0 after `capture_lost`. The counts
+/// themselves vary, because a busy machine can stall the thread until it is given up.
+pub(crate) const SIGNALED_STARTS: &str =
+    "journal.count(&'capture_started') - journal.count(&'capture_lost')";
+
 /// A running Monado whose head and hands move.
 pub(crate) struct XrFixture {
     pub(crate) folder: PathBuf,

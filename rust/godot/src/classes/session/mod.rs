@@ -355,7 +355,8 @@ impl SyncedSession {
     pub(crate) fn mutation_rejected(sequence: i64, code: GString, message: GString);
 
     /// Emitted when a thread starts to sample this player's controllers, at the rate of the project
-    /// setting `synced_node/openxr/capture_rate_hz`. `source` is `"openxr"`.
+    /// setting `synced_node/openxr/capture_rate_hz`. `source` is `"openxr"`. This signal and
+    /// [signal capture_lost] alternate.
     #[signal]
     pub(crate) fn capture_started(source: GString);
 

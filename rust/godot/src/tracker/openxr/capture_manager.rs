@@ -73,7 +73,7 @@ pub(super) struct CaptureManager {
     interval: Option<Micros>,
     /// Created on first use, and dropped with the session, because it needs the engine.
     rate: Option<CaptureRate>,
-    /// Whether the game was told that sampling has started.
+    /// Whether the game was told that sampling has started. A pause without trackers is not told.
     is_started: bool,
     retries: RetrySchedule,
     /// The number of faults in this OpenXR session, and the last one.
@@ -186,7 +186,6 @@ impl CaptureManager {
         if let Some(Err(fault)) = self.session.as_mut().map(SampledSession::check_thread) {
             self.fall_back(&fault);
         }
-        self.is_started &= (self.session.as_ref()).is_some_and(SampledSession::is_running);
         let has_synced = std::mem::take(&mut self.has_synced);
         self.is_lost = self.retries.is_waiting() && self.api.is_some() && !has_synced;
     }
