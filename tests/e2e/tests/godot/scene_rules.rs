@@ -86,7 +86,11 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
 fn a_hosting_game_decides_anchors_first_values_and_the_number_of_spawns() -> Outcome {
     let session = GameSession::begin_hosted("scene-rules-casino-hosted")?;
     let (host, guest) = cheat_in_the_casino(&session)?;
-    guest.quit_expecting(&["the server rejected the node", OVER_THE_LIMIT])?;
+    // The guest declares its card again, unless the host's own declaration reaches it first.
+    let rejected = Some("the server rejected the node").filter(|text| guest.count_in_log(text) > 0);
+    guest.quit_expecting(&Vec::from_iter(
+        rejected.into_iter().chain([OVER_THE_LIMIT]),
+    ))?;
     session.end([host])
 }
 
