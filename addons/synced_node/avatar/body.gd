@@ -6,6 +6,8 @@ signal _player_changed
 
 const _Humanoid := preload("humanoid/humanoid.gd")
 const _HitShape := preload("hit_shape.gd")
+## The group by which the extension knows that a player allows others to hold on.
+const _HOLDABLE := &"_synced_holdable"
 const _NAME_TAG_GAP := 0.12
 ## Limits the work that a player causes by changing models.
 const _MODEL_INTERVAL_MSEC := 500
@@ -31,6 +33,14 @@ var voice: SyncedVoice
 var world_scale := 1.0
 ## The player's [member SyncedAvatar.model_index]. It comes from the network, and can be any number.
 var model_index := 0
+## The player's [member SyncedAvatar.can_be_held].
+var can_be_held := false:
+	set(value):
+		can_be_held = value
+		if value:
+			add_to_group(_HOLDABLE)
+		elif is_in_group(_HOLDABLE):
+			remove_from_group(_HOLDABLE)
 ## The visible body. [code]null[/code] until [signal SyncedAvatar.avatar_added].
 var humanoid: _Humanoid
 

@@ -86,6 +86,11 @@ func place_on_circle(radius: float, player_id: int) -> void:
 	_root.reset_physics_interpolation()
 
 
+## Returns the [XROrigin3D], a camera without one, or [code]null[/code].
+func get_root() -> Node3D:
+	return _root if is_instance_valid(_root) and _root.is_inside_tree() else null
+
+
 ## Returns the avatar's global transform: that of the play area, or the floor below the camera.
 func get_floor() -> Transform3D:
 	return _follower.get_floor()

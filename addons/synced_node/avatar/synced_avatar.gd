@@ -18,6 +18,7 @@ const Humanoid := preload("humanoid/humanoid.gd")
 ## A part of an avatar that can be hit.
 const HitShape := preload("hit_shape.gd")
 const _Rig := preload("rig.gd")
+const _Handhold := preload("handhold.gd")
 const _PersonalSpace := preload("../safety/personal_space.gd")
 const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 
@@ -46,6 +47,14 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 		hit_layer = value
 		for avatar in get_avatars():
 			avatar._set_hit_layer(value)
+## If [code]true[/code], other players can hold on to this player's hands, by closing their grip
+## within 20 cm of one. This player then carries them along. Disabling it lets them go.
+## See [method hold_on].
+@export var can_be_held := false:
+	set(value):
+		can_be_held = value
+		if _is_alive(_own):
+			_own.can_be_held = value
 
 @export_group("Appearance")
 ## The scenes with a humanoid skeleton among which players choose. An empty list or entry stands for
@@ -118,6 +127,7 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 ## The properties of [SyncedVoice] that have been set on this node.
 var _voice_settings: Dictionary[StringName, Variant] = {}
 var _rig := _Rig.new()
+var _handhold := _Handhold.new()
 var _space := _PersonalSpace.new()
 var _avatars: Dictionary[int, Body] = {}
 ## This player's avatar, also before the server has confirmed it.
@@ -166,6 +176,8 @@ func _process(delta: float) -> void:
 	var own := _own if is_instance_valid(_own) else null
 	if own != null:
 		_rig.move(own, _get_followed(), keep_model_size, animate_hands, delta)
+	if _handhold.is_active or get_tree().has_group(Body._HOLDABLE):
+		_handhold.update(own, _rig.get_root(), _avatars)
 	_space.update(personal_space, own, _avatars, delta)
 
 
@@ -221,6 +233,22 @@ func get_nearest_avatar(to: Vector3) -> Body:
 ## Waves this player's right hand for a moment. Has no effect in a headset.
 func wave() -> void:
 	_rig.wave()
+
+
+## Makes this player hold on to another with [param own_hand], until [method let_go]. Each hand is
+## the [code]left_hand[/code] or the [code]right_hand[/code] of an avatar. The [XROrigin3D] or the
+## camera then moves so that the hands keep their distance, or its [CharacterBody3D] if it is in one.
+## Returns [code]false[/code] if the other player has not enabled [member can_be_held], is hidden,
+## or holds on to this one. In every game, the avatar's [method SyncedNode.get_holder] returns
+## [param other_hand].
+func hold_on(own_hand: Node3D, other_hand: Node3D) -> bool:
+	return _is_alive(_own) and _handhold.begin(_own, own_hand, other_hand)
+
+
+## Ends [method hold_on]. A player who is in no [CharacterBody3D] returns to the former height,
+## relative to the other player's floor.
+func let_go() -> void:
+	_handhold.end(_own if _is_alive(_own) else null, _rig.get_root())
 
 
 func _dress_all() -> void:
@@ -311,6 +339,7 @@ func _on_player_changed(avatar: Body) -> void:
 	if avatar.is_local():
 		_own = avatar
 		_own.model_index = model_index
+		_own.can_be_held = can_be_held
 		if _rig.eye_height > 0.0:
 			_own._calibration.x = _rig.eye_height
 	avatar._dress(models, show_hands)

@@ -14,6 +14,7 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public bool AnimateHands { get => Native.Get("animate_hands").As<bool>(); set => Native.Set("animate_hands", value); }
     public double PersonalSpace { get => Native.Get("personal_space").As<double>(); set => Native.Set("personal_space", value); }
     public long HitLayer { get => Native.Get("hit_layer").As<long>(); set => Native.Set("hit_layer", value); }
+    public bool CanBeHeld { get => Native.Get("can_be_held").As<bool>(); set => Native.Set("can_be_held", value); }
     public Array<PackedScene> Models { get => Native.Get("models").As<Array<PackedScene>>(); set => Native.Set("models", value); }
     public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
     public bool KeepModelSize { get => Native.Get("keep_model_size").As<bool>(); set => Native.Set("keep_model_size", value); }
@@ -28,6 +29,8 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public SyncedAvatarBody GetAvatar(long playerId = 0) => Native.Call("get_avatar", playerId).As<Node3D>() is { } native ? new(native) : null;
     public SyncedAvatarBody[] GetAvatars() => System.Array.ConvertAll(Native.Call("get_avatars").AsGodotObjectArray<Node3D>(), native => new SyncedAvatarBody(native));
     public SyncedAvatarBody GetNearestAvatar(Vector3 to) => Native.Call("get_nearest_avatar", to).As<Node3D>() is { } native ? new(native) : null;
+    public bool HoldOn(Node3D ownHand, Node3D otherHand) => Native.Call("hold_on", ownHand, otherHand).As<bool>();
+    public void LetGo() => Native.Call("let_go");
     public void Wave() => Native.Call("wave");
     public event System.Action<Node3D> AvatarAdded { add => Native.Connect("avatar_added", Callable.From(value)); remove => Native.Disconnect("avatar_added", Callable.From(value)); }
 }
@@ -39,6 +42,7 @@ public record SyncedAvatarBody(Node3D Native)
     public SyncedVoice Voice { get => Native.Get("voice").As<Node3D>() is { } native ? new(native) : null; set => Native.Set("voice", value?.Native); }
     public double WorldScale { get => Native.Get("world_scale").As<double>(); set => Native.Set("world_scale", value); }
     public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
+    public bool CanBeHeld { get => Native.Get("can_be_held").As<bool>(); set => Native.Set("can_be_held", value); }
     public SyncedAvatarHumanoid Humanoid { get => Native.Get("humanoid").As<Node3D>() is { } native ? new(native) : null; set => Native.Set("humanoid", value?.Native); }
     public SyncedNode Synced { get => Native.Get("synced").As<Node>() is { } native ? new(native) : null; set => Native.Set("synced", value?.Native); }
     public Node3D Head { get => Native.Get("head").As<Node3D>(); set => Native.Set("head", value); }
@@ -80,6 +84,7 @@ public record SyncedGrab(Node Native)
 {
     public SyncedGrab() : this(ClassDB.Instantiate("SyncedGrab").As<Node>()) { }
     public NodePath RootPath { get => Native.Get("root_path").As<NodePath>(); set => Native.Set("root_path", value); }
+    public Array<> GripPoints { get => Native.Get("grip_points").As<Array<>>(); set => Native.Set("grip_points", value); }
     public double VelocityWindowMsec { get => Native.Get("velocity_window_msec").As<double>(); set => Native.Set("velocity_window_msec", value); }
     public double ThrowScale { get => Native.Get("throw_scale").As<double>(); set => Native.Set("throw_scale", value); }
     public bool KeepOwnership { get => Native.Get("keep_ownership").As<bool>(); set => Native.Set("keep_ownership", value); }

@@ -1,13 +1,15 @@
 @tool
 extends EditorPlugin
 ## Adds the property picker of [SyncedNode] and the scene picker of [SyncedSpawner] to the
-## inspector and a tab to the debugger, keeps configuration warnings up to date, checks the library
-## of an export, and exports scene rules for dedicated servers and hosting games.
+## inspector and a tab to the debugger, draws grabs and sockets, keeps configuration warnings up to
+## date, checks the library of an export, and exports
+## scene rules for dedicated servers and hosting games.
 
 # This script must compile without the extension, and in versions of Godot that are too old for it.
 # It therefore preloads only the script that explains those cases.
 const INSPECTOR_PLUGIN := "res://addons/synced_node/editor/inspector_plugin.gd"
 const DEBUGGER_PLUGIN := "res://addons/synced_node/editor/debugger/debugger_plugin.gd"
+const GIZMO_PLUGIN := "res://addons/synced_node/editor/gizmo_plugin.gd"
 const EXPORT_PLUGIN := "res://addons/synced_node/editor/export_plugin.gd"
 const EXPORT_SCENE_RULES := "res://addons/synced_node/editor/export_scene_rules.gd"
 const HOST_RULES := "res://addons/synced_node/editor/host_rules.gd"
@@ -21,6 +23,7 @@ const WARNING_CLASSES: PackedStringArray = ["SyncedNode", "SyncedSpawner", "Sync
 
 var _inspector_plugin: EditorInspectorPlugin
 var _debugger_plugin: EditorDebuggerPlugin
+var _gizmo_plugin: EditorNode3DGizmoPlugin
 var _export_plugin: EditorExportPlugin
 var _scene_rules: GDScript
 var _host_rules: GDScript
@@ -38,6 +41,8 @@ func _enter_tree() -> void:
 	add_inspector_plugin(_inspector_plugin)
 	_debugger_plugin = (load(DEBUGGER_PLUGIN) as GDScript).new()
 	add_debugger_plugin(_debugger_plugin)
+	_gizmo_plugin = (load(GIZMO_PLUGIN) as GDScript).new()
+	add_node_3d_gizmo_plugin(_gizmo_plugin)
 	_export_plugin = (load(EXPORT_PLUGIN) as GDScript).new()
 	add_export_plugin(_export_plugin)
 	_scene_rules = load(EXPORT_SCENE_RULES)
@@ -61,6 +66,8 @@ func _exit_tree() -> void:
 	_inspector_plugin = null
 	remove_debugger_plugin(_debugger_plugin)
 	_debugger_plugin = null
+	remove_node_3d_gizmo_plugin(_gizmo_plugin)
+	_gizmo_plugin = null
 	remove_export_plugin(_export_plugin)
 	_export_plugin = null
 	_stop_writing_rules()
@@ -109,7 +116,7 @@ func _export_scene_rules() -> void:
 		_toast("Could not export the scene rules. See the Output panel for details.", TOAST_ERROR)
 
 
-## Any change to the scene can add or resolve a warning on any node.
+## Any change to the scene can add or resolve a warning on any node, or move a grip point.
 func _update_warnings() -> void:
 	var scene := EditorInterface.get_edited_scene_root()
 	if scene == null:
@@ -117,6 +124,10 @@ func _update_warnings() -> void:
 	for type in WARNING_CLASSES:
 		for node in scene.find_children("*", type):
 			node.update_configuration_warnings()
+	for node in scene.find_children("*", "SyncedGrab") + scene.find_children("*", "SyncedSocket"):
+		var drawn := node if node is Node3D else node.get_parent()
+		if drawn is Node3D:
+			drawn.update_gizmos()
 
 
 func _toast(text: String, severity: int) -> void:

@@ -5,8 +5,9 @@ use synced_protocol::{curve::rotation, time::Micros, value::BodyState};
 
 use crate::thresholds::{
     CORRECTION_M_S, CORRECTION_MAX_M_S, CORRECTION_SPEED_SHARE, CORRECTION_TIME, CREEP_M_S,
-    DRIFT_MAX_M, DRIFT_TIME_MAX, FAR_M, GLIDE_RAD_S, LEVER_M, LOST_STEPS_MAX, NEGLIGIBLE_M,
-    NEGLIGIBLE_RAD, PENETRATION_M, SEPARATION_M, SEPARATION_RAD, UNNOTICED_M, UNNOTICED_RAD,
+    DRIFT_MAX_M, DRIFT_TIME_MAX, FAR_M, GLIDE_RAD_S, JOINTED_GLIDE_RAD_S, LEVER_M, LOST_STEPS_MAX,
+    NEGLIGIBLE_M, NEGLIGIBLE_RAD, PENETRATION_M, SEPARATION_M, SEPARATION_RAD, UNNOTICED_M,
+    UNNOTICED_RAD,
 };
 
 /// A displacement and a rotation of a body about its origin.
@@ -28,6 +29,10 @@ pub(crate) struct BodyCorrection {
     has_moved: bool,
     /// How long the error has been above [`FAR_M`].
     far_for: Micros,
+    /// Whether the body is on a joint, which a straight way to its target would leave.
+    is_jointed: bool,
+    /// The authoritative state, while a body on a joint is steered toward it.
+    target: Option<BodyState>,
 }
 
 impl BodyOffset {
@@ -82,6 +87,22 @@ impl BodyOffset {
             rotation: Quat::IDENTITY.slerp(self.rotation, share),
         }
     }
+
+    /// Returns a part of the screw motion that makes this offset. That is the way on a hinge or a
+    /// slider.
+    fn along_arc(&self, share: f32) -> Self {
+        let (half, straight) = (self.angle() / 2.0, self.scaled(share));
+        if half < NEGLIGIBLE_RAD {
+            return straight;
+        }
+        let axis = self.rotation.xyz().normalize();
+        let along = axis * self.distance.dot(axis);
+        let chord = Quat::from_axis_angle(axis, (share - 1.0) * half) * (self.distance - along);
+        Self {
+            distance: along * share + chord * (share * half).sin() / half.sin(),
+            ..straight
+        }
+    }
 }
 
 impl BodyCorrection {
@@ -90,11 +111,12 @@ impl BodyCorrection {
     pub(crate) fn aim(&mut self, here: &BodyState, there: &BodyState) {
         self.left = BodyOffset::between(here, there);
         self.body_speed = Vec3::from(there.linear_velocity).length();
+        self.target = self.is_jointed.then_some(*there);
     }
 
     /// Clears the error, because the local simulation has become authoritative.
     pub(crate) fn clear(&mut self) {
-        self.left = BodyOffset::default();
+        (self.left, self.target) = Default::default();
     }
 
     /// Records that the body moves locally, so that this player may be watching or touching it.
@@ -105,16 +127,66 @@ impl BodyCorrection {
     /// Records that the body's pose no longer results from local motion, because it has come to
     /// rest or is about to be teleported.
     pub(crate) fn reset(&mut self) {
-        *self = Self::default();
+        *self = Self {
+            is_jointed: self.is_jointed,
+            ..Self::default()
+        };
+    }
+
+    pub(crate) const fn set_jointed(&mut self, is_jointed: bool) {
+        self.is_jointed = is_jointed;
+    }
+
+    pub(crate) const fn is_jointed(&self) -> bool {
+        self.is_jointed
     }
 
     /// Returns one tick's step of a body that ignores obstacles on the way to its resting pose, or
     /// `None` if it must be moved by the whole `offset`.
     pub(crate) fn glide(&self, offset: &BodyOffset, tick: Micros) -> Option<BodyOffset> {
         let distance = offset.distance.length();
-        let seconds = (distance / speed_max(distance)).max(offset.angle() / GLIDE_RAD_S);
+        let seconds = if self.is_jointed && offset.angle() > UNNOTICED_RAD {
+            // A door and its knob must take the same time.
+            offset.angle() / JOINTED_GLIDE_RAD_S
+        } else {
+            (distance / speed_max(distance)).max(offset.angle() / GLIDE_RAD_S)
+        };
         let share = tick.as_secs_f64() as f32 / seconds;
-        (self.has_moved && distance <= DRIFT_MAX_M && share < 1.0).then(|| offset.scaled(share))
+        let part = if self.is_jointed {
+            BodyOffset::along_arc
+        } else {
+            BodyOffset::scaled
+        };
+        (self.has_moved && distance <= DRIFT_MAX_M && share < 1.0).then(|| part(offset, share))
+    }
+
+    /// Returns the target of a body on a joint, with the velocities that approach it in this tick,
+    /// or `None` once the body has got the target's own. A shift would tear the body from a part
+    /// whose state is older or newer, whereas the engine keeps velocities within the joints.
+    pub(crate) fn steer(&mut self, tick: Micros) -> Option<BodyState> {
+        if self.left.is_negligible() {
+            return self.stop_steering();
+        }
+        let seconds = tick.as_secs_f64() as f32;
+        let share = (1.0 - (-seconds / CORRECTION_TIME.as_secs_f64() as f32).exp())
+            .min(CORRECTION_MAX_M_S * seconds / self.left.distance.length())
+            .min(GLIDE_RAD_S * seconds / self.left.angle());
+        let (step, target) = (self.left.along_arc(share), self.target?);
+        self.left = BodyOffset {
+            distance: self.left.distance - step.distance,
+            ..self.left.scaled(1.0 - share)
+        };
+        let spin = step.rotation.to_scaled_axis() / seconds;
+        Some(BodyState {
+            linear_velocity: (Vec3::from(target.linear_velocity) + step.distance / seconds).into(),
+            angular_velocity: (Vec3::from(target.angular_velocity) + spin).into(),
+            ..target
+        })
+    }
+
+    /// Returns the target of [`Self::steer`], if that has not ended yet.
+    pub(crate) const fn stop_steering(&mut self) -> Option<BodyState> {
+        self.target.take()
     }
 
     /// Returns the offset to apply in a physics tick of this length, or `None` if no error remains.
@@ -229,6 +301,26 @@ pub fn lost_motion(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_door_that_glides_to_its_resting_pose_stays_on_its_hinge() {
+        let door = |angle: f32| BodyState {
+            position: (Quat::from_rotation_y(angle) * Vec3::X * 0.5).into(),
+            rotation: Quat::from_rotation_y(angle).to_array(),
+            ..BodyState::default()
+        };
+        let (mut correction, mut state) = (BodyCorrection::default(), door(0.0));
+        correction.set_jointed(true);
+        correction.moved();
+        let tick = Micros::from_millis(16);
+        while let Some(step) = correction.glide(&BodyOffset::between(&state, &door(1.5)), tick) {
+            state = step.applied_to(&state);
+            let hinge =
+                Vec3::from(state.position) - Quat::from_array(state.rotation) * Vec3::X * 0.5;
+            assert!(hinge.length() < 0.001, "{hinge}");
+        }
+        assert!(BodyOffset::between(&state, &door(1.5)).angle() < 0.05);
+    }
 
     const TICK: Micros = Micros(16_667);
 

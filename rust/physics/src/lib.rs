@@ -11,6 +11,7 @@
 //! | [`EngineBody`], [`Scene`] | what the extension and the simulator implement |
 //! | [`NodeOwnership`], [`Mover`] | who moves a body |
 //! | [`AttachmentState`] | what holds a node on this screen |
+//! | [`Pull`] | how hands move a body on a joint |
 //! | [`ContactRecords`] | the contacts that the log has confirmed |
 //! | [`Arbiter`] | the contacts between the things of two players |
 //!
@@ -27,6 +28,7 @@ mod flight;
 mod outcomes;
 mod ownership;
 mod pass;
+mod pull;
 mod received_motion;
 mod rest_detector;
 mod scene;
@@ -40,13 +42,16 @@ mod tick_clock;
 pub use arbitration::{
     Arbiter, ColliderSpec, ColliderState, ContactNode, Convex, Favored, Jurisdiction, Shape, Shot,
 };
-pub use attachments::{AttachmentState, Blend, Grip, GripStatus, Outgoing, Role, separation_m};
+pub use attachments::{
+    AttachmentState, Blend, Grip, HoldEvent, Measurement, Outgoing, Role, separation_m,
+};
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};
 pub use engine::{AreaEntry, Command, EngineBody, Mode, ObjectId, Velocities};
 pub use outcomes::{ContactRecords, ContactReport, ReportedContact};
 pub use ownership::{Mover, NodeOwnership};
 pub use pass::{Deferred, PhysicsPass, receive_notice};
+pub use pull::{Arm, HandTrack, Pull};
 pub use received_motion::BodyMotion;
 pub use scene::{AnchorKind, AnchorNode, BodyMut, Collider, Request, Scene};
 pub use smooth_tick_clock::SmoothTickClock;

@@ -183,6 +183,8 @@ pub const RESTS_PER_TRANSACTION: usize = 16;
 pub(crate) const SETTLING_ATTEMPTS: u32 = 2;
 /// A gliding body turns at most half a turn in about half a second.
 pub(crate) const GLIDE_RAD_S: f32 = 6.0;
+/// The same for a body on a joint, whose far end then moves at a few meters per second.
+pub(crate) const JOINTED_GLIDE_RAD_S: f32 = 2.0;
 /// A body that moves only locally is put back after this time. A claim would have arrived by then.
 pub(crate) const SLIP_TIME_MAX: Micros = Micros::from_millis(500);
 /// Resting bodies are put to sleep at this interval, because engines keep some of them awake.
@@ -300,6 +302,28 @@ pub(crate) const GRIP_STRAIN_M_MAX: f32 = 1.0;
 /// A partner begins to steer a node, and steers it fully, at these distances between the two hands,
 /// in meters. The direction between close hands is unsteady.
 pub(crate) const STEERING_SPAN_M: [f32; 2] = [0.2, 0.5];
+/// The same for the two hands of one player, which are shown at one time.
+pub(crate) const TWO_HANDED_SPAN_M: [f32; 2] = [0.1, 0.15];
+/// A hand lets go of a body on a joint at this distance from its grip, in meters.
+pub(crate) const PULL_STRAIN_M_MAX: f32 = 0.5;
+/// The part of the distance between a hand and its grip that one tick aims to close.
+pub(crate) const PULL_GAIN: f32 = 0.5;
+/// The highest speed at which that distance is closed. It also limits the lasting force of a
+/// blocked hand, under which the joints of Godot Physics give way.
+pub(crate) const PULL_MAX_M_S: f32 = 0.8;
+/// The time by which a pull aims ahead of the hand's last pose.
+pub(crate) const PULL_LEAD_TICKS: f32 = 0.75;
+/// The slack of another player's hand, relative to the recent movement of the own one.
+pub(crate) const PULL_SLACK_SHARE: f32 = 1.25;
+/// The range of the mass that stands for a pulling hand.
+pub(crate) const ARM_MASS_KG: [f32; 2] = [0.2, 10.0];
+/// The limits of a pull. The second one protects the joints of a light mechanism.
+pub(crate) const ARM_FORCE_MAX_N: f32 = 500.0;
+pub(crate) const ARM_ACCELERATION_MAX_M_S2: f32 = 120.0;
+/// A wrist turns an anchored body like the arm's mass at this distance from the axis.
+pub(crate) const WRIST_LEVER_M: f32 = 0.04;
+/// The largest torque of a wrist per kilogram of the arm, on an anchored and on a loose mechanism.
+pub(crate) const WRIST_TORQUE_NM_KG: [f32; 2] = [0.3, 4.0];
 /// The time by which the stamp of a physics tick can be ahead of a grab in the same frame.
 pub(crate) const GRAB_STAMP_ERROR: Micros = Micros::from_millis(30);
 

@@ -45,10 +45,35 @@ pub struct Mount {
     pub offset: Offset,
     /// The session time at which the node had that pose in the player's game.
     pub since: Micros,
-    /// Whether the player's game moves the node itself, and streams the changes of the offset.
-    pub is_loose: bool,
+    /// How the node follows the holder.
+    pub coupling: Coupling,
     /// Whether other games cannot follow the hand, so that the node keeps its ordinary stream.
     pub is_streamed: bool,
+    /// The player's other hand, if that holds the node too.
+    pub second_hand: Option<Box<SecondHand>>,
+}
+
+/// How a node follows its holder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Coupling {
+    /// The node keeps its offset.
+    Rigid,
+    /// The player's game moves the node itself, and streams the changes of the offset.
+    Loose,
+    /// The node is a body on a joint. In every game, the hand pulls it toward its offset.
+    Pulled,
+    /// Like `Loose`, but the offset does not turn with the holder. A player holds on to another
+    /// one in this way. Games accept only a holder whose owner has allowed that.
+    Towed,
+}
+
+/// The hand that holds a node beside another hand of the same player.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SecondHand {
+    /// The hand's node. Games ignore one that they lack, or that another player owns.
+    pub hand: NodeId,
+    /// The node's pose in that hand's frame.
+    pub offset: Offset,
 }
 
 /// The rules that apply to a holder.
@@ -150,11 +175,12 @@ impl Attachment {
         /// The size must not depend on the platform, because it decides on rejections.
         const FIXED_BYTES: usize = 192;
         const { assert!(size_of::<Self>() <= FIXED_BYTES) };
-        FIXED_BYTES
-            + self
-                .mounts()
-                .map(|mount| mount.holder.path.len())
-                .sum::<usize>()
+        const SECOND_HAND_BYTES: usize = 48;
+        const { assert!(size_of::<SecondHand>() <= SECOND_HAND_BYTES) };
+        let own_bytes = |mount: &Mount| {
+            mount.holder.path.len() + usize::from(mount.second_hand.is_some()) * SECOND_HAND_BYTES
+        };
+        FIXED_BYTES + self.mounts().map(own_bytes).sum::<usize>()
     }
 }
 
@@ -168,8 +194,9 @@ impl Mount {
             player,
             offset: Pose::default().into(),
             since: Micros::ZERO,
-            is_loose: false,
+            coupling: Coupling::Rigid,
             is_streamed: false,
+            second_hand: None,
         }
     }
 
@@ -179,10 +206,31 @@ impl Mount {
         self.kind == HolderKind::Hand
     }
 
+    /// Whether the player's game moves the node itself, and streams the changes of the offset.
+    #[must_use]
+    pub const fn is_loose(&self) -> bool {
+        matches!(self.coupling, Coupling::Loose | Coupling::Towed)
+    }
+
+    /// Whether the hand [pulls](Coupling::Pulled) the node.
+    #[must_use]
+    pub fn is_pulled(&self) -> bool {
+        self.coupling == Coupling::Pulled
+    }
+
+    /// Whether the offsets are valid, and within the holder's reach.
+    #[must_use]
+    pub fn is_in_reach(&self) -> bool {
+        let second = self.second_hand.iter().map(|second| second.offset);
+        second
+            .chain([self.offset])
+            .all(|offset| offset.is_within(self.reach_m()))
+    }
+
     /// Whether the mount ends when its player loses the node's ownership.
     #[must_use]
     pub fn needs_owner(&self) -> bool {
-        self.is_hand() || self.is_loose
+        self.is_hand() || self.is_loose()
     }
 
     /// Whether the holder names a node.

@@ -12,7 +12,7 @@
 //! collide with a probability of 2^-64. The digest is not cryptographic.
 
 use synced_protocol::{
-    attachment::Attachment,
+    attachment::{Attachment, Offset},
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
     message::{NetworkHash, PlayerEntry},
     moderation::{Departure, ModerationRecord, RoomBan},
@@ -282,10 +282,18 @@ impl Hasher {
                 mount.player.0.into(),
                 mount.since.0,
             ]);
-            self.numbers([mount.is_loose.into(), mount.is_streamed.into()]);
-            self.numbers(mount.offset.position.map(|axis| axis.to_bits().into()));
-            self.numbers(mount.offset.rotation.map(|axis| axis.to_bits().into()));
+            self.numbers([mount.coupling as u64, mount.is_streamed.into()]);
+            self.offset(mount.offset);
+            if let Some(second) = &mount.second_hand {
+                self.numbers([second.hand.0]);
+                self.offset(second.offset);
+            }
         }
+    }
+
+    fn offset(&mut self, offset: Offset) {
+        self.numbers(offset.position.map(|axis| axis.to_bits().into()));
+        self.numbers(offset.rotation.map(|axis| axis.to_bits().into()));
     }
 
     fn new(domain: Domain) -> Self {

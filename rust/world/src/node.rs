@@ -631,7 +631,7 @@ impl Node {
         }
         for mount in attachment.iter().flat_map(|held| held.mounts()) {
             check_name(&mount.holder.path)?;
-            if !mount.offset.is_within(mount.reach_m()) {
+            if !mount.is_in_reach() {
                 return Err(Rejection::OutOfReach(self.id));
             }
         }

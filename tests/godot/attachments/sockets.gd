@@ -16,11 +16,14 @@ func _test() -> void:
 		hand.position = at("Bowl").position + Vector3(0.2 * player - 0.5, 0, 0)
 		take(fruit)
 	await expect("Pear", hand_of(3), Vector3(0.1, 1, -3))
+	var released_at := hand.position
 	if fruit:
 		at(fruit + "/SyncedGrab").release()
 	await until("one is in the bowl, and the other on the floor", func() -> bool:
 		return contents.size() == 1 and contents[0] == at("Bowl").get_content() \
 				and absf(at("Apple").position.y + at("Pear").position.y - 1.05) < 0.03)
+	if fruit and at("Bowl").get_content() != at(fruit):
+		check("the loser drops from the hand", absf(at(fruit).position.x - released_at.x) < 0.05)
 	await meet()
 
 	if player == 1:

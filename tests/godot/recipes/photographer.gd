@@ -15,6 +15,7 @@ const SHOTS := {
 	gun = [Vector3(-6.6, 1.6, 1.8), Vector3(-4, 1.35, 3), ["Gun", "Target"]],
 	sword = [Vector3(-7.1, 1.8, 0.5), Vector3(-4, 1.7, 0), ["Sword1", "Sword2", "Duel"]],
 	vehicle = [Vector3(9.5, 2, -1.4), Vector3(5, 1.1, 1.3), ["Cart"]],
+	mechanisms = [Vector3(1.2, 1.9, -3.6), Vector3(3.7, 1.2, -8), ["Door", "Drawer", "Wheel"]],
 	shared_video = [Vector3(0.5, 1.8, -1), Vector3(0, 1.85, -6), ["Screen"]],
 	panel = [Vector3(-2, 1.6, -0.9), Vector3(-2, 1.48, -3), ["Poll"]],
 }

@@ -25,6 +25,7 @@ func _test() -> void:
 	await _shoot(1)
 	await _shoot(2)
 	await _fence()
+	await _open_and_turn()
 	await _race_for_seat()
 	await _ride(1, 2)
 	await _stand_up()
@@ -275,6 +276,44 @@ func _scrap_cart() -> void:
 		return not scene.has_node("Cart") and rig.is_inside_tree() and me.synced.get_holder() == null)
 
 
+## The guest opens the door, and the host the drawer. Both then turn the wheel.
+func _open_and_turn() -> void:
+	at("SyncedAvatar").animate_hands = false
+	if player < 3:
+		await stand(4 - 0.4 * player, -7)
+	if player == 1:
+		await _pull(at("Drawer"), Vector3(0, 0, 0.2), Vector3(0, 0, 0.4))
+	elif player == 2:
+		await _pull(at("Door"), Vector3(0.8, 0, 0), Vector3(-0.24, 0, 0.57))
+	await all_see("the door and the drawer are open", func() -> bool:
+		return absf(at("Door").rotation.y + PI / 4) < 0.05 and absf(at("Drawer").position.z + 7.7) < 0.02)
+	for thing: String in ["Door", "Drawer"]:
+		at(thing + "/SyncedGrab").release()
+	for who: int in [1, 2]:
+		if player == who:
+			var side := 1.0 if who == 1 else -1.0
+			await stand(5 + 0.55 * side, -8.5, PI - 0.5 * side)
+			await _pull(at("Wheel"), Vector3(0.3 * side, 0, 0), Vector3.ZERO)
+		await meet()
+	if player < 3:
+		me.right_hand.global_position = at("Wheel").position + (me.right_hand.global_position - at("Wheel").position).rotated(Vector3.BACK, 0.6)
+	await all_see("both turn the wheel", func() -> bool: return absf(at("Wheel").rotation.z - 0.6) < 0.03)
+	await picture("mechanisms")
+	at("Wheel/SyncedGrab").release()
+	at("SyncedAvatar").animate_hands = true
+
+
+## Grabs a body at one of its points, and moves the hand by some meters.
+func _pull(body: Node3D, point: Vector3, by: Vector3) -> void:
+	me.right_hand.global_position = body.to_global(point)
+	await get_tree().create_timer(0.4).timeout
+	check("grabs the " + body.name, body.get_node("SyncedGrab").grab(me.right_hand.get_node("SyncedNode")))
+	await until("the grab is confirmed", func() -> bool: return not body.get_node("SyncedNode").is_pending())
+	for step in 40:
+		me.right_hand.global_position += by / 40
+		await get_tree().physics_frame
+
+
 func _join_late() -> void:
 	await _invite(2, 3)
 	var state := func() -> Array:
@@ -283,6 +322,7 @@ func _join_late() -> void:
 	await all_see("the signs agree", func() -> bool: return state.call() == expected and [at("Poll").soup, at("Poll").salad] == [2, 2])
 	await all_see("the film agrees", func() -> bool: return absf(at("Screen/Video").stream_position - expected[3]) < 0.2)
 	await all_see("the riders are in their seats", _are_seated)
+	await all_see("the door is still open", func() -> bool: return at("Door").rotation.y < -0.6)
 
 
 func _go_on() -> void:

@@ -58,7 +58,7 @@ func _apply(node: Node, label: String, text: String) -> void:
 		node.add_to_group(text, true)
 		return
 	for property in node.get_property_list():
-		if property.name == LANES.get(label, label.to_snake_case()):
+		if property.name.replace("/", "_") == LANES.get(label, label.to_snake_case()):
 			node.set(property.name, _parse(property, text))
 			return
 	push_error("%s has no setting %s" % [node.name, label])
@@ -72,6 +72,8 @@ func _parse(property: Dictionary, text: String) -> Variant:
 		return index
 	if property.hint == PROPERTY_HINT_LAYERS_3D_PHYSICS:
 		return Array(text.split(", ")).reduce(func(mask: int, layer: String) -> int: return mask | 1 << int(layer) - 1, 0)
+	if property.name == "rotation":
+		return str_to_var("Vector3(%s)" % text) * PI / 180.0
 	match property.type:
 		TYPE_BOOL: return {on = true, off = false}[text]
 		TYPE_VECTOR2, TYPE_VECTOR3: return str_to_var("%s(%s)" % [type_string(property.type), text])

@@ -179,8 +179,12 @@ impl GrabClass for Gd<SyncedGrab> {
         Ok((root, node(&synced)))
     }
 
-    fn position(&self) -> Option<Vector3> {
-        Some(self.bind().root().ok()?.get_global_position())
+    fn root(&self) -> Option<Gd<Node3D>> {
+        self.bind().root().ok()
+    }
+
+    fn grip_points(&self) -> Vec<Gd<Node3D>> {
+        self.bind().grip_nodes().flatten().collect()
     }
 
     fn throw(&self) -> (Micros, f32) {
@@ -189,10 +193,6 @@ impl GrabClass for Gd<SyncedGrab> {
 
     fn keeps_ownership(&self) -> bool {
         self.bind().keeps_ownership()
-    }
-
-    fn is_for(&self, root: &Gd<Node3D>) -> bool {
-        self.bind().root().as_ref() == Ok(root)
     }
 
     fn is_shared(&self) -> bool {

@@ -19,6 +19,7 @@ pub(crate) mod handle;
 pub(crate) mod heap;
 pub(crate) mod hierarchy;
 mod invertible;
+pub(crate) mod joints;
 pub(crate) mod level_list;
 pub(crate) mod math;
 pub(crate) mod physics_interpolation;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use synced_physics::{GripStatus, separation_m};
+use synced_physics::separation_m;
 use synced_protocol::{
-    attachment::{Attachment, Mount},
+    attachment::{Attachment, Coupling, Mount},
     id::NodeId,
     input::Pose,
     time::Micros,
@@ -95,7 +95,7 @@ impl GripDetector {
         streamed: &[NodeId],
     ) -> Vec<(NodeId, Option<Attachment>)> {
         self.follow_hands(state);
-        let (me, frame) = (state.connection.me(), state.clock.frame_time(clock::now()));
+        let frame = state.clock.frame_time(clock::now());
         for &id in streamed
             .iter()
             .filter(|id| self.hands[0].is_some() && can_be_held(state, &self.hands, **id))
@@ -108,8 +108,8 @@ impl GripDetector {
             let is_detected = state
                 .attachments
                 .shown(id)
-                .is_some_and(|held| held.mount.is_loose && !held.travels)
-                && state.attachments.status(id, me) != GripStatus::Lost;
+                .is_some_and(|held| held.mount.is_loose() && !held.travels)
+                && state.attachments.is_in_hand(id);
             let before = candidate.grip.filter(|_| is_detected);
             let Some(pose) =
                 shared_pose(state, id).filter(|_| before.is_some() || is_free(state, id))
@@ -127,7 +127,7 @@ impl GripDetector {
             if candidate.grip != before {
                 let attached = |(hand, offset)| {
                     Attachment::new(Mount {
-                        is_loose: true,
+                        coupling: Coupling::Loose,
                         ..holders::in_hand(state, id, hand, offset)
                     })
                 };

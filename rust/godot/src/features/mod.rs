@@ -6,11 +6,13 @@ pub(crate) mod contacts;
 pub(crate) mod debugger;
 pub(crate) mod grab;
 pub(crate) mod grip_detection;
+pub(crate) mod hidden_holders;
 pub(crate) mod humanoid;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
 pub(crate) mod levels;
+pub(crate) mod mechanisms;
 pub(crate) mod physics;
 pub(crate) mod sockets;
 pub(crate) mod tracking;
@@ -35,6 +37,7 @@ pub(crate) struct Features {
     pub sockets: Shared<sockets::Sockets>,
     pub jumps: Shared<jumps::Jumps>,
     pub lan: Shared<LanDiscovery>,
+    pub mechanisms: Shared<mechanisms::Mechanisms>,
     pub xr_tools: Shared<XrTools>,
     /// Only the frame's passes may borrow this.
     pub rig_shift: Shared<xr_tools::RigShift>,

@@ -1,7 +1,12 @@
 //! Implements `SyncedSocket`: decides when a node enters a socket, and emits the signals.
 
 use godot::prelude::*;
-use synced_protocol::{attachment::HolderKind, id::NodeId, input::Pose, mutation::ParentRef};
+use synced_protocol::{
+    attachment::{Coupling, HolderKind},
+    id::NodeId,
+    input::Pose,
+    mutation::ParentRef,
+};
 
 use crate::{
     engine::handle::Handle,
@@ -86,7 +91,10 @@ impl Sockets {
     /// Returns the nearest socket that takes a node from this player's hand.
     fn nearest(&self, state: &SessionState, id: NodeId, occasion: Occasion) -> Option<Gd<Node3D>> {
         state.attachments.shown(id).filter(|held| {
-            held.partner.is_none() && held.hand_of(state.connection.me()).is_some()
+            held.partner.is_none()
+                && held
+                    .hand_of(state.connection.me())
+                    .is_some_and(|hand| !hand.is_pulled())
         })?;
         let is_left = |socket: &SocketHandle| {
             occasion == Occasion::Approach
@@ -150,7 +158,7 @@ pub(crate) fn target(socket: &Gd<Node3D>) -> Target {
         holder: socket.clone(),
         kind: HolderKind::Socket,
         offset: Pose::default(),
-        is_loose: false,
+        coupling: Coupling::Rigid,
     }
 }
 
@@ -198,7 +206,9 @@ fn fill_initially(session: &SessionHandle, sockets: &Shared<Sockets>) {
     {
         session.ensure();
     }
-    if session.with(|state| state.attachments.just_bound().next().is_none()) {
+    let is_connecting =
+        session.with(|state| !state.connection.is_idle() && !state.connection.is_joined());
+    if !is_connecting && session.with(|state| state.attachments.just_bound().next().is_none()) {
         return;
     }
     let filled: Vec<_> = sockets
@@ -209,7 +219,15 @@ fn fill_initially(session: &SessionHandle, sockets: &Shared<Sockets>) {
             let content = socket.class().initial_content()?.instance_id();
             let id = session.with(|state| {
                 state.directory.id_of(content).filter(|id| {
-                    state.attachments.is_created(*id) && state.attachments.shown(*id).is_none()
+                    // Until the session has answered, the request is provisional.
+                    let is_new = is_connecting
+                        && state.attachments.get(*id).is_none()
+                        && state
+                            .scene
+                            .get(*id)
+                            .is_some_and(|node| node.binding().is_none() && node.is_attachable());
+                    (is_new || state.attachments.is_created(*id))
+                        && state.attachments.shown(*id).is_none()
                 })
             })?;
             Some((socket.clone(), id))

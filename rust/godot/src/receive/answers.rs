@@ -18,12 +18,15 @@ use super::{
     rpc_call,
 };
 use crate::{
-    scene::{audience, confirm, confirmed_write::show_confirmed, levels, player_data, report},
+    scene::{
+        attachments, audience, confirm, confirmed_write::show_confirmed, levels, player_data,
+        report,
+    },
     state::{OptimisticChange, PropertyKey, SceneNode, SessionHandle},
 };
 
 pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
-    let changes = session.with(|state| state.resolve(seq));
+    let changes = session.with(|state| state.resolve(seq, Answer::Confirmed));
     for change in &changes {
         match *change {
             OptimisticChange::Property(at) | OptimisticChange::EffectEnd(at) => {
@@ -65,9 +68,14 @@ pub(super) fn rejected(
     reason: Rejection,
     in_other_room: impl FnOnce(&[OptimisticChange]) -> Option<String>,
 ) {
-    let changes = session.with(|state| state.resolve(seq));
+    let changes = session.with(|state| state.resolve(seq, Answer::Rejected(reason)));
     if changes == [OptimisticChange::PlayerData] {
         return answer_player_data(session, seq, Err(reason));
+    }
+    for change in &changes {
+        if let OptimisticChange::Grab(node) = *change {
+            attachments::drop_from_hand(session, node);
+        }
     }
     if changes.iter().all(OptimisticChange::is_automatic) {
         return automatic_rejected(session, seq, &changes, reason);
@@ -123,9 +131,6 @@ fn automatic_rejected(
     changes: &[OptimisticChange],
     reason: Rejection,
 ) {
-    if let [OptimisticChange::Grab(node) | OptimisticChange::Attachment(node)] = *changes {
-        session.with(|state| state.attachments.refuse(node));
-    }
     if let [OptimisticChange::Grab(node)] = *changes {
         let described = &describe(session, reason, &[node]);
         rejections::print(
@@ -191,7 +196,7 @@ fn with_data_properties(text: String, changes: &[OptimisticChange], reason: Reje
 /// Handles a proposal whose result was lost with the connection. Keeps the changes that the current
 /// state confirms, and reverts the others.
 pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
-    let changes = session.with(|state| state.resolve(seq));
+    let changes = session.with(|state| state.resolve(seq, Answer::Unknown));
     rejections::print_unknown(session, &changes);
     for change in changes {
         let is_granted = session.with(|state| {

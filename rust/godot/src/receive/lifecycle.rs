@@ -20,6 +20,7 @@ use super::{
 };
 use crate::{
     engine::{error_log, game_server, hierarchy, room},
+    scene::travel,
     scene::{advice, arrival, authored, binding, levels, player_data, report},
     state::{ChangeStage, Chore, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
 };
@@ -154,6 +155,9 @@ impl Remains {
     fn with(state: &mut SessionState, has_lost_host: bool) -> Self {
         let had_joined = state.connection.is_joined_explicitly();
         let unanswered = state.proposals.take_all();
+        if state.connection.is_implicit() {
+            travel::await_next_hands(state);
+        }
         let roots = state.end_session(has_lost_host);
         state
             .authored

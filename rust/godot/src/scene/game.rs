@@ -217,7 +217,7 @@ impl Game for SessionState {
             .chain(id, &self.replicated)
             .map(|(_, held)| &held.mount);
         mounts.any(|mount| {
-            !mount.has_frame() && !mount.is_loose && mount.player != self.connection.me()
+            !mount.has_frame() && !mount.is_loose() && mount.player != self.connection.me()
         })
     }
 }

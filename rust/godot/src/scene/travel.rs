@@ -3,7 +3,7 @@
 
 use godot::{classes::ClassDb, prelude::*};
 use synced_protocol::{
-    attachment::Attachment,
+    attachment::{Attachment, Coupling},
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::{Mutation, ParentRef},
@@ -112,10 +112,12 @@ pub(super) fn prepare(
         });
         if is_left {
             state.attachments.entry(id).take_off(true);
-            attachments::send(state, &[id], Proposal::default());
         } else if let Some(journey) = &journey {
             stow(state, id, journey.clone());
+        } else {
+            return;
         }
+        attachments::send(state, &[id], Proposal::default());
     })
 }
 
@@ -154,8 +156,43 @@ pub(crate) fn plan(state: &SessionState, id: NodeId, stage: Stage) -> Option<Jou
         id,
         attachment: machine.shown().filter(is_carried)?.clone(),
         key: state.attachments.mounted(id)?.key.clone(),
+        resumer: None,
         stage,
     })
+}
+
+/// Lets the scene's nodes in the hands of this player's offline avatar wait for its next avatar.
+pub(crate) fn await_next_hands(state: &mut SessionState) {
+    let me = state.connection.me();
+    let is_kept = |(id, held): &(NodeId, &Attachment)| {
+        id.is_derived()
+            && !id.is_part()
+            && held.hand_of(me).is_some_and(|hand| {
+                hand.holder.anchor.is_part() && hand.coupling == Coupling::Rigid
+            })
+    };
+    for id in Vec::from_iter(
+        state
+            .attachments
+            .all_shown()
+            .filter(is_kept)
+            .map(|(id, _)| id),
+    ) {
+        if let Some(journey) = plan(state, id, Stage::ChangingRoom) {
+            stow(
+                state,
+                id,
+                Journey {
+                    stage: arrived(),
+                    ..journey
+                },
+            );
+            state
+                .attachments
+                .entry(id)
+                .advance(me, me, false, |_, _| true);
+        }
+    }
 }
 
 /// Returns the stage of a node that begins to wait for its holder.
@@ -170,7 +207,6 @@ fn stow(state: &mut SessionState, id: NodeId, journey: Journey) {
         ..Attachment::new(holders::in_hand(state, id, NodeId::ROOT, Pose::default()))
     };
     state.attachments.entry(id).attach(attachment, false, true);
-    attachments::send(state, &[id], Proposal::default());
     state.travelers.begin(id, journey);
 }
 

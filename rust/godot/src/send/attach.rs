@@ -1,9 +1,9 @@
 //! Attaches and detaches nodes: locally at once, and for other players once confirmed.
 
 use godot::prelude::*;
-use synced_physics::BodyEvent;
+use synced_physics::{BodyEvent, Role};
 use synced_protocol::{
-    attachment::{Attachment, HolderKind, Mount},
+    attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
     input::Pose,
     mutation::{Mutation, Transfer},
@@ -12,7 +12,7 @@ use synced_protocol::{
 use synced_scene::SessionQueries;
 use synced_transport::clock;
 
-use super::{propose, written};
+use super::{offsets, propose, written};
 use crate::{
     scene::{
         advice::{self, Goal},
@@ -28,7 +28,7 @@ pub(crate) struct Target {
     pub holder: Gd<Node3D>,
     pub kind: HolderKind,
     pub offset: Pose,
-    pub is_loose: bool,
+    pub coupling: Coupling,
 }
 
 /// Who has asked for a change.
@@ -137,6 +137,15 @@ pub(crate) fn to_node(
             false,
             is_borrowed,
         );
+        // The scene's own arrangement must not undo what players have done in the session.
+        if caller == Caller::Addon
+            && state
+                .scene
+                .get(id)
+                .is_some_and(|node| node.binding().is_none())
+        {
+            state.attachments.entry(id).make_provisional();
+        }
         Ok(Vec::from_iter(replaced.into_iter().chain([id])))
     })?;
     let seq = submit(session, &nodes, caller);
@@ -169,7 +178,14 @@ pub(crate) fn check(
         || state
             .attachments
             .chain(holder.anchor, &state.replicated)
-            .any(|(link, held)| link == id || held.mount.holder.anchor == id)
+            .any(|(link, held)| {
+                let anchor = held.mount.holder.anchor;
+                [link, anchor].contains(&id)
+                    || state
+                        .replicated
+                        .ancestry(anchor)
+                        .any(|above| above.spawn().node == id)
+            })
     {
         return Err("a node cannot hold itself, or its own holder");
     }
@@ -180,7 +196,7 @@ pub(crate) fn check(
         return Err(view::OUTSIDE);
     }
     Ok(Mount {
-        is_loose: target.is_loose,
+        coupling: target.coupling,
         ..holders::mount(state, holder, target.kind, target.offset)
     })
 }
@@ -200,6 +216,12 @@ fn is_borrowed(state: &SessionState, id: NodeId) -> bool {
 
 /// Takes this player's hand off a node. Runs scripts.
 pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
+    let is_carried = session.with(|state| {
+        state.attachments.mounted(id).is_some_and(|mounted| {
+            matches!(mounted.role, Role::Carried { is_streamed: false })
+                && mounted.holders.len() == 1
+        })
+    });
     if session
         .with(|state| {
             state
@@ -210,6 +232,9 @@ pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
         .is_some()
     {
         submit(session, &[id], Caller::Addon);
+    }
+    if is_carried {
+        session.with(|state| offsets::date_release(state, id));
     }
     // The attachment may have ended with the hand, which leaves the ownership.
     let is_left = |state: &mut SessionState| {

@@ -131,7 +131,7 @@ struct WriteRights {
     is_owner: bool,
     /// Who moves the node's body, if it is unowned and this player is its authority.
     governed: Option<Mover>,
-    /// Whether this player simulates the node's body, which is streamed separately.
+    /// Whether this player simulates the node's body, which is streamed separately, or all do.
     is_simulated: bool,
     /// Whether local physics is moving the node's body, regardless of who has authority.
     is_awake: bool,
@@ -327,7 +327,7 @@ impl WriteRights {
             is_owner: ownership.is_owned_by(me.player) || ownership.stands_in(),
             is_simulated: node
                 .body()
-                .is_some_and(|body| body.logic().is_simulated_by_me())
+                .is_some_and(|body| body.logic().is_simulated_by_me() || body.logic().is_pulled())
                 || ownership.announcer().is_some(),
             is_awake: node.is_body_awake(),
             is_frozen: node.is_body_frozen(),

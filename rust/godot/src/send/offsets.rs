@@ -1,19 +1,21 @@
 //! Keeps the log up to date with the nodes that this player holds, at the end of each frame.
 
+use glam::Quat;
 use godot::builtin::math::ApproxEq;
-use synced_physics::separation_m;
+use synced_physics::{Measurement, Role, separation_m};
 use synced_protocol::{
-    attachment::Offset,
+    attachment::{Coupling, Offset},
     id::{NodeId, PropertyId},
     input::Pose,
     mutation::Mutation,
+    time::Micros,
 };
 use synced_transport::clock;
 
 use crate::{
-    engine::space,
-    scene::attachments,
-    state::{Measurement, OptimisticChange, Proposal, SessionState},
+    engine::{error_log, space},
+    scene::{attachments, report},
+    state::{OptimisticChange, Proposal, SessionState},
 };
 
 /// A smaller change of a loose offset is not sent, in meters.
@@ -34,44 +36,82 @@ pub(crate) fn run(state: &mut SessionState) {
     }
 }
 
+/// Tells the other games until when a released node has followed this player's hand. The log's
+/// entry has no time, and a body's stream begins only with the next tick.
+pub(super) fn date_release(state: &mut SessionState, id: NodeId) {
+    stream(state, id, state.attachments.placed_at(), Pose::default());
+}
+
+/// Sends an offset of the local time `at`, in place of the node's position.
+fn stream(state: &mut SessionState, id: NodeId, at: Micros, offset: Pose) {
+    let config = state.scene.alive(id).map(|node| node.config());
+    let property = config.and_then(|config| {
+        (0..config.properties.len()).find(|index| config.position_is_global(*index).is_some())
+    });
+    if let Some((property, channel)) = property.zip(state.connection.channel()) {
+        channel.set_live(
+            id,
+            PropertyId(property as u8),
+            at,
+            Offset::from(offset).to_value(),
+        );
+    }
+}
+
 /// Streams the offset of a loose attachment while it changes, and proposes it when it rests.
 fn measure(state: &mut SessionState, id: NodeId) {
     let frame = state.clock.frame_time(clock::now());
-    let Some(config) = state.scene.alive(id).map(|node| node.config()) else {
+    let mounted = state
+        .attachments
+        .mounted_mut(id)
+        .filter(|mounted| !mounted.is_dropped && mounted.root.is_instance_valid());
+    let Some((synced, mounted)) = state.scene.alive(id).zip(mounted) else {
         return;
     };
-    let Some(mounted) = state.attachments.mounted_mut(id).filter(|mounted| {
-        mounted.role.is_measured && !mounted.is_dropped && mounted.root.is_instance_valid()
-    }) else {
-        return;
-    };
-    let Some(first) = mounted.holders.first_mut() else {
+    let (Role::Moved { measured, .. }, Some(first)) =
+        (&mut mounted.role, mounted.holders.first_mut())
+    else {
         return;
     };
     let Some(holder) = first.frame() else {
         return;
     };
-    let [node, holder] = [&mounted.root, holder].map(space::root::shared_pose);
-    let Some(before) = mounted.measured.replace(Measurement {
+    let [node, mut holder] = [&mounted.root, holder].map(space::root::shared_pose);
+    if first.mount.coupling == Coupling::Towed {
+        holder.orientation = Quat::IDENTITY;
+    }
+    let Some(before) = measured.replace(Measurement {
         node,
         holder,
         streamed_at: None,
     }) else {
         return;
     };
-    let measured = mounted.measured.insert(Measurement {
+    let measured = measured.insert(Measurement {
         node,
         holder,
         ..before
     });
+    let reach_m = first.mount.reach_m();
+    let distances_m = [holder, before.holder].map(|holder| holder.position.distance(node.position));
+    // A teleport separates the two for a frame.
+    if distances_m.iter().all(|distance_m| *distance_m > reach_m)
+        && before.node.position.distance(before.holder.position) > reach_m
+        && error_log::is_first(("clamped offset", id))
+    {
+        let message = format!(
+            "the node is {:.1} m from its holder, but other players see it at {reach_m} m at most. \
+             Keep it near the holder, or call detach()",
+            distances_m[0]
+        );
+        report::warning(synced.handle(), &message);
+    }
     // Hands move after the scripts, so a script may follow either pose. A node that follows its
     // hand in physics ticks stands still between them.
     let [offset, late] = [holder, before.holder].map(|holder| {
         let offset = holder.inverse() * node;
         Pose {
-            position: offset
-                .position
-                .clamp_length_max(first.mount.reach_m() * 0.999),
+            position: offset.position.clamp_length_max(reach_m * 0.999),
             ..offset
         }
     });
@@ -80,14 +120,9 @@ fn measure(state: &mut SessionState, id: NodeId) {
         .any(|offset| separation_m(*offset, first.mount.offset.into()) < TOLERANCE_M);
     if !is_kept && (node != before.node || frame.tick.is_some()) {
         (first.mount.offset, measured.streamed_at) = (offset.into(), Some(frame.now));
-        let property =
-            (0..config.properties.len()).find(|index| config.position_is_global(*index).is_some());
-        if let Some((property, channel)) = property.zip(state.connection.channel()) {
-            let value = Offset::from(offset).to_value();
-            channel.set_live(id, PropertyId(property as u8), frame.now, value);
-        }
+        stream(state, id, frame.now, offset);
     } else if let Some(streamed_at) = measured.streamed_at
-        && frame.now.since(streamed_at) >= config.rest_time
+        && frame.now.since(streamed_at) >= synced.config().rest_time
     {
         let rested = (first.mount.offset, state.clock.session_time(frame.now));
         state
@@ -102,7 +137,7 @@ fn measure(state: &mut SessionState, id: NodeId) {
 /// An offset has no scale, so a node that a script scales needs its own stream again.
 fn stream_if_scaled(state: &mut SessionState, id: NodeId) {
     let Some(mounted) = state.attachments.mounted(id).filter(|mounted| {
-        mounted.role.is_suspended && !mounted.role.is_seated && mounted.root.is_instance_valid()
+        mounted.role.is_suspended() && !mounted.role.is_seated() && mounted.root.is_instance_valid()
     }) else {
         return;
     };

@@ -6,16 +6,18 @@ use synced_protocol::time::Micros;
 use synced_scene::{LevelSignal, LifeEvent, ReparentLimit};
 use synced_transport::clock;
 
-use super::{commands, room_change, saved_world, server_log};
+use super::{commands, holds, room_change, saved_world, server_log};
 use crate::{
     engine::{game_server::Heartbeats, heap::allocations},
     features::{
         Features, blocking, contacts,
         grab::{self, GrabPass},
         grip_detection::GripDetector,
+        hidden_holders::HiddenHolders,
         inherited::InheritedPass,
         lan,
         levels::LevelPass,
+        mechanisms,
         physics::BodyPass,
         sockets,
         tracking::TrackingPass,
@@ -65,6 +67,7 @@ pub(crate) struct LateFrame {
     inherited: InheritedPass,
     changes: ChangeDetector,
     grips: GripDetector,
+    hidden_holders: HiddenHolders,
     positions: PositionPass,
     levels: LevelPass,
     search: LevelSearch,
@@ -127,6 +130,7 @@ impl EarlyFrame {
         self.playout.run_physics(session);
         watch.lap(FramePart::Receive);
         change_holders(session, features);
+        mechanisms::update(session, &features.mechanisms);
         watch.lap(FramePart::Hands);
         self.physics.run(session, delta);
         watch.lap(FramePart::Bodies);
@@ -157,6 +161,9 @@ impl LateFrame {
         contacts::run(session, &features.colliders);
         session.with(|state| {
             PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now());
+            features
+                .mechanisms
+                .with(|mechanisms| mechanisms.pull(state));
             state.frame_stats.tick_done(meter.cost(0));
         });
         watch.lap(FramePart::Bodies);
@@ -241,15 +248,23 @@ impl LateFrame {
         sockets::run(session, &features.sockets);
         self.grabs
             .run(session, &features.grabs, &features.sockets, &features.jumps);
+        holds::announce(session, features);
         self.xr_tools.run(
             session,
             &features.xr_tools,
             &features.jumps,
             &features.sockets,
         );
-        session.with(|state| state.attachments.end_frame());
+        holds::announce(session, features);
+        session.with(|state| state.attachments.end_frame(clock::now()));
         announce_holders(session, features);
         attachments::place(session, Moment::Frame);
+        session.with(|state| {
+            features
+                .mechanisms
+                .with(|mechanisms| mechanisms.record(state))
+        });
+        self.hidden_holders.run(session, &features.blocks);
     }
 }
 
@@ -301,6 +316,7 @@ fn announce_holders(session: &SessionHandle, features: &Features) {
         sockets::announce_removal(&features.sockets, change);
     }
     for change in &changes {
+        mechanisms::check_joints(session, change);
         grab::announce(session, &features.grabs, change);
         xr_tools::announce(session, &features.xr_tools, change);
         sockets::announce_insertion(&features.sockets, change);

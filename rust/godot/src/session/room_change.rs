@@ -18,7 +18,6 @@ use crate::{
     engine::{error_log, room},
     features::{
         Features,
-        grab::GrabPass,
         travel::{self, Luggage},
     },
     receive::{fault, lifecycle},
@@ -266,7 +265,7 @@ fn arrive(session: &SessionHandle, features: &Features) {
             .with(|luggage| luggage.unpack(state, change.arrived()))
     });
     travel::advance(session);
-    GrabPass::take_back(session, &features.grabs);
+    super::holds::announce(session, features);
     let mut result = VarDictionary::new();
     session.with(|state| {
         let nodes = change.arrived().iter().map(|id| state.synced_node(*id));

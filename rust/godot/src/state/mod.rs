@@ -30,7 +30,7 @@ pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
 pub(crate) use link::world_saves::{DescribedScenes, HostedWorld};
 pub(crate) use nodes::arrivals::StreamDue;
-pub(crate) use nodes::attachments::{Attachments, Holder, HolderChange, Measurement, Mounted};
+pub(crate) use nodes::attachments::{Attachments, Holder, HolderChange, Mounted};
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue, Chore};
 pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
@@ -43,7 +43,7 @@ pub(crate) use nodes::snapshot::Snapshot;
 pub(crate) use nodes::transitions::{
     DetachedNode, PooledScene, ReturnedScene, SceneInstance, SpawnedInstance,
 };
-pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, Stage};
+pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, OwnHolder, Resumer, Stage, Trigger};
 pub(crate) use nodes::watch_list::{
     ActiveNode, RestingProperty, SMALL_LEVEL_NODES, Source, TURNS, WatchList, WatchedProperty,
 };

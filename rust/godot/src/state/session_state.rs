@@ -19,6 +19,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
 };
+use synced_scene::Answer;
 use synced_scene::{
     FormerPaths, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, PendingProposals,
     Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
@@ -644,13 +645,23 @@ impl SessionState {
     }
 
     /// Removes a decided proposal. Returns its optimistic changes.
-    pub(crate) fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
+    pub(crate) fn resolve(&mut self, seq: ClientSeq, answer: Answer) -> Vec<OptimisticChange> {
         let changes = self.proposals.resolve(seq);
+        self.pull_attachments();
         for change in &changes {
             let journey = self.travelers.journey(change.node());
             let id = journey.map_or(change.node(), |journey| journey.id);
             if let Some(attachment) = self.attachments.get_mut(id) {
-                attachment.resolve(seq);
+                let owner = self.replicated.get(id).map(|node| node.owner());
+                let rival = owner.filter(|owner| *owner != self.connection.me());
+                let verdict = match answer {
+                    Answer::Confirmed => Ok(()),
+                    Answer::Unknown if attachment.logged_hand(self.connection.me()).is_some() => {
+                        Ok(())
+                    }
+                    _ => Err(rival.unwrap_or(PlayerId::SERVER)),
+                };
+                attachment.resolve(seq, verdict);
             }
             let node = self.scene.get_mut(change.node());
             if let Some(binding) = node.and_then(SceneNode::binding_mut) {

@@ -165,7 +165,9 @@ impl Shape {
         least
     }
 
-    pub(super) fn distance_m(&self, pose: Pose, point: Vec3) -> f32 {
+    /// The distance in meters from the shape at `pose` to a point. It is not positive inside.
+    #[must_use]
+    pub fn distance_m(&self, pose: Pose, point: Vec3) -> f32 {
         self.gap(pose, &Self::point(), at_point(point)).width_m
     }
 }

@@ -4,7 +4,8 @@ use glam::{Quat, Vec3};
 use synced_protocol::{input::Pose, time::Micros};
 
 use crate::thresholds::{
-    ATTACHMENT_BLEND, ATTACHMENT_BLEND_M_MAX, GRIP_LEVER_M, GRIP_STRAIN_M_MAX, STEERING_SPAN_M,
+    ATTACHMENT_BLEND, ATTACHMENT_BLEND_M_MAX, GRIP_LEVER_M, GRIP_STRAIN_M_MAX, PULL_STRAIN_M_MAX,
+    STEERING_SPAN_M, TWO_HANDED_SPAN_M,
 };
 
 /// A holder, and the node's pose in its frame.
@@ -28,10 +29,33 @@ impl Grip {
     /// pose could be in both.
     #[must_use]
     pub fn carry(self, partner: Self, pinned: Self) -> Pose {
+        self.aim(partner, pinned, STEERING_SPAN_M)
+    }
+
+    /// Returns the global pose of a node in both hands of one player. It is exactly in this hand,
+    /// and points at the `second` one.
+    #[must_use]
+    pub fn steer(self, second: Self) -> Pose {
+        self.aim(second, self, TWO_HANDED_SPAN_M)
+    }
+
+    /// Whether two hands of one player are far enough apart on the node to steer it.
+    #[must_use]
+    pub fn is_apart_from(self, second: Self) -> bool {
+        self.point().distance(second.point()) > TWO_HANDED_SPAN_M[0]
+    }
+
+    /// Whether the hand has moved so far from a body that it pulls that it must let go.
+    #[must_use]
+    pub fn is_torn_off(self, body: Pose) -> bool {
+        let point = (body * self.offset.inverse()).position;
+        point.distance(self.holder.position) > PULL_STRAIN_M_MAX
+    }
+
+    fn aim(self, partner: Self, pinned: Self, [near, far]: [f32; 2]) -> Pose {
         let alone = self.pose().orientation;
         let span = alone * (partner.point() - self.point());
         let wanted = partner.holder.position - self.holder.position;
-        let [near, far] = STEERING_SPAN_M;
         let share = ((span.length().min(wanted.length()) - near) / (far - near)).clamp(0.0, 1.0);
         let swing = span
             .try_normalize()
@@ -156,6 +180,17 @@ mod tests {
             holder: at(2.1, 0.0),
             ..right
         }));
+    }
+
+    #[test]
+    fn a_rifle_stays_in_the_first_hand_and_points_at_the_second() {
+        let [handle, barrel] = [(0.0, 0.0, 0.0), (0.0, 0.6, -0.25)].map(|(x, y, offset)| Grip {
+            holder: at(x, y),
+            offset: at(offset, 0.0),
+        });
+        let rifle = handle.steer(barrel);
+        assert!(handle.is_apart_from(barrel) && rifle.position.length() < 1e-5);
+        assert!((rifle.orientation * Vec3::X).distance(Vec3::Y) < 1e-3);
     }
 
     #[test]

@@ -2,9 +2,13 @@
 //! the time at which it shows their hands.
 
 mod geometry;
+mod hold;
 mod role;
 mod state;
+#[cfg(test)]
+mod tests;
 
 pub use geometry::{Blend, Grip, separation_m};
-pub use role::Role;
-pub use state::{AttachmentState, GripStatus, Outgoing};
+pub use hold::HoldEvent;
+pub use role::{Measurement, Role};
+pub use state::{AttachmentState, Outgoing};

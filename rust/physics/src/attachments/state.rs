@@ -1,5 +1,7 @@
 //! The state machine of one node's attachment.
 
+use std::collections::VecDeque;
+
 use synced_protocol::{
     attachment::{Attachment, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
@@ -7,27 +9,44 @@ use synced_protocol::{
     time::Micros,
 };
 
+use super::hold::{Hold, HoldEvent};
 use crate::thresholds::{APPROACH_TIME_MAX, ATTACHMENT_WAIT_MAX, GRAB_STAMP_ERROR};
 
 /// One game's state of what holds a node. All times are session times.
 ///
-/// The methods record events. [`Self::advance`] then changes what is shown, and
-/// [`Self::outgoing`] returns what has to be proposed.
+/// The methods record events. [`Self::advance`] then changes what is shown, [`Self::outgoing`]
+/// returns what has to be proposed, and [`Self::poll`] what has become of this player's hold.
 #[derive(Debug, Default)]
 pub struct AttachmentState {
-    confirmed: Option<Attachment>,
+    logged: Logged,
     /// When that was committed. The former mover may have streamed the node until then.
-    confirmed_at: Micros,
-    /// Whether the holder has streamed the node since, which precedes the end in the log.
-    is_thrown: bool,
+    logged_at: Micros,
     /// This player's last request. It counts as granted until it is decided.
     request: Option<Request>,
-    /// `Some` while this game means to keep the node in a hand, with whether the ownership ends
-    /// with that.
-    grip: Option<bool>,
+    hold: Hold,
+    events: VecDeque<HoldEvent>,
     shown: Option<Attachment>,
-    /// When `shown` must be updated, in the time of the player who has made the change.
-    due: Option<(PlayerId, Micros)>,
+    due: Due,
+}
+
+/// The attachment in the log.
+#[derive(Debug, Default)]
+enum Logged {
+    #[default]
+    Free,
+    Attached(Attachment),
+    /// The holder has streamed the node since, which precedes the end in the log.
+    Thrown(Attachment),
+}
+
+/// When the shown attachment must be updated.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+enum Due {
+    #[default]
+    Never,
+    Now,
+    /// When this game shows that time of the player who has made the change.
+    At(PlayerId, Micros),
 }
 
 #[derive(Debug)]
@@ -35,8 +54,15 @@ struct Request {
     wish: Wish,
     /// Whether the ownership is released afterwards.
     releases: bool,
-    /// `None` until it is proposed.
-    seq: Option<ClientSeq>,
+    delivery: Delivery,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Delivery {
+    /// The request counts only if this game creates the node in the session.
+    Provisional,
+    Unsent,
+    Sent(ClientSeq),
 }
 
 #[derive(Debug)]
@@ -47,17 +73,6 @@ enum Wish {
     Adjust(Attachment),
     LetGo,
     TakeOff,
-}
-
-/// How far a hold by this player's hand has come.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum GripStatus {
-    /// The log has not decided yet.
-    Requested,
-    /// The log has the hand as the holder or the partner.
-    Confirmed,
-    /// The hold was refused, or has ended.
-    Lost,
 }
 
 /// The proposals for a request.
@@ -72,7 +87,22 @@ pub struct Outgoing {
     pub releases: bool,
 }
 
-const AT_ONCE: Option<(PlayerId, Micros)> = Some((PlayerId::SERVER, Micros::ZERO));
+impl Logged {
+    const fn attachment(&self) -> Option<&Attachment> {
+        match self {
+            Self::Free => None,
+            Self::Attached(held) | Self::Thrown(held) => Some(held),
+        }
+    }
+
+    /// The attachment, unless it is known to have ended.
+    const fn lasting(&self) -> Option<&Attachment> {
+        match self {
+            Self::Attached(held) => Some(held),
+            Self::Free | Self::Thrown(_) => None,
+        }
+    }
+}
 
 // This player's requests.
 impl AttachmentState {
@@ -87,15 +117,52 @@ impl AttachmentState {
                 && shown.mount.player != player
         });
         let beside = other.map_or(PlayerId::SERVER, |other| other.mount.player);
-        self.grip = attachment.mount.is_hand().then_some(is_borrowed);
+        match self.hold {
+            _ if !attachment.mount.is_hand() => self.open_hand(),
+            Hold::Held { .. } => self.hold = Hold::Held { is_borrowed },
+            _ => {
+                // The events of an earlier hold would be taken for those of this one.
+                self.events.clear();
+                self.hold = Hold::Requested { is_borrowed };
+            }
+        }
         let releases = is_borrowed && !attachment.mount.needs_owner();
         self.ask(Wish::Attach(attachment, beside), releases);
+    }
+
+    /// Grants a grab before its answer, because this player owns the node. Returns `true` in place
+    /// of [`HoldEvent::Granted`], and `false` if no grab is undecided.
+    pub const fn grant(&mut self) -> bool {
+        let Hold::Requested { is_borrowed } = self.hold else {
+            return false;
+        };
+        self.hold = Hold::Held { is_borrowed };
+        true
+    }
+
+    /// Denies a grab without proposing it, because the `owner` would keep the node.
+    pub fn deny(&mut self, owner: PlayerId) {
+        self.events.push_back(HoldEvent::Denied(owner));
+    }
+
+    /// Reports that the node has ended a journey, and waits for its hand.
+    pub fn arrived(&mut self) {
+        self.events.push_back(HoldEvent::Resumed);
+    }
+
+    /// Lets an unsent request count only if this game creates the node, unless it is for a hand.
+    pub fn make_provisional(&mut self) {
+        if let Some(request) = self.request.as_mut().filter(|request| {
+            request.delivery == Delivery::Unsent && self.hold.is_borrowed().is_none()
+        }) {
+            request.delivery = Delivery::Provisional;
+        }
     }
 
     /// Changes an attachment that this player leads, unless a request is pending. Returns whether
     /// it did.
     pub fn adjust(&mut self, me: PlayerId, change: impl FnOnce(&mut Attachment)) -> bool {
-        let own = self.confirmed.as_ref().filter(|held| {
+        let own = self.logged.attachment().filter(|held| {
             self.request.is_none() && held.mount.needs_owner() && held.mount.player == me
         });
         let Some(mut attachment) = own.cloned() else {
@@ -108,14 +175,15 @@ impl AttachmentState {
 
     /// Takes this player's hand off the node, if it holds it.
     pub fn let_go(&mut self, releases: bool) {
-        if self.grip.take().is_some() {
+        if self.is_in_hand() {
+            self.open_hand();
             self.ask(Wish::LetGo, releases);
         }
     }
 
     /// Takes the node off a holder that is no hand.
     pub fn take_off(&mut self, is_borrowed: bool) {
-        self.grip = None;
+        self.open_hand();
         self.ask(Wish::TakeOff, is_borrowed);
     }
 
@@ -137,7 +205,7 @@ impl AttachmentState {
         let request = self
             .request
             .as_ref()
-            .filter(|request| request.seq.is_none())?;
+            .filter(|request| !matches!(request.delivery, Delivery::Sent(_)))?;
         let attach = |wanted: &Attachment, beside| Mutation::Attach {
             node,
             attachment: Box::new(wanted.clone()),
@@ -177,20 +245,23 @@ impl AttachmentState {
     /// Records the sequence number of the [outgoing](Self::outgoing) transaction.
     pub const fn sent(&mut self, seq: ClientSeq) {
         if let Some(request) = &mut self.request {
-            request.seq = Some(seq);
+            request.delivery = Delivery::Sent(seq);
         }
     }
 
-    /// Forgets a session, and requests `kept` of the next one.
+    /// Forgets a session, and requests `kept` of the next one. That request is
+    /// [provisional](Self::make_provisional) unless it is for a hand.
     pub fn reset(&mut self, kept: Option<Attachment>) {
-        let is_borrowed = self.grip.unwrap_or(true);
-        *self = Self {
-            shown: self.shown.take(),
-            due: AT_ONCE,
-            ..Self::default()
-        };
+        let is_borrowed = self.is_borrowed().unwrap_or(true);
+        (self.logged, self.logged_at, self.request) = Default::default();
+        if !kept.as_ref().is_some_and(|kept| kept.mount.is_hand()) {
+            self.open_hand();
+            self.hold = Hold::Free;
+        }
+        self.due = Due::Now;
         if let Some(kept) = kept {
             self.attach(kept, false, is_borrowed);
+            self.make_provisional();
         }
     }
 
@@ -198,24 +269,35 @@ impl AttachmentState {
     pub fn rename(&mut self, me: PlayerId) {
         if let Some(Request {
             wish: Wish::Attach(wanted, _),
-            seq: None,
+            delivery: Delivery::Provisional | Delivery::Unsent,
             ..
         }) = &mut self.request
             && wanted.mount.player != me
         {
-            (wanted.mount.player, self.due) = (me, AT_ONCE);
+            (wanted.mount.player, self.due) = (me, Due::Now);
         }
     }
 
+    /// Ends the hold for a request of this player. Must precede that request.
+    fn open_hand(&mut self) {
+        self.hold = match (
+            self.hold,
+            self.request.as_ref().map(|request| request.delivery),
+        ) {
+            (Hold::Free | Hold::Letting { .. }, _) => return,
+            (Hold::Requested { .. }, Some(Delivery::Sent(grab))) => Hold::Letting { grab },
+            _ => Hold::Free,
+        };
+        self.events.push_back(HoldEvent::Lost);
+    }
+
     fn ask(&mut self, wish: Wish, releases: bool) {
-        (self.request, self.due) = (
-            Some(Request {
-                wish,
-                releases,
-                seq: None,
-            }),
-            AT_ONCE,
-        );
+        self.request = Some(Request {
+            wish,
+            releases,
+            delivery: Delivery::Unsent,
+        });
+        self.due = Due::Now;
     }
 }
 
@@ -224,106 +306,129 @@ impl AttachmentState {
     /// Applies the log's attachment, which was committed at about the time `at`.
     pub fn confirm(&mut self, attachment: Option<Attachment>, at: Micros) {
         let due = match (&attachment, &self.shown) {
-            (Some(held), _) => held
-                .mounts()
-                .max_by_key(|mount| mount.since)
-                .map(|mount| (mount.player, mount.since.min(at))),
-            (None, _) if self.is_thrown => self.due,
-            (None, Some(shown)) if shown.mount.is_hand() => Some((shown.mount.player, at)),
-            (None, _) => AT_ONCE,
+            (Some(held), _) => {
+                let newest = held.mounts().max_by_key(|mount| mount.since);
+                let Mount { player, since, .. } = *newest.unwrap_or(&held.mount);
+                Due::At(player, since.min(at))
+            }
+            (None, _) if matches!(self.logged, Logged::Thrown(_)) => self.due,
+            (None, Some(shown)) if shown.mount.is_hand() => Due::At(shown.mount.player, at),
+            (None, _) => Due::Now,
         };
-        if self.due != AT_ONCE {
+        if self.due != Due::Now {
             self.due = due;
         }
-        (self.confirmed, self.is_thrown) = (attachment, false);
-        self.confirmed_at = at;
+        self.logged = attachment.map_or(Logged::Free, Logged::Attached);
+        self.logged_at = at;
     }
 
-    /// Records that a proposal was confirmed or rejected, after the changes that it has caused.
-    pub fn resolve(&mut self, seq: ClientSeq) {
-        if self
-            .request
-            .take_if(|request| request.seq == Some(seq))
-            .is_some()
-        {
-            self.due = AT_ONCE;
+    /// Records the answer to a proposal, after the changes that it has caused. A rejection has the
+    /// other player who owns the node, or [`PlayerId::SERVER`].
+    pub fn resolve(&mut self, seq: ClientSeq, answer: Result<(), PlayerId>) {
+        let is_last = |request: &mut Request| request.delivery == Delivery::Sent(seq);
+        let is_answered = self.request.take_if(is_last).is_some();
+        if is_answered {
+            self.due = Due::Now;
         }
+        self.hold = match (self.hold, answer) {
+            (Hold::Requested { is_borrowed }, Ok(())) if is_answered => Hold::Held { is_borrowed },
+            (Hold::Requested { .. }, Err(_)) if is_answered => Hold::Free,
+            (Hold::Letting { grab }, _) if grab == seq => Hold::Free,
+            _ => return,
+        };
+        self.events
+            .push_back(answer.map_or_else(HoldEvent::Denied, |()| HoldEvent::Granted));
     }
 
     /// Records a streamed pose that is not relative to a holder. It dates a throw exactly, and may
     /// arrive before the log's entry. Returns `false` if the pose is obsolete.
     pub fn streamed(&mut self, stamp: Micros) -> bool {
-        match &self.confirmed {
-            Some(held) if !self.is_thrown => {
-                let mount = &held.mount;
-                // Such a body is moved by physics and streamed while it is held.
-                let is_dragged = mount.is_loose && mount.is_streamed;
-                self.is_thrown = mount.is_hand()
-                    && !is_dragged
-                    && stamp > self.confirmed_at
-                    && held.partner.is_none()
-                    && stamp.since(mount.since) > GRAB_STAMP_ERROR;
-                if self.is_thrown {
-                    self.due = Some((mount.player, stamp));
-                }
-                self.is_thrown || mount.is_streamed
+        let Some(held) = self.logged.lasting() else {
+            if let Due::At(_, at) = &mut self.due {
+                *at = stamp.min(*at);
             }
-            _ => {
-                self.due = self.due.map(|(player, at)| (player, at.min(stamp)));
-                true
-            }
+            return true;
+        };
+        let mount = &held.mount;
+        // Such a body is moved by physics and streamed while it is held.
+        let is_dragged = (mount.is_loose() || mount.is_pulled()) && mount.is_streamed;
+        let is_thrown = mount.is_hand()
+            && !is_dragged
+            && stamp > self.logged_at
+            && held.partner.is_none()
+            && stamp.since(mount.since) > GRAB_STAMP_ERROR;
+        if !is_thrown {
+            return mount.is_streamed;
         }
+        (self.due, self.logged) = (Due::At(mount.player, stamp), Logged::Thrown(held.clone()));
+        true
     }
 
-    /// Updates what is shown, and returns whether that has changed. `is_shown` tells whether this
-    /// game has reached a time of another player. A caught body that `is_flying` here gets time to
-    /// reach the hand.
+    /// Updates the hold and what is shown, and returns whether the latter has changed. `owner` is
+    /// the node's in the log. `is_shown` tells whether this game has reached a time of another
+    /// player. A caught body that `is_flying` here gets time to reach the hand.
     pub fn advance(
         &mut self,
         me: PlayerId,
+        owner: PlayerId,
         is_flying: bool,
         is_shown: impl Fn(PlayerId, Micros) -> bool,
     ) -> bool {
         if self.request.is_none() {
-            match (self.grip, self.status(me)) {
-                (Some(_), GripStatus::Lost) => (self.grip, self.due) = (None, AT_ONCE),
-                // The game has restarted, or the log has refused the node's next holder.
-                (None, GripStatus::Confirmed) => self.ask(Wish::LetGo, true),
-                _ => {}
-            }
+            self.follow_log(me, owner);
         }
         // Only hands are shown late.
-        let is_timed = self
-            .shown
-            .as_ref()
-            .is_some_and(|held| held.mount.needs_owner())
-            || self
-                .confirmed
-                .as_ref()
-                .is_some_and(|held| held.mount.is_hand());
+        let is_timed = self.shown().is_some_and(|held| held.mount.needs_owner())
+            || (self.logged.attachment()).is_some_and(|held| held.mount.is_hand());
         let wait = if is_flying {
             APPROACH_TIME_MAX
         } else {
             Micros::ZERO
         };
-        let is_due = |&mut (player, at): &mut (PlayerId, Micros)| {
-            let at = at + wait;
-            !is_timed
-                || [me, PlayerId::SERVER].contains(&player)
-                || is_shown(player, at)
-                || !is_shown(player, at.since(ATTACHMENT_WAIT_MAX))
+        let is_due = match self.due {
+            Due::Never => false,
+            Due::Now => true,
+            Due::At(player, at) => {
+                !is_timed
+                    || [me, PlayerId::SERVER].contains(&player)
+                    || is_shown(player, at + wait)
+                    || !is_shown(player, (at + wait).since(ATTACHMENT_WAIT_MAX))
+            }
         };
-        if self.due.take_if(is_due).is_none() {
+        if !is_due {
             return false;
         }
         let expected = self.expected(me);
         let has_changed = expected != self.shown;
-        self.shown = expected;
+        (self.shown, self.due) = (expected, Due::Never);
         has_changed
     }
 
+    /// Takes the next event of this player's hold.
+    pub fn poll(&mut self) -> Option<HoldEvent> {
+        self.events.pop_front()
+    }
+
+    /// Ends a hold that only this game has, or only the log.
+    fn follow_log(&mut self, me: PlayerId, owner: PlayerId) {
+        match (self.is_in_hand(), self.logged_hand(me).is_some()) {
+            (true, false) => {
+                let has_rival = ![me, PlayerId::SERVER].contains(&owner);
+                self.events.push_back(if has_rival {
+                    HoldEvent::Denied(owner)
+                } else {
+                    HoldEvent::Lost
+                });
+                (self.hold, self.due) = (Hold::Free, Due::Now);
+            }
+            // The game has restarted, or the log has refused the node's next holder.
+            (false, true) => self.ask(Wish::LetGo, true),
+            _ => {}
+        }
+    }
+
     fn expected(&self, me: PlayerId) -> Option<Attachment> {
-        let confirmed = self.confirmed.as_ref().filter(|_| !self.is_thrown);
+        let confirmed = self.logged.lasting();
         match self.request.as_ref().map(|request| &request.wish) {
             Some(Wish::Attach(wanted, beside)) => Some(wanted.applied_to(confirmed, *beside)),
             Some(Wish::Adjust(wanted)) => Some(wanted.applied_to(confirmed, PlayerId::SERVER)),
@@ -347,32 +452,39 @@ impl AttachmentState {
     /// The confirmed attachment of a node that is still shown without one.
     #[must_use]
     pub fn upcoming(&self) -> Option<&Attachment> {
-        self.confirmed
-            .as_ref()
-            .filter(|_| self.shown.is_none() && self.request.is_none() && !self.is_thrown)
+        self.logged
+            .lasting()
+            .filter(|_| self.shown.is_none() && self.request.is_none())
     }
 
-    /// The state of the hold by this player's hand.
+    /// The mount by which the log has the node in a player's hand.
     #[must_use]
-    pub fn status(&self, me: PlayerId) -> GripStatus {
-        match self.request.as_ref().map(|request| &request.wish) {
-            Some(_) if self.grip.is_none() => GripStatus::Lost,
-            Some(Wish::Attach(..)) => GripStatus::Requested,
-            _ if self
-                .confirmed
-                .as_ref()
-                .is_some_and(|held| held.hand_of(me).is_some()) =>
-            {
-                GripStatus::Confirmed
-            }
-            _ => GripStatus::Lost,
-        }
+    pub fn logged_hand(&self, player: PlayerId) -> Option<&Mount> {
+        self.logged.attachment()?.hand_of(player)
     }
 
-    /// Whether the ownership ends with this player's grip, or `None` without a grip.
+    /// Whether this player's hand has the node, by a granted or an undecided grab.
+    #[must_use]
+    pub const fn is_in_hand(&self) -> bool {
+        self.hold.is_borrowed().is_some()
+    }
+
+    /// Whether the ownership ends with this player's hold, or `None` without a hold.
     #[must_use]
     pub const fn is_borrowed(&self) -> Option<bool> {
-        self.grip
+        self.hold.is_borrowed()
+    }
+
+    /// Whether this player's request is [provisional](Self::make_provisional).
+    #[must_use]
+    pub fn is_provisional(&self) -> bool {
+        (self.request.as_ref()).is_some_and(|request| request.delivery == Delivery::Provisional)
+    }
+
+    /// Whether [`Self::poll`] has a result.
+    #[must_use]
+    pub fn has_events(&self) -> bool {
+        !self.events.is_empty()
     }
 
     /// Whether a request of this player is undecided.
@@ -381,156 +493,23 @@ impl AttachmentState {
         self.request.is_some()
     }
 
+    /// Whether the node is still shown with a holder that it is known to have left.
+    #[must_use]
+    pub const fn is_ending(&self) -> bool {
+        self.shown.is_some() && self.request.is_none() && self.logged.lasting().is_none()
+    }
+
     /// Whether a change is waiting to be shown.
     pub const fn is_due(&self) -> bool {
-        self.due.is_some()
+        !matches!(self.due, Due::Never)
     }
 
     /// Whether the state can be forgotten.
     #[must_use]
-    pub const fn is_idle(&self) -> bool {
-        self.confirmed.is_none() && self.request.is_none() && self.shown.is_none()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use synced_protocol::{attachment::HolderKind, mutation::ParentRef};
-
-    use super::*;
-
-    const ME: PlayerId = PlayerId(1);
-    const OTHER: PlayerId = PlayerId(2);
-    const NODE: NodeId = NodeId(9);
-
-    /// A hold that has begun at 1,000 ms.
-    fn hand(player: PlayerId) -> Attachment {
-        let mount = Mount {
-            since: Micros::from_millis(1_000),
-            ..Mount::new(ParentRef::at(NodeId(3)), HolderKind::Hand, player)
-        };
-        Attachment {
-            is_shared: true,
-            ..Attachment::new(mount)
-        }
-    }
-
-    fn confirmed(attachment: Attachment) -> AttachmentState {
-        let mut state = AttachmentState::default();
-        state.confirm(Some(attachment), Micros::from_millis(1_100));
-        state
-    }
-
-    /// Returns the holding players on a screen that shows the others at a time in milliseconds.
-    fn holders(state: &mut AttachmentState, ms: u64) -> Vec<PlayerId> {
-        state.advance(ME, false, |_, at| at <= Micros::from_millis(ms));
-        state
-            .shown()
-            .into_iter()
-            .flat_map(Attachment::mounts)
-            .map(|mount| mount.player)
-            .collect()
-    }
-
-    #[test]
-    fn a_grab_is_shown_at_once_and_until_it_is_refused() {
-        let mut state = AttachmentState::default();
-        state.attach(hand(ME), true, true);
-        assert_eq!(holders(&mut state, 0), [ME]);
-        state.sent(ClientSeq(2));
-        state.confirm(Some(hand(OTHER)), Micros::ZERO);
-        state.resolve(ClientSeq(1));
-        assert_eq!(
-            (holders(&mut state, 0), state.status(ME)),
-            (vec![ME], GripStatus::Requested)
-        );
-        state.resolve(ClientSeq(2));
-        assert_eq!(
-            (holders(&mut state, 0), state.status(ME)),
-            (vec![OTHER], GripStatus::Lost)
-        );
-    }
-
-    #[test]
-    fn a_despawn_empties_a_socket_until_it_is_refused_but_not_a_hand() {
-        for (kind, pending) in [
-            (HolderKind::Socket, vec![]),
-            (HolderKind::Hand, vec![OTHER]),
-        ] {
-            let mut held = hand(OTHER);
-            held.mount.kind = kind;
-            let mut state = confirmed(held);
-            assert_eq!(holders(&mut state, 2_000), [OTHER]);
-            state.despawning(ClientSeq(2));
-            assert_eq!(holders(&mut state, 2_000), pending);
-            assert!(state.outgoing(NODE, ME).is_none());
-            state.resolve(ClientSeq(2));
-            assert_eq!(holders(&mut state, 2_000), [OTHER]);
-        }
-    }
-
-    #[test]
-    fn another_players_grab_and_throw_are_shown_with_its_hand() {
-        let mut state = confirmed(hand(OTHER));
-        assert_eq!(holders(&mut state, 999), []);
-        assert_eq!(holders(&mut state, 1_000), [OTHER]);
-        assert!(state.streamed(Micros::from_millis(2_000)));
-        state.confirm(None, Micros::from_millis(2_300));
-        assert_eq!(holders(&mut state, 1_999), [OTHER]);
-        assert_eq!(holders(&mut state, 2_000), []);
-        assert!(state.is_idle());
-    }
-
-    #[test]
-    fn the_streams_of_a_former_mover_and_of_a_dragged_body_are_no_throws() {
-        let mut dragged = hand(OTHER);
-        (dragged.mount.is_loose, dragged.mount.is_streamed) = (true, true);
-        for (attachment, ms, is_used) in [(hand(OTHER), 1_080, false), (dragged, 2_000, true)] {
-            let mut state = confirmed(attachment);
-            assert_eq!(state.streamed(Micros::from_millis(ms)), is_used);
-            assert_eq!(holders(&mut state, 3_000), [OTHER]);
-        }
-    }
-
-    #[test]
-    fn a_release_that_a_wrong_clock_has_dated_is_shown_at_once() {
-        let mut state = confirmed(hand(OTHER));
-        holders(&mut state, 2_000);
-        state.confirm(None, Micros::from_secs(60));
-        assert_eq!(holders(&mut state, 2_000), []);
-    }
-
-    #[test]
-    fn a_partner_takes_no_ownership_and_leaves_the_first_hand() {
-        let mut state = confirmed(hand(OTHER));
-        holders(&mut state, 2_000);
-        state.attach(hand(ME), true, true);
-        assert_eq!(holders(&mut state, 2_000), [OTHER, ME]);
-        assert!(
-            state
-                .outgoing(NODE, ME)
-                .is_some_and(|outgoing| !outgoing.takes)
-        );
-        state.let_go(true);
-        assert_eq!(holders(&mut state, 2_000), [OTHER]);
-    }
-
-    #[test]
-    fn a_hold_that_only_the_log_has_is_given_up() {
-        let mut state = confirmed(hand(ME));
-        assert_eq!(holders(&mut state, 0), []);
-        let outgoing = state
-            .outgoing(NODE, ME)
-            .map(|outgoing| (outgoing.transaction.steps, outgoing.releases));
-        assert_eq!(
-            outgoing,
-            Some((
-                vec![Mutation::Detach {
-                    node: NODE,
-                    player: ME
-                }],
-                true
-            ))
-        );
+    pub fn is_idle(&self) -> bool {
+        matches!((&self.logged, self.hold), (Logged::Free, Hold::Free))
+            && self.request.is_none()
+            && self.shown.is_none()
+            && self.events.is_empty()
     }
 }

@@ -36,7 +36,7 @@ impl Body {
     /// The course of a body that may have a flight to a meeting.
     pub(crate) fn course(&self, tick: &Tick, gravity: impl FnOnce() -> Vec3) -> Option<Course> {
         let state = self.last_state().filter(|state| {
-            self.config.hides_latency
+            self.hides_latency()
                 && !self.config.is_vehicle
                 && self.mover != Mover::Nobody
                 && speed(state) >= FAST_M_S

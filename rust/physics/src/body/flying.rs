@@ -111,7 +111,7 @@ impl Body {
 
     fn can_fly(&self, step: &Step<'_>) -> bool {
         let can_be_thrown = self.holder == Some(Holder::Stream) && self.sensed.mode == Mode::Frozen;
-        self.config.hides_latency
+        self.hides_latency()
             && !self.config.is_vehicle
             && step.tick.is_real_time()
             && !self.pushes.is_undecided()

@@ -45,7 +45,7 @@ impl Body {
             }
             Some(BodyMotion::Simulated(remote)) if !is_first => {
                 let remote = self.ride(remote, step);
-                let was_held = self.holder == Some(Holder::Stream);
+                let was_held = self.holder == Some(Holder::Stream) && !self.correction.is_jointed();
                 let local = self.accept(&remote, step);
                 let offset = BodyOffset::between(&local, &remote);
                 if was_held && self.is_dynamic() && offset.distance.length() > THROW_ERROR_MAX_M {
@@ -103,6 +103,13 @@ impl Body {
     pub(super) fn correct(&mut self, step: &mut Step<'_>) -> bool {
         if !self.is_dynamic() {
             return true;
+        }
+        if self.correction.is_jointed() {
+            let Some(state) = self.correction.steer(step.tick.length) else {
+                return true;
+            };
+            self.set_velocities(&state, step);
+            return false;
         }
         let Some(offset) = self.correction.step(step.tick.length) else {
             return true;

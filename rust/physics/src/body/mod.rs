@@ -84,6 +84,8 @@ pub enum BodyEvent {
     Taken,
     /// An attachment places the body, until [`Body::change_role`] ends that.
     Seated,
+    /// A hand pulls the body on a joint, or is about to. That lasts until a holder places it.
+    Jointed,
     /// This player has teleported the body.
     Teleported,
     /// A script or the engine has moved the sleeping body away from its confirmed pose. No tick has
@@ -279,6 +281,7 @@ impl Body {
                 (self.holder, self.sensed.mode, self.sensed.state) =
                     (Some(Holder::Seat), Mode::Frozen, None);
             }
+            BodyEvent::Jointed => self.correction.set_jointed(true),
             BodyEvent::Teleported => {
                 self.motion = Motion::moved_by(self.mover, None);
                 self.mark = self.mark.next();
@@ -311,14 +314,17 @@ impl Body {
     /// tells whether an undecided request of this player causes the change.
     pub fn change_role(
         &mut self,
-        [before, now]: [Role; 2],
+        [before, now]: [&Role; 2],
         is_requested: bool,
         mover: Mover,
         engine: &mut dyn EngineBody,
     ) {
-        if before.is_seated && !now.is_seated {
+        if now.is_placed() {
+            self.correction.set_jointed(false);
+        }
+        if before.is_seated() && !now.is_seated() {
             self.unseat(if is_requested { Mover::Me } else { mover }, engine);
-        } else if before.is_placed && !now.is_placed {
+        } else if before.is_placed() && !now.is_placed() {
             self.let_go(mover, engine);
         }
     }
@@ -336,6 +342,29 @@ impl Body {
         self.motion = Motion::moved_by(mover, None);
         self.rest.restart();
         self.correction.moved();
+    }
+
+    /// Leaves the body to this game's engine, because hands pull its mechanism in every game.
+    pub fn begin_pull(&mut self, engine: &mut dyn EngineBody) {
+        if self.holder != Some(Holder::Seat) {
+            self.thaw(engine);
+            self.handle(BodyEvent::Seated);
+            self.handle(BodyEvent::Jointed);
+        }
+    }
+
+    /// Ends [`Self::begin_pull`]. The body keeps its motion until its mover's stream begins.
+    pub fn end_pull(&mut self, mover: Mover) {
+        if self
+            .holder
+            .take_if(|holder| *holder == Holder::Seat)
+            .is_some()
+        {
+            self.motion = Motion::moved_by(mover, None);
+            self.is_arriving = false;
+            self.rest.restart();
+            self.correction.moved();
+        }
     }
 
     /// Steers a flying body to the `position` in meters at which a `player` has caught it, at a
@@ -371,7 +400,12 @@ impl Body {
     pub(crate) fn step(&mut self, step: &mut Step<'_>) -> Option<Need> {
         let mover = self.mover;
         let need = match mover {
-            _ if self.holder == Some(Holder::Seat) => None,
+            _ if self.holder == Some(Holder::Seat) => {
+                // A player has released this part of a mechanism, which other hands still pull.
+                self.received
+                    .skip_until(step.shown_at.since(step.tick.length + step.tick.length));
+                None
+            }
             Mover::Me => self.simulate(step),
             Mover::Owner(_) | Mover::Simulator(_) if self.follow(step) => None,
             // A projectile keeps the velocity of its spawn until its stream begins.
@@ -382,7 +416,7 @@ impl Body {
             {
                 None
             }
-            Mover::Owner(_) if self.is_dynamic() => {
+            Mover::Owner(_) if self.is_dynamic() && !self.correction.is_jointed() => {
                 // The owner holds the body still, possibly in the air, and streams nothing.
                 self.freeze(step.engine);
                 self.sensed.mode = Mode::Frozen;
@@ -408,6 +442,9 @@ impl Body {
         let has_new_sender = former.sender() != mover.sender();
         if has_new_sender {
             self.ride_lead_s = None;
+            if let Some(target) = self.correction.stop_steering() {
+                engine.execute(Command::SetVelocities((&target).into()));
+            }
             self.correction.clear();
             self.pushes.forget_stream();
         }
@@ -493,6 +530,17 @@ impl Body {
     #[must_use]
     pub fn is_simulated(&self) -> bool {
         self.is_dynamic() || self.holder == Some(Holder::Seat)
+    }
+
+    /// Whether every game simulates the body, because hands pull its mechanism.
+    #[must_use]
+    pub fn is_pulled(&self) -> bool {
+        self.holder == Some(Holder::Seat) && self.correction.is_jointed()
+    }
+
+    /// Whether the body may have flights. Their shifts would take it off a joint.
+    const fn hides_latency(&self) -> bool {
+        self.config.hides_latency && !self.correction.is_jointed()
     }
 
     /// Whether physics moves the body, and this player's copy is authoritative.

@@ -89,6 +89,8 @@ impl Body {
         self.is_arriving &= matches!(self.mover, Mover::Owner(_));
         let from = match self.motion {
             Motion::Settling { .. } if is_first => *confirmed,
+            // Nothing but damping would stop a body on a hinge there.
+            Motion::Settling { .. } if self.correction.is_jointed() => *local,
             // A long correction would push other bodies out of their resting poses.
             Motion::Settling { attempts }
                 if self.is_dynamic() && attempts < SETTLING_ATTEMPTS && !offset.is_far() =>

@@ -56,6 +56,11 @@ impl Body {
                 self.stir(step.tick, is_asleep || step.tick.puts_to_sleep)
             }
             Motion::Unattended | Motion::Simulating { .. } | Motion::Following { .. } => {
+                if self.correction.is_jointed() {
+                    // The other parts must come to rest in a pose that fits this one.
+                    step.engine
+                        .execute(Command::SetVelocities(Velocities::default()));
+                }
                 self.motion = Motion::Stopping;
                 Some(Need::ConfirmRest)
             }

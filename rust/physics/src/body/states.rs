@@ -138,7 +138,7 @@ impl Deflection {
 pub(super) enum Holder {
     /// A local hand, whose toolkit has frozen the body.
     Hand,
-    /// An attachment, by which every game places the body.
+    /// An attachment, by which every game places the body or pulls its mechanism.
     Seat,
     /// Another player or a recording, for whose stream [`Command::Freeze`](crate::Command::Freeze)
     /// is in effect.

@@ -428,7 +428,7 @@ const ATTACHMENT: &str = "
     02 01 61  01  07                    # holder, kind, player
     0000803f 00000000 00000000          # position
     00000000 00000000 00000000 0000803f # rotation
-    09  01  00                          # since, is loose, is streamed
+    09  01  00  00                      # since, coupling, is streamed, second hand
     00  00  01                          # partner, is shared, travels
 ";
 
@@ -438,7 +438,8 @@ fn attachment() -> Box<Attachment> {
         path: "a".to_owned(),
     };
     let mut mount = Mount::new(holder, HolderKind::Socket, PLAYER);
-    (mount.offset.position[0], mount.since.0, mount.is_loose) = (1.0, 9, true);
+    (mount.offset.position[0], mount.since.0) = (1.0, 9);
+    mount.coupling = synced_protocol::attachment::Coupling::Loose;
     Box::new(Attachment {
         travels: true,
         ..Attachment::new(mount)

@@ -313,7 +313,7 @@ impl Room {
             announce_presence(io);
         }
 
-        self.live.tick_trackers(&self.views, io);
+        self.live.tick_trackers(&self.world, &self.views, io);
         self.log.continue_snapshot(io);
         self.reports.tick(io);
         self.live.history_mut().expire(io.now);

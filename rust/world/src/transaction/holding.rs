@@ -1,7 +1,7 @@
 //! The steps that attach and detach nodes, and take them to another level.
 
 use synced_protocol::{
-    attachment::{Attachment, HolderKind, Mount},
+    attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{NodeId, PlayerId},
     mutation::{Limit, OnOwnerLeft, ParentRef, Rejection, Transfer},
     view::Sight,
@@ -44,10 +44,13 @@ impl TransactionExecutor<'_> {
     /// unless it is on a scene that stands for its owner.
     fn authorize_holder(&self, node: NodeId, mount: &Mount) -> Result<(), Rejection> {
         let (proposer, anchor) = (self.proposer, mount.holder.anchor);
+        let is_towed = mount.coupling == Coupling::Towed;
         let is_well_formed = if mount.is_hand() {
-            mount.holder.path.is_empty()
+            mount.holder.path.is_empty() && !is_towed
         } else {
-            mount.has_frame() && !mount.is_streamed
+            mount.has_frame()
+                && !(mount.is_streamed || mount.is_pulled() || mount.second_hand.is_some())
+                && (!is_towed || mount.kind == HolderKind::Node)
         };
         if !is_well_formed {
             return Err(Rejection::OutOfReach(node));
@@ -59,6 +62,11 @@ impl TransactionExecutor<'_> {
         // The node would stay behind, and could end with its level.
         if attachments::is_in_transit(self.tree, anchor) {
             return Err(Rejection::OutOfReach(node));
+        }
+        // Each game checks the consent, and a towed node has no effect on its holder.
+        if is_towed {
+            let is_personal = self.get(node)?.policy().on_owner_left == OnOwnerLeft::Despawn;
+            return is_personal.then_some(()).ok_or(Rejection::OutOfReach(node));
         }
         if mount.is_hand() {
             proposer.may_govern(holder)?;
@@ -130,11 +138,28 @@ impl TransactionExecutor<'_> {
         {
             return Err(Rejection::SocketFull(node));
         }
+        if mount.coupling == Coupling::Towed {
+            self.check_sole_tow(node, mount)?;
+        }
         let attachment = wanted.applied_to(self.tree.get(node)?.attachment(), beside);
         if attachment.mount.player == mount.player {
             self.transfer(node, mount.player)?;
         }
         attachments::set(self.tree, node, Some(attachment), self.effects)
+    }
+
+    /// Limits a player to one towed node per holder, whose owner pays for visiting them.
+    fn check_sole_tow(&mut self, node: NodeId, mount: &Mount) -> Result<(), Rejection> {
+        for other in Vec::from_iter(self.tree.held_by(mount.holder.anchor)) {
+            self.tree.touch(1)?;
+            let is_rival = |held: &Attachment| {
+                held.mount.coupling == Coupling::Towed && held.mount.player == mount.player
+            };
+            if other != node && self.tree.get(other)?.attachment().is_some_and(is_rival) {
+                return Err(Rejection::SocketFull(node));
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn detach(&mut self, node: NodeId, player: PlayerId) -> Result<(), Rejection> {

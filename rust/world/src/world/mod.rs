@@ -162,6 +162,12 @@ impl World {
         counters.fold(self.intents.last_spawn_counter(), u32::max)
     }
 
+    /// Whether any node is attached to this one.
+    #[must_use]
+    pub fn is_holder(&self, id: NodeId) -> bool {
+        self.tree.held_by(id).next().is_some()
+    }
+
     /// The children of a node or the root, ordered by id.
     pub fn children(&self, id: NodeId) -> impl Iterator<Item = NodeId> + '_ {
         self.tree.children(id)

@@ -2,9 +2,9 @@
 
 use synced_protocol::{
     attachment::{
-        Attachment,
+        Attachment, Coupling,
         HolderKind::{Hand, Node, Rack, Socket},
-        MAX_ATTACHMENT_DEPTH, Mount,
+        MAX_ATTACHMENT_DEPTH, Mount, SecondHand,
     },
     id::{NodeId, PlayerId},
     mutation::{Access, Limit, Mutation, OnOwnerLeft, ParentRef, Policy, Rejection},
@@ -77,6 +77,78 @@ fn a_socket_takes_one_thing_and_drops_it_when_it_is_despawned() {
     session.must(B, attach(ham, plate, Socket, B));
     session.must(HOST, despawn(plate));
     assert_eq!((holder(&session, ham), session.owner(ham)), (None, B));
+}
+
+fn attach_by(node: NodeId, mount: Mount) -> Mutation {
+    Mutation::Attach {
+        node,
+        attachment: Box::new(Attachment::new(mount)),
+        beside: SERVER,
+    }
+}
+
+#[test]
+fn a_player_tows_only_one_personal_node_behind_another_player() {
+    let (mut session, [thing]) = with_things();
+    let personal = Policy {
+        on_owner_left: OnOwnerLeft::Despawn,
+        ..OWNED
+    };
+    let hand = make(&mut session, A, 1, personal);
+    let [avatar, twin] = [1, 2].map(|counter| make(&mut session, B, counter, personal));
+    let by = |coupling| Mount {
+        coupling,
+        ..Mount::new(under(hand), Node, B)
+    };
+    let loose = attach_by(avatar, by(Coupling::Loose));
+    assert!(session.propose(B, loose).is_err());
+    session.must(B, attach_by(avatar, by(Coupling::Towed)));
+    for (node, refusal) in [
+        (thing, Rejection::OutOfReach(thing)),
+        (twin, Rejection::SocketFull(twin)),
+    ] {
+        let step = attach_by(node, by(Coupling::Towed));
+        assert_eq!(session.propose(B, step), Err(refusal));
+    }
+    session.must(A, despawn(hand));
+    assert_eq!(holder(&session, avatar), None);
+}
+
+#[test]
+fn only_a_hand_pulls_or_has_a_second_hand_within_reach() {
+    let (mut session, [node, plate]) = with_things();
+    let hand = Mount::new(under(NodeId::ROOT), Hand, A);
+    let socket = Mount::new(under(plate), Socket, A);
+    let with_second = |mount: &Mount, x| {
+        let mut offset = mount.offset;
+        offset.position[0] = x;
+        Mount {
+            second_hand: Some(Box::new(SecondHand {
+                hand: plate,
+                offset,
+            })),
+            ..mount.clone()
+        }
+    };
+    let coupled = |mount: &Mount, coupling| Mount {
+        coupling,
+        ..mount.clone()
+    };
+    for mount in [
+        with_second(&socket, 0.0),
+        with_second(&hand, 5.0),
+        with_second(&hand, f32::NAN),
+        coupled(&socket, Coupling::Pulled),
+        coupled(&socket, Coupling::Towed),
+        coupled(&hand, Coupling::Towed),
+    ] {
+        assert_eq!(
+            session.propose(A, attach_by(node, mount)),
+            Err(Rejection::OutOfReach(node))
+        );
+    }
+    let valid = with_second(&coupled(&hand, Coupling::Pulled), 1.0);
+    session.must(A, attach_by(node, valid));
 }
 
 #[test]

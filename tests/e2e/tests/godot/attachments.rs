@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use synced_harness::{Failure, Outcome, folder};
 
-use crate::testing::{empty_project, run};
+use crate::testing::{avatar_project, empty_project, run};
 
 pub(crate) fn play(script: &str) -> Outcome {
     play_in(&empty_project(script)?, "tests/godot/attachments", script)
@@ -58,4 +58,30 @@ fn things_travel_with_their_contents_and_a_saved_one_stays_unique() -> Outcome {
 #[test]
 fn a_hold_can_end_with_a_tap_a_lost_holder_or_a_door() -> Outcome {
     play("endings")
+}
+
+fn play_mechanisms(name: &str, engine: &str) -> Outcome {
+    let project = empty_project(name)?;
+    let settings = format!("[physics]\n3d/physics_engine={engine:?}\n");
+    fs::write(project.join("override.cfg"), settings).map_err(Failure::of("override.cfg"))?;
+    play_in(&project, "tests/godot/attachments", "mechanisms")
+}
+
+#[test]
+fn hands_pull_bodies_on_their_joints_with_jolt() -> Outcome {
+    play_mechanisms("mechanisms-jolt", "Jolt Physics")
+}
+
+#[test]
+fn hands_pull_bodies_on_their_joints_with_godot_physics() -> Outcome {
+    play_mechanisms("mechanisms-godot", "GodotPhysics3D")
+}
+
+#[test]
+fn things_sit_at_their_grips_and_a_player_holds_on_to_another() -> Outcome {
+    play_in(
+        &avatar_project("grips")?,
+        "tests/godot/attachments",
+        "grips",
+    )
 }

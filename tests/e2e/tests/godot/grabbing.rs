@@ -379,7 +379,7 @@ fn a_held_cup_can_switch_hands_and_falls_when_its_last_hand_is_removed() -> Outc
 }
 
 #[test]
-fn a_node_in_two_scripted_hands_follows_the_later_one_and_returns_to_the_other() -> Outcome {
+fn a_node_follows_the_later_of_two_hands_at_one_place_and_returns_to_the_other() -> Outcome {
     let session = GameSession::begin("grab-two-scripted")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
     both[0].run(
@@ -387,7 +387,8 @@ fn a_node_in_two_scripted_hands_follows_the_later_one_and_returns_to_the_other()
 thing("Ball").position = Vector3(-3, 1, 1)
 grab("Ball").grab(synced("Hand1"))"#,
     )?;
-    let second = r#"grab("Ball").grab(synced("Hand2")); thing("Hand2").position.y +="#;
+    let second = r#"thing("Hand2").position = thing("Hand1").position
+grab("Ball").grab(synced("Hand2")); thing("Hand2").position.y +="#;
     let let_go = r#"grab("Ball").release_hand(synced("Hand2"))"#;
     for (step, height) in [
         (format!("{second} 0.2"), 1.2),

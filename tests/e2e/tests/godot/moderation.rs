@@ -5,7 +5,7 @@ use synced_harness::{Outcome, game_session::GameSession, player::Player};
 use crate::grabbing::spawn_hand;
 
 #[test]
-fn a_block_stops_the_trackers_and_a_held_cup_and_outlasts_both_games() -> Outcome {
+fn a_block_stops_the_trackers_of_empty_hands_and_outlasts_both_games() -> Outcome {
     let session = GameSession::begin_dedicated("block")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -13,7 +13,10 @@ fn a_block_stops_the_trackers_and_a_held_cup_and_outlasts_both_games() -> Outcom
     ben.until("synced(\"Cup\").get_owner_id() == 1 and hands().size() == 1")?;
     until_moving(&mut ben, "[true, true]")?;
     ben.run("SyncedSession.moderation.set_player_blocked(1)")?;
-    until_moving(&mut ben, "[false, false]")?;
+    ben.run("await seconds(0.5)")?;
+    until_moving(&mut ben, "[true, true]")?;
+    ann.run("grab(\"Cup\").release()")?;
+    until_moving(&mut ben, "[false]")?;
     let (identity, name): (String, String) =
         ann.get("[SyncedSession.get_player_identity(), SyncedSession.get_players()[1]]")?;
     ben.quit()?;
@@ -27,26 +30,24 @@ fn a_block_stops_the_trackers_and_a_held_cup_and_outlasts_both_games() -> Outcom
     let mut ann = session.join("ann", "cups")?;
     let id: u32 = ann.get("me")?;
     spawn_hand(&mut ann)?;
-    ann.run("grab(\"Cup\").grab(hand().synced)")?;
     ben.until(&format!(
-        "SyncedSession.moderation.is_player_blocked({id}) \
-         and synced(\"Cup\").get_owner_id() == {id}"
+        "SyncedSession.moderation.is_player_blocked({id}) and hands().size() == 1"
     ))?;
-    until_moving(&mut ben, "[false, false]")?;
+    until_moving(&mut ben, "[false]")?;
     ben.run(&format!(
         "SyncedSession.moderation.set_player_blocked({identity:?}, false)"
     ))?;
-    until_moving(&mut ben, "[true, true]")?;
+    until_moving(&mut ben, "[true]")?;
     let changes: Vec<(u32, bool)> = ben.get("journal.all(\"player_blocked_changed\")")?;
     assert_eq!(changes, [(id, true), (id, false)]);
     session.end([ann, ben])
 }
 
-/// Waits for a moment in which the hand and the cup move or stand still as expected.
+/// Waits for a moment in which the hand, and possibly the cup, move or stand still as expected.
 fn until_moving(player: &mut Player, expected: &str) -> Outcome {
     player.run(&format!(
         "var moving := []
-while moving != {expected}:
+while moving.slice(0, {expected}.size()) != {expected}:
 \tvar nodes := [hand(), thing(\"Cup\")]
 \tawait player.get_tree().process_frame
 \tvar before := nodes.map(func(it): return it.position)

@@ -45,6 +45,12 @@ const REVIEWED: &[(&str, &str)] = &[
     ("xr_tools/hand_model.gd", "load(local_path)"),
     // The path is from an `#include` in a shader of the game.
     ("safety/dither.gd", "load(local_path)"),
+    // The paths are from the scene that is being edited.
+    (
+        "editor/gizmo_plugin.gd",
+        "grab.get_node_or_null(grab.root_path)",
+    ),
+    ("editor/gizmo_plugin.gd", "grab.get_node_or_null(path)"),
     // The script is only removed.
     (
         "avatar/humanoid/secondary_motion.gd",

@@ -35,6 +35,39 @@ fn a_snapped_object_is_snapped_for_everyone_including_late_joiners() -> Outcome 
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
+fn a_joiners_zone_that_snaps_by_range_does_not_take_its_object_back() -> Outcome {
+    let room = Room::open("range")?;
+    let (mut ann, mut ben) = (room.play_alone("ann")?, room.play_alone("ben")?);
+    for player in [&mut ann, &mut ben] {
+        player.run("world.get_node(\"Store\").snap_mode = 1")?;
+        player.until(
+            "world.pickable(\"StoredBall\") in world.get_node(\"Store\")._object_in_grab_area",
+        )?;
+    }
+    room.connect(&mut ann)?;
+    ann.run(
+        "await world.take(\"StoredBall\"); await world.move_to(Vector3(3, 1.6, 1.2)); \
+         await world.release_grip()",
+    )?;
+    let lies_there = "world.pickable(\"StoredBall\").global_position.y < 0.1 \
+        and not world.get_node(\"Store\").has_snapped_object()";
+    ann.until(lies_there)?;
+    room.connect(&mut ben)?;
+    for player in [&mut ben, &mut ann] {
+        player.run("await seconds(1.0)")?;
+        player.until(lies_there)?;
+    }
+    // The zone still works.
+    ben.run(
+        "await world.take(\"StoredBall\"); await world.move_to(Vector3(3, 1.6, 0.05)); \
+         await world.release_grip()",
+    )?;
+    ann.until("world.has_snapped(\"Store\", \"StoredBall\")")?;
+    room.close(vec![ann, ben])
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn an_object_removed_from_its_initial_zone_stays_out_for_late_joiners() -> Outcome {
     let room = Room::open("first")?;
     let mut ann = room.join("ann")?;

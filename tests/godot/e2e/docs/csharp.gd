@@ -19,7 +19,7 @@ const SCRIPTS := {
 }
 ## The other scripts and folders. A C# class cannot extend the base class of tests.
 const INTERNAL_SCRIPTS: Array[String] = [
-	"avatar/humanoid", "avatar/rig.gd", "debugger", "editor", "headset_check", "tutorial",
+	"avatar/handhold.gd", "avatar/humanoid", "avatar/rig.gd", "debugger", "editor", "headset_check", "tutorial",
 	"library_check.gd", "lobby/keyboard.gd", "lobby/lan_match.gd", "lobby/microphone_button.gd", "lobby/player_list.gd",
 	"lobby/player_row.gd", "lobby/reason_form.gd", "port_mapping/lease.gd", "safety", "testing", "xr_tools",
 ]

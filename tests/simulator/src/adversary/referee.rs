@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
-    attachment::{Attachment, HolderKind},
+    attachment::{Attachment, Coupling, HolderKind},
     id::{LogIndex, PlayerId},
     identity::PlayerIdentity,
     intent::{Record, RoomRole},
@@ -392,13 +392,18 @@ impl Actor {
                 && has.len() == 2;
             let may_take = self.has(old.policy().write) && (joins || self.may_own(old));
             let anchor = mount.holder.anchor;
-            let is_burden = before.node(anchor).is_some_and(|holder| {
-                let is_open = matches!(mount.kind, HolderKind::Socket | HolderKind::Rack)
-                    && holder.policy().on_owner_left != OnOwnerLeft::Despawn;
-                holder.owner() != PlayerId::SERVER
-                    && !self.may_own(holder)
-                    && (mount.is_hand() || !is_open && !self.may_write(holder))
-            });
+            let holds_on = mount.coupling == Coupling::Towed
+                && old.policy().on_owner_left == OnOwnerLeft::Despawn;
+            let is_burden = before
+                .node(anchor)
+                .filter(|_| !holds_on)
+                .is_some_and(|holder| {
+                    let is_open = matches!(mount.kind, HolderKind::Socket | HolderKind::Rack)
+                        && holder.policy().on_owner_left != OnOwnerLeft::Despawn;
+                    holder.owner() != PlayerId::SERVER
+                        && !self.may_own(holder)
+                        && (mount.is_hand() || !is_open && !self.may_write(holder))
+                });
             ensure!(
                 mount.player == self.player
                     && may_take

@@ -46,6 +46,9 @@ fn trees_converge_whatever_scripts_do() {
         "restored nodes",
         "resets in place",
         "taken nodes",
+        "granted grabs",
+        "denied grabs",
+        "ended holds",
         "searches",
     ];
     assert_holds("trees", 30, 5, &events);

@@ -10,6 +10,7 @@ use crate::{
     features::grab,
     scene::report,
     send::attach,
+    state::Trigger,
 };
 
 #[godot_api(secondary)]
@@ -26,10 +27,13 @@ impl SyncedGrab {
         grabs.with(|grabs| grabs.is_holding(hand.instance_id()))
     }
 
-    /// Attaches the node to one of this player's hands, at its current offset from the hand. If
-    /// another hand is holding it, both hold it, and it follows the new hand. Returns `false` if
-    /// the node was not grabbed. If another player owns it and does not share it,
-    /// [signal grab_denied] is emitted. The node must be within 4 m of the hand.
+    /// Attaches the node to one of this player's hands, at one of its [member grip_points] or else
+    /// at its current offset. A handler of [signal grabbed] can move it to another offset. If the
+    /// other hand is holding it, the node stays in that hand and points at the new one. Within
+    /// 10 cm of the other hand, it follows the new hand instead.
+    ///
+    /// Returns `false` if the node was not grabbed. If another player owns it and does not share
+    /// it, [signal grab_denied] is emitted. The node must be within 4 m of the hand.
     #[func(gd_self)]
     fn grab(this: Gd<Self>, hand: Option<Gd<SyncedNode>>) -> bool {
         let id = this.bind().id();
@@ -50,7 +54,7 @@ impl SyncedGrab {
                 &context::features().grabs,
                 &handle,
                 &hand,
-                grab::Trigger::Script,
+                Trigger::Script,
             )
         } else {
             Err("the hand is null, or was freed".to_owned())
@@ -108,7 +112,7 @@ impl SyncedGrab {
     }
 
     /// Returns the hand that is holding the node, or `null`. Of two players, this one comes first.
-    /// Of a player's two hands, returns the one that grabbed last.
+    /// Of a player's two hands, returns the one that the node follows.
     #[func]
     fn get_holder(&self) -> Option<Gd<SyncedNode>> {
         let hand = self.hand()?.holder.anchor;

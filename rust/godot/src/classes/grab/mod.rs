@@ -26,6 +26,9 @@ use super::node::SyncedNode;
 /// fitted to the hand's most recent samples. A [member SyncedNode.tracker] provides a thousand
 /// samples per second.
 ///
+/// A body on a [Joint3D], such as a door or its knob, stays on the joint. The hand pulls it with a
+/// limited force, and lets go 0.5 m from its grip. Several hands can pull at once.
+///
 /// This node also works without a session, and then accepts a hand that nobody owns.
 #[derive(GodotClass)]
 #[class(tool, init, base = Node)]
@@ -34,6 +37,13 @@ pub(crate) struct SyncedGrab {
     #[export]
     #[init(val = NodePath::from(".."))]
     root_path: NodePath,
+
+    /// The [Marker3D]s below the node at which a right hand holds it. The node snaps so that the
+    /// nearest free marker has the hand's position and rotation. For a left hand, the markers are
+    /// mirrored along the node's X axis. If empty, the node keeps its offset from the hand. A body
+    /// that is pulled on a joint does not snap.
+    #[export]
+    grip_points: Array<NodePath>,
 
     /// The length of recent hand motion used to compute the velocity of a throw, in milliseconds.
     #[export(range = (5.0, 200.0, 1.0, suffix = "ms"))]
@@ -78,7 +88,8 @@ pub(crate) struct SyncedGrab {
     #[export]
     auto_grab: bool,
 
-    /// The maximum distance between the hand and the node's origin, in meters.
+    /// The maximum distance between the hand and the node's collision shapes, its origin or one of
+    /// its [member grip_points], in meters.
     #[export(range = (0.01, 2.0, 0.01, or_greater, suffix = "m"))]
     #[init(val = 0.15)]
     reach: f64,
@@ -97,6 +108,7 @@ const NOT_STREAMED: &str = "The sibling SyncedNode does not have transform in li
     so other players will not see the node move.";
 const REFUSED: &str =
     "The sibling SyncedNode has ownership_transfer set to By Owner, so a grab will be denied.";
+const NO_GRIP: &str = "Each of the Grip Points must be a Marker3D below the node that is held.";
 const NOT_THROWN: &str = "Throw scale has no effect: only a RigidBody3D can be thrown.";
 
 #[godot_api]
@@ -123,7 +135,6 @@ impl SyncedGrab {
     #[signal]
     pub(crate) fn released(linear_velocity: Vector3, angular_velocity: Vector3);
 
-    /// The node to hold, and its `SyncedNode`.
     #[func]
     fn set_grip_threshold(&mut self, threshold: f64) {
         self.grip_threshold = threshold;
@@ -132,6 +143,7 @@ impl SyncedGrab {
         }
     }
 
+    /// The node to hold, and its `SyncedNode`.
     pub(crate) fn parts(&self) -> Result<(Gd<Node3D>, Gd<SyncedNode>), String> {
         let root = self.root()?;
         let root_node = root.clone().upcast();
@@ -181,6 +193,17 @@ impl SyncedGrab {
             .map_err(|root| format!("{} is not a Node3D", root.get_name()))
     }
 
+    /// The grip points, with `None` for an invalid one.
+    pub(super) fn grip_nodes(&self) -> impl Iterator<Item = Option<Gd<Node3D>>> {
+        self.grip_points.iter_shared().map(|path| {
+            let node = self.base().get_node_or_null(&path)?;
+            self.root()
+                .ok()?
+                .is_ancestor_of(&node)
+                .then(|| node.try_cast().ok())?
+        })
+    }
+
     fn warnings(&self) -> Vec<String> {
         let (root, synced) = match self.parts() {
             Ok(parts) => parts,
@@ -192,6 +215,7 @@ impl SyncedGrab {
         let warnings = [
             (!config.properties.iter().any(is_streamed), NOT_STREAMED),
             (config.policy.transfer == Transfer::ByOwner, REFUSED),
+            (self.grip_nodes().any(|node| node.is_none()), NO_GRIP),
             (!is_body && self.throw_scale != 1.0, NOT_THROWN),
         ];
         let given = warnings.into_iter().filter(|(is_given, _)| *is_given);

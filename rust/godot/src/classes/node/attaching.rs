@@ -2,7 +2,7 @@
 
 use godot::prelude::*;
 use synced_protocol::{
-    attachment::HolderKind,
+    attachment::{Coupling, HolderKind},
     id::{ClientSeq, NodeId, PlayerId},
 };
 
@@ -52,7 +52,11 @@ impl SyncedNode {
                     HolderKind::Node
                 },
                 offset,
-                is_loose: loose,
+                coupling: if loose {
+                    Coupling::Loose
+                } else {
+                    Coupling::Rigid
+                },
             })
         });
         let result =
@@ -63,6 +67,24 @@ impl SyncedNode {
                 .ok()
                 .flatten(),
         )
+    }
+
+    /// Lets other players see this player's avatar relative to another player's hand. Returns
+    /// `false` if that is impossible, as when the other player holds on to this one.
+    #[func(gd_self, rename = _hold_on)]
+    fn hold_on(this: Gd<Self>, hand: Gd<Node3D>) -> bool {
+        let (session, id) = (context::session(), this.bind().id().unwrap_or(NodeId::ROOT));
+        let Some(root) = session.with(|state| holders::root(state, id)) else {
+            return false;
+        };
+        let coupling = Coupling::Towed;
+        let target = Target {
+            offset: holders::frame_pose(&hand, coupling).inverse() * holders::pose(&root),
+            holder: hand,
+            kind: HolderKind::Node,
+            coupling,
+        };
+        attach::to_node(&session, id, &target, Caller::Addon).is_ok()
     }
 
     /// Takes the root off its holder for every player, and leaves it where it is. Returns the

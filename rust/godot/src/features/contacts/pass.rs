@@ -60,7 +60,7 @@ fn displace(session: &SessionHandle) {
                 .attachments
                 .mounted(id)
                 .filter(|mounted| {
-                    mounted.role.is_placed && mounted.turns && mounted.root.is_instance_valid()
+                    mounted.role.is_placed() && mounted.turns && mounted.root.is_instance_valid()
                 })
                 .map(|mounted| mounted.root.clone())
         });

@@ -1,21 +1,24 @@
 //! Grabs and releases nodes.
 
 use godot::prelude::*;
+use synced_physics::AttachmentState;
 use synced_protocol::input::InputFrame;
 
 use super::{
     grabs::Grabs,
     handle::GrabHandle,
-    hold::{Hold, HoldState},
-    holding_hand::Trigger,
+    hold::Hold,
     ownership_status::OwnershipStatus,
     throw::{self, Throw},
 };
 use crate::{
     features::sockets::{self, Occasion, Sockets},
-    scene::{deferred, shift, tree, view},
+    scene::{
+        attachments::{self, Moment},
+        deferred, shift, tree, view,
+    },
     send::{attach, propose},
-    state::{Holder, HolderChange, NodeHandle, SessionHandle, SessionState, Shared},
+    state::{Holder, HolderChange, NodeHandle, SessionHandle, SessionState, Shared, Trigger},
 };
 
 /// Puts a node into a hand. Returns false if another player owns the node and the session would
@@ -49,9 +52,15 @@ pub(crate) fn begin(
     if grabs.with(|grabs| grabs.hold_mut(grab).is_none()) {
         return begin_new(session, grabs, hold);
     }
-    if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(|held| held.join(hold))) {
-        attach(session, grabs, grab);
-        emit_grabbed(grab, hand);
+    let has_joined = session.with(|state| {
+        grabs.with(|grabs| {
+            grabs
+                .hold_mut(grab)
+                .is_some_and(|held| held.join(state, hold))
+        })
+    });
+    if has_joined {
+        show_grab(session, grabs, grab, hand);
     }
     Ok(true)
 }
@@ -77,20 +86,37 @@ fn begin_new(session: &SessionHandle, grabs: &Shared<Grabs>, hold: Hold) -> Resu
                 .emit("grab_denied", &[i64::from(owner.0).to_variant()]);
             return Ok(false);
         }
-        OwnershipStatus::Mine => take(session, grabs, hold, HoldState::Confirmed),
-        _ => take(session, grabs, hold, HoldState::Requested),
+        status => take(session, grabs, hold, status),
     }
     Ok(true)
 }
 
-fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, state: HoldState) {
-    hold.set_state(state);
-    let (grab, hand) = (hold.grab().clone(), hold.hand().clone());
+fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, status: OwnershipStatus) {
+    session.with(|state| hold.begin(state));
+    let (id, grab, hand) = (hold.id(), hold.grab().clone(), hold.hand().clone());
     grabs.with(|grabs| grabs.add(hold));
-    attach(session, grabs, &grab);
-    emit_grabbed(&grab, &hand);
-    if state == HoldState::Confirmed && grab.is_instance_valid() {
+    show_grab(session, grabs, &grab, &hand);
+    let is_granted = session.with(|state| {
+        let machine = state.attachments.get_mut(id);
+        status == OwnershipStatus::Mine && machine.is_some_and(AttachmentState::grant)
+    });
+    if is_granted && grab.is_instance_valid() {
         grab.emit("grab_confirmed", &[]);
+    }
+}
+
+/// Puts a node into the hands and emits `grabbed`, whose handlers may give it another offset.
+fn show_grab(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHandle, hand: &NodeHandle) {
+    attach(session, grabs, grab);
+    attachments::place(session, Moment::Frame);
+    let before = grabs.with(|grabs| {
+        let hold = grabs.hold_mut(grab).filter(|hold| hold.has_root())?;
+        Some(hold.root().get_global_transform())
+    });
+    emit_grabbed(grab, hand);
+    if let Some(before) = before {
+        grabs.with(|grabs| grabs.hold_mut(grab).map(|hold| hold.follow_script(before)));
+        attach(session, grabs, grab);
     }
 }
 
@@ -103,10 +129,18 @@ pub(crate) fn let_go(
     hand: InstanceId,
 ) {
     shift::follow(session);
-    let is_last = |hold: &mut Hold| {
-        !hold.remove_hands(|holding| holding.node().instance_id_unchecked() == hand)
+    let is_last = |state: &SessionState, hold: &mut Hold| {
+        !hold.remove_hands(state, |holding| {
+            holding.node().instance_id_unchecked() == hand
+        })
     };
-    if grabs.with(|grabs| grabs.hold_mut(grab).is_some_and(is_last)) {
+    if session.with(|state| {
+        grabs.with(|grabs| {
+            grabs
+                .hold_mut(grab)
+                .is_some_and(|hold| is_last(state, hold))
+        })
+    }) {
         end(session, grabs, sockets, grab);
     } else {
         attach(session, grabs, grab);
@@ -149,18 +183,27 @@ fn samples(session: &SessionHandle, hold: &Hold) -> Vec<InputFrame> {
 /// another holder.
 pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
     let body = || hold.has_root().then(|| hold.body()).flatten();
-    if let Some(mut body) = body() {
-        body.set_freeze_enabled(false);
-    }
+    let throw = match body() {
+        // The body keeps the motion that its joints have allowed.
+        Some(body) if hold.is_pulled() => Throw {
+            linear: body.get_linear_velocity(),
+            angular: body.get_angular_velocity(),
+        },
+        Some(mut body) => {
+            body.set_freeze_enabled(false);
+            throw
+        }
+        None => throw,
+    };
     attach::let_go(
         session,
         hold.id(),
         !hold.has_root() || !hold.grab().class().keeps_ownership(),
     );
     // That reads the synced properties, and a getter may free any node.
-    if let Some(mut body) =
-        body().filter(|_| session.with(|state| state.attachments.shown(hold.id()).is_none()))
-    {
+    if let Some(mut body) = body().filter(|_| {
+        !hold.is_pulled() && session.with(|state| state.attachments.shown(hold.id()).is_none())
+    }) {
         body.set_linear_velocity(throw.linear);
         body.set_angular_velocity(throw.angular);
     }
@@ -170,7 +213,7 @@ pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
     }
 }
 
-/// Attaches a held node to its leading hand, unless it is attached to that already.
+/// Attaches a held node to its hands, unless it is attached to those already.
 pub(super) fn attach(session: &SessionHandle, grabs: &Shared<Grabs>, grab: &GrabHandle) {
     let due = session.with(|state| {
         grabs.with(|grabs| {
@@ -211,8 +254,26 @@ pub(crate) fn announce(session: &SessionHandle, grabs: &Shared<Grabs>, change: &
             grab.emit("released", vslice![Vector3::ZERO, Vector3::ZERO]);
         }
     }
-    for holder in change.added().filter(is_remote) {
-        let Some(hand) = session.with(|state| state.synced_node(holder.mount.holder.anchor)) else {
+    let hands = |holders: &[Holder]| {
+        let remote = holders.iter().filter(is_remote).map(|holder| {
+            let (mount, second) = (&holder.mount, holder.mount.second_hand.as_ref());
+            [
+                Some(mount.holder.anchor),
+                holder
+                    .second_hand
+                    .as_ref()
+                    .and(second)
+                    .map(|second| second.hand),
+            ]
+        });
+        Vec::from_iter(remote.flatten().flatten())
+    };
+    let before = hands(&change.before);
+    for hand in hands(&change.now)
+        .into_iter()
+        .filter(|hand| !before.contains(hand))
+    {
+        let Some(hand) = session.with(|state| state.synced_node(hand)) else {
             return;
         };
         emit_grabbed(&grab, &hand);

@@ -3,11 +3,12 @@
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
 
-use super::{actions, grabs::Grabs, handle::GrabHandle, holding_hand::Trigger};
+use super::{actions, grabs::Grabs, grip_points, handle::GrabHandle};
 use crate::{
     features::sockets::Sockets,
     scene::{report, tree},
-    state::{NodeHandle, SessionHandle, SessionState, Shared},
+    state::{NodeHandle, SessionHandle, SessionState, Shared, Trigger},
+    tracker::TrackerTarget,
 };
 
 /// The release threshold as a fraction of the grab threshold. The hysteresis prevents flickering.
@@ -30,6 +31,7 @@ struct GrippingHand {
     id: NodeId,
     node: NodeHandle,
     position: Vector3,
+    is_left: bool,
     grip_before: f32,
     grip: f32,
 }
@@ -85,6 +87,7 @@ impl AutoGrab {
                 id,
                 node: node.handle().clone(),
                 position: root.get_global_position(),
+                is_left: tracker.target() == TrackerTarget::LeftHand,
                 grip_before,
                 grip,
             });
@@ -126,13 +129,15 @@ impl GrippingHand {
         let in_reach = grabs.in_scene().iter().filter_map(|grab| {
             let bound = grab.is_instance_valid().then(|| grab.class())?;
             let reach = bound.reach_of_grip(self.grip_before, self.grip)?;
-            let distance = bound.position()?.distance_to(self.position);
-            let (root, synced) = (distance <= reach).then(|| bound.parts().ok())??;
+            let distance = grip_points::distances_m(grab, self.position, self.is_left)?;
+            let (root, synced) = (distance[0] <= reach).then(|| bound.parts().ok())??;
             (!sockets.locks(state, synced.class().id()?)
                 && !tree::is_hidden(state, &root.upcast::<Node>().into()))
             .then_some((grab, distance))
         });
-        let nearest = in_reach.min_by(|(_, a), (_, b)| a.total_cmp(b));
+        // A hand that is inside both a door and its knob takes the knob.
+        let nearest =
+            in_reach.min_by(|(_, a), (_, b)| a[0].total_cmp(&b[0]).then(a[1].total_cmp(&b[1])));
         nearest.map(|(grab, _)| grab.clone())
     }
 }

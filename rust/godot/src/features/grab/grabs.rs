@@ -1,22 +1,12 @@
 //! Tracks the `SyncedGrab`s in the scene and the active holds.
 
 use godot::prelude::*;
-use synced_physics::{AttachmentState, GripStatus};
-use synced_protocol::{
-    id::{NodeId, PlayerId},
-    time::Micros,
-};
+use synced_protocol::{id::NodeId, time::Micros};
 
-use super::{
-    handle::GrabHandle,
-    hold::{Hold, HoldState},
-    holding_hand::HoldingHand,
-    holding_hand::Trigger,
-    ownership_status::OwnershipStatus,
-};
+use super::{handle::GrabHandle, hold::Hold, holding_hand::HoldingHand};
 use crate::{
     features::jumps::Jumps,
-    state::{NodeHandle, SessionState},
+    state::{NodeHandle, Resumer, SessionState},
 };
 
 /// Every `SyncedGrab` in the scene, and which of them are held.
@@ -28,21 +18,14 @@ pub(crate) struct Grabs {
     holds: Vec<Hold>,
     /// Reused while the holds are checked.
     checked: Vec<Hold>,
-    /// Nodes that were released while their ownership request was still pending.
-    unanswered: Vec<(GrabHandle, NodeHandle)>,
-    /// The held nodes that are on their way to another level or room.
-    traveling: Vec<(NodeId, Trigger)>,
 }
 
-/// The action that a hold's current ownership status requires.
+/// What a change of a hold's hands requires.
 #[derive(Debug)]
 pub(super) enum HoldUpdate {
-    /// Another hand leads.
+    /// Other hands hold the node.
     Attach(GrabHandle),
-    Confirm(GrabHandle),
-    /// Another player has the node.
-    Deny(GrabHandle, PlayerId),
-    /// The last hand or the held node is gone, or a script or a socket has ended the attachment.
+    /// The last hand or the held node is gone.
     Drop(Box<Hold>),
 }
 
@@ -90,15 +73,8 @@ impl Grabs {
     pub(super) fn of_root(&self, root: &Gd<Node3D>) -> Option<GrabHandle> {
         self.in_scene
             .iter()
-            .find(|grab| grab.is_instance_valid() && grab.class().is_for(root))
+            .find(|grab| grab.is_instance_valid() && grab.class().root().as_ref() == Some(root))
             .cloned()
-    }
-
-    /// Returns the nodes whose journey goes on.
-    pub(super) fn traveling(&mut self, state: &SessionState) -> Vec<(NodeId, Trigger)> {
-        self.traveling
-            .retain(|(id, _)| state.travelers.journey(*id).is_some());
-        self.traveling.clone()
     }
 
     pub(super) fn hold_mut(&mut self, grab: &GrabHandle) -> Option<&mut Hold> {
@@ -114,20 +90,18 @@ impl Grabs {
     }
 
     pub(super) fn add(&mut self, hold: Hold) {
-        self.unanswered
-            .retain(|(grab, _)| !grab.is_same(hold.grab()));
         self.holds.push(hold);
     }
 
     pub(super) fn remove(&mut self, grab: &GrabHandle) -> Option<Hold> {
         let mut holds = self.holds.iter();
         let index = holds.position(|hold| hold.grab().is_same(grab))?;
-        let hold = self.holds.swap_remove(index);
-        if hold.state() == HoldState::Requested && hold.synced().is_instance_valid() {
-            self.unanswered
-                .push((hold.grab().clone(), hold.synced().clone()));
-        }
-        Some(hold)
+        Some(self.holds.swap_remove(index))
+    }
+
+    pub(super) fn remove_node(&mut self, id: NodeId) -> Option<Hold> {
+        let index = self.holds.iter().position(|hold| hold.id() == id)?;
+        Some(self.holds.swap_remove(index))
     }
 
     pub(super) fn in_scene(&self) -> &[GrabHandle] {
@@ -163,65 +137,20 @@ impl Grabs {
         self.holds.iter_mut().for_each(|hold| hold.record(now));
     }
 
-    /// Compares each hold with its attachment, and appends the required updates.
-    pub(super) fn check_holds(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
+    /// Checks whether each hold still has its node and its hands, and appends the required updates.
+    pub(super) fn check_holds(&mut self, state: &mut SessionState, updates: &mut Vec<HoldUpdate>) {
         std::mem::swap(&mut self.checked, &mut self.holds);
         for mut hold in self.checked.drain(..) {
-            let status = state.attachments.status(hold.id(), state.connection.me());
-            let is_whole = hold.has_root() && hold.remove_hands(|_| false);
-            if is_whole && (status != GripStatus::Lost || hold.is_outdated()) {
-                if hold.is_outdated() {
-                    updates.push(HoldUpdate::Attach(hold.grab().clone()));
-                }
-                if (hold.state(), status) == (HoldState::Requested, GripStatus::Confirmed) {
-                    hold.set_state(HoldState::Confirmed);
-                    updates.push(HoldUpdate::Confirm(hold.grab().clone()));
-                }
+            let resumer = Resumer::Grab(hold.leading().trigger());
+            if hold.has_root() && hold.check_hands(state) {
+                updates.extend(
+                    hold.is_outdated()
+                        .then(|| HoldUpdate::Attach(hold.grab().clone())),
+                );
                 self.holds.push(hold);
-            } else if state.travelers.journey(hold.id()).is_some() {
-                self.traveling.push((hold.id(), hold.leading().trigger()));
-            } else {
-                updates.push(ending(state, hold));
+            } else if !state.travelers.resume_with(hold.id(), resumer) {
+                updates.push(HoldUpdate::Drop(Box::new(hold)));
             }
         }
-        self.check_unanswered(state, updates);
-    }
-
-    fn check_unanswered(&mut self, state: &SessionState, updates: &mut Vec<HoldUpdate>) {
-        let mut unanswered = std::mem::take(&mut self.unanswered);
-        for (grab, synced) in unanswered.drain(..) {
-            if !grab.is_instance_valid() || !synced.is_instance_valid() {
-                continue;
-            }
-            let id = synced.class().id().unwrap_or(NodeId::ROOT);
-            let is_refused = state.attachments.is_refused(id);
-            let update = match OwnershipStatus::of(state, &synced) {
-                OwnershipStatus::Unknown => continue,
-                OwnershipStatus::Theirs(owner) if is_refused => HoldUpdate::Deny(grab, owner),
-                OwnershipStatus::Free if is_refused => HoldUpdate::Deny(grab, PlayerId::SERVER),
-                OwnershipStatus::Requested | OwnershipStatus::Theirs(_)
-                    if state.proposals.has_node(id) =>
-                {
-                    self.unanswered.push((grab, synced));
-                    continue;
-                }
-                _ => HoldUpdate::Confirm(grab),
-            };
-            updates.push(update);
-        }
-    }
-}
-
-fn ending(state: &SessionState, hold: Hold) -> HoldUpdate {
-    let is_passed_on = state
-        .attachments
-        .get(hold.id())
-        .is_some_and(AttachmentState::is_pending);
-    match (hold.is_alive() && !is_passed_on).then(|| OwnershipStatus::of(state, hold.synced())) {
-        Some(OwnershipStatus::Theirs(owner)) => HoldUpdate::Deny(hold.grab().clone(), owner),
-        Some(OwnershipStatus::Free) if hold.state() == HoldState::Requested => {
-            HoldUpdate::Deny(hold.grab().clone(), PlayerId::SERVER)
-        }
-        _ => HoldUpdate::Drop(Box::new(hold)),
     }
 }

@@ -12,10 +12,10 @@ pub(crate) type GrabHandle = Handle<dyn GrabClass>;
 pub(crate) trait GrabClass {
     /// The node that is grabbed and its `SyncedNode`, or a message that says which is missing.
     fn parts(&self) -> Result<(Gd<Node3D>, NodeHandle), String>;
-    /// The global position of that node.
-    fn position(&self) -> Option<Vector3>;
-    /// Whether this is the node that is grabbed.
-    fn is_for(&self, root: &Gd<Node3D>) -> bool;
+    /// The node that is grabbed.
+    fn root(&self) -> Option<Gd<Node3D>>;
+    /// The markers at which a right hand holds it.
+    fn grip_points(&self) -> Vec<Gd<Node3D>>;
 
     /// The time over which the velocity of a throw is fitted, and its scale factor.
     fn throw(&self) -> (Micros, f32);

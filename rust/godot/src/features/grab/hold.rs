@@ -1,45 +1,41 @@
 //! A node held by one or more of this player's hands.
 
 use godot::{
-    classes::{Node3D, RigidBody3D},
+    classes::{Engine, Node3D, RigidBody3D},
     prelude::*,
 };
-use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros};
-
-use super::{
-    handle::GrabHandle,
-    holding_hand::{HoldingHand, Trigger},
+use synced_protocol::{
+    attachment::{Attachment, Coupling, MAX_REACH_M, SecondHand},
+    id::NodeId,
+    time::Micros,
 };
+
+use super::{handle::GrabHandle, holding_hand::HoldingHand};
 use crate::{
     engine::math,
-    features::jumps::Jumps,
+    features::{jumps::Jumps, mechanisms},
     scene::attachments::holders,
-    state::{NodeHandle, SessionState},
+    state::{NodeHandle, SessionState, Trigger},
 };
 
-/// The status of the ownership request for the held node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum HoldState {
-    /// The request is pending.
-    Requested,
-    /// This player owns the node.
-    Confirmed,
-}
+/// A script can add or free a joint during a hold, for which there is no signal.
+const JOINT_CHECK_FRAMES: u64 = 8;
 
 #[derive(Debug)]
 pub(crate) struct Hold {
     grab: GrabHandle,
     id: NodeId,
-    /// Whether the attachment names another hand than the leading one.
+    /// Whether the attachment differs from the hands.
     is_outdated: bool,
     /// The held node's `SyncedNode`.
     synced: NodeHandle,
     root: Gd<Node3D>,
-    /// The hand that grabbed last, which the node follows.
+    /// The hand that the node follows.
     leading: HoldingHand,
     /// The other hands, in the order of their grabs.
     supporting: Vec<HoldingHand>,
-    state: HoldState,
+    /// Whether the node is on a joint, and is pulled instead of carried.
+    is_pulled: bool,
 }
 
 impl Hold {
@@ -59,7 +55,7 @@ impl Hold {
             is_outdated: true,
             synced,
             root,
-            state: HoldState::Requested,
+            is_pulled: false,
         })
     }
 
@@ -94,44 +90,111 @@ impl Hold {
         self.leading.await_grip();
     }
 
-    pub(super) const fn state(&self) -> HoldState {
-        self.state
+    pub(super) const fn is_pulled(&self) -> bool {
+        self.is_pulled
     }
 
-    pub(super) const fn set_state(&mut self, state: HoldState) {
-        self.state = state;
+    /// Decides how the first hand holds the node.
+    pub(super) fn begin(&mut self, state: &SessionState) {
+        self.is_pulled = mechanisms::is_pulled(state, &self.root);
+        if !self.is_pulled {
+            self.leading.snap(state, &self.grab, &self.root, None);
+        }
     }
 
-    /// Lets the hand of `other` lead. Returns `false` if it already does.
-    pub(super) fn join(&mut self, other: Self) -> bool {
-        if self.hand().is_same(other.hand()) {
+    /// Adds the hand of `other`. Returns `false` if that holds the node already.
+    pub(super) fn join(&mut self, state: &SessionState, other: Self) -> bool {
+        let mut hand = other.leading;
+        if self
+            .hands_mut()
+            .any(|known| known.node().is_same(hand.node()))
+        {
             return false;
         }
-        self.remove_hands(|hand| hand.node().is_same(other.hand()));
-        let before = std::mem::replace(&mut self.leading, other.leading);
-        self.supporting.push(before);
+        self.remove_hands(state, |_| false);
+        if !self.is_pulled {
+            hand.snap(state, &self.grab, &self.root, self.leading.marker());
+        }
+        // Two hands at one place pass the node from one to the other, which a grip point delays
+        // until the first hand has left it.
+        let takes_over = !self.leading.is_alive()
+            || !(self.is_pulled
+                || self.leading.marker().is_some()
+                || self.leading.grip().is_apart_from(hand.grip()));
+        if takes_over {
+            std::mem::swap(&mut self.leading, &mut hand);
+        }
+        self.supporting.push(hand);
         self.is_outdated = true;
         true
     }
 
+    /// The hand that steers or pulls the node together with the leading one.
+    fn second(&self) -> Option<&HoldingHand> {
+        self.supporting.last().filter(|second| {
+            second.is_alive()
+                && (self.is_pulled || self.leading.grip().is_apart_from(second.grip()))
+        })
+    }
+
+    /// Keeps the node where a script has moved it since it had the transform `before`.
+    pub(super) fn follow_script(&mut self, before: Transform3D) {
+        let now = self.is_alive().then(|| self.root.get_global_transform());
+        let is_in_reach = |now: &Transform3D| {
+            now.origin.distance_to(self.leading.transform().origin) < MAX_REACH_M
+        };
+        if let Some(now) = now.filter(|now| *now != before && !self.is_pulled && is_in_reach(now)) {
+            self.hands_mut().for_each(|hand| hand.hold_at(now));
+            self.is_outdated = true;
+        }
+    }
+
+    /// Takes the hands off a pulled body that they have left. Returns whether any hand remains.
+    pub(super) fn check_hands(&mut self, state: &SessionState) -> bool {
+        if Engine::singleton()
+            .get_process_frames()
+            .is_multiple_of(JOINT_CHECK_FRAMES)
+            && self.is_pulled != mechanisms::is_pulled(state, &self.root)
+        {
+            (self.is_pulled, self.is_outdated) = (!self.is_pulled, true);
+        }
+        let body = self.is_pulled.then(|| holders::pose(&self.root));
+        self.remove_hands(state, |hand| {
+            body.is_some_and(|body| hand.grip().is_torn_off(body))
+        })
+    }
+
     /// Removes the matching and the freed hands. Returns whether any hand still holds the node. If
     /// not, the leading hand is kept for the throw.
-    pub(super) fn remove_hands(&mut self, is_removed: impl Fn(&HoldingHand) -> bool) -> bool {
+    pub(super) fn remove_hands(
+        &mut self,
+        state: &SessionState,
+        is_removed: impl Fn(&HoldingHand) -> bool,
+    ) -> bool {
         let stays = |hand: &HoldingHand| hand.is_alive() && !is_removed(hand);
-        self.supporting.retain(stays);
-        if stays(&self.leading) {
+        if stays(&self.leading) && self.supporting.iter().all(stays) {
             return true;
         }
-        let Some(mut next) = self.supporting.pop() else {
-            return false;
+        // The root has not followed this frame's motion yet.
+        let held = if self.leading.is_alive() {
+            Some(self.target())
+        } else {
+            self.has_root().then(|| self.root.get_global_transform())
         };
-        if self.leading.is_alive() {
-            // The root has not followed this frame's motion yet.
-            next.take_back(self.target());
-        } else if self.has_root() {
-            next.take_back(self.root.get_global_transform());
+        self.supporting.retain(stays);
+        if !stays(&self.leading) {
+            let Some(next) = self.supporting.pop() else {
+                return false;
+            };
+            self.leading = next;
         }
-        (self.leading, self.is_outdated) = (next, true);
+        if let Some(held) = held.filter(|_| !self.is_pulled && self.has_root()) {
+            self.leading.take_back(held);
+            if self.leading.marker().is_none() {
+                self.leading.snap(state, &self.grab, &self.root, None);
+            }
+        }
+        self.is_outdated = true;
         true
     }
 
@@ -156,20 +219,36 @@ impl Hold {
         self.id
     }
 
-    /// Returns the attachment to the leading hand, once for each such hand.
+    /// Returns the attachment to the hands, once after each change of them.
     pub(super) fn take_attachment(&mut self, state: &SessionState) -> Option<Attachment> {
         let hand = (std::mem::take(&mut self.is_outdated) && self.is_alive())
             .then(|| self.hand().class().id())??;
-        let mount = holders::in_hand(state, self.id, hand, math::pose(self.leading.offset()));
+        let mut mount = holders::in_hand(state, self.id, hand, self.leading.grip().offset);
+        mount.second_hand = self.second().and_then(|second| {
+            let (hand, offset) = (second.node().class().id()?, second.grip().offset);
+            mount.is_streamed |= holders::in_hand(state, self.id, hand, offset).is_streamed;
+            Some(Box::new(SecondHand {
+                hand,
+                offset: offset.into(),
+            }))
+        });
+        if self.is_pulled {
+            mount.coupling = Coupling::Pulled;
+        }
         Some(Attachment {
             is_shared: self.grab.class().is_shared(),
-            travels: self.grab.class().travels(),
+            travels: self.grab.class().travels() && !self.is_pulled,
             ..Attachment::new(mount)
         })
     }
 
     fn target(&self) -> Transform3D {
-        self.leading.transform() * self.leading.offset()
+        let Some(second) = self.second() else {
+            return self.leading.transform() * self.leading.offset();
+        };
+        let pose = self.leading.grip().steer(second.grip());
+        math::transform(pose.position, pose.orientation)
+            .scaled_local(self.leading.offset().basis.get_scale())
     }
 
     pub(crate) fn is_alive(&self) -> bool {

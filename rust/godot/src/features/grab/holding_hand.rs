@@ -1,26 +1,20 @@
 //! One of the hands that hold a node.
 
 use godot::{classes::Engine, classes::Node3D, prelude::*};
+use synced_physics::Grip;
 use synced_protocol::{attachment::MAX_REACH_M, time::Micros};
 
-use super::motion_history::MotionHistory;
+use super::{grip_points, handle::GrabHandle, motion_history::MotionHistory};
 use crate::{
     engine::raw::tick_length,
     engine::{math, pose, space},
     features::jumps::Jumps,
-    state::{NodeHandle, SessionState},
+    state::{NodeHandle, SessionState, Trigger},
+    tracker::TrackerTarget,
 };
 
 /// A hand has left a node if their distance has grown by this much since the grab, in meters.
 const SLACK: f32 = 0.15;
-
-/// What has started a hold.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Trigger {
-    Script,
-    /// Auto-grab also ends the hold, when the grip opens.
-    AutoGrab,
-}
 
 #[derive(Debug)]
 pub(super) struct HoldingHand {
@@ -28,6 +22,8 @@ pub(super) struct HoldingHand {
     root: Gd<Node3D>,
     /// The held node's transform relative to the hand.
     offset: Transform3D,
+    /// The grip point at which the hand holds the node.
+    marker: Option<InstanceId>,
     trigger: Trigger,
     /// Whether the hold has come from another room, and its new hand has not reported a closed grip
     /// yet. A new tracker starts with an open grip, which must not drop the node.
@@ -60,6 +56,7 @@ impl HoldingHand {
             node: node.clone(),
             root,
             offset: transform.affine_inverse() * held.get_global_transform(),
+            marker: None,
             trigger,
             awaits_grip: false,
             history: MotionHistory::default(),
@@ -73,6 +70,48 @@ impl HoldingHand {
 
     pub(super) const fn offset(&self) -> Transform3D {
         self.offset
+    }
+
+    pub(super) fn grip(&self) -> Grip {
+        Grip {
+            holder: math::pose(self.transform()),
+            offset: math::pose(self.offset),
+        }
+    }
+
+    pub(super) const fn marker(&self) -> Option<InstanceId> {
+        self.marker
+    }
+
+    /// Moves the hand's grip to the nearest grip point of the `held` node that is not `taken`.
+    pub(super) fn snap(
+        &mut self,
+        state: &SessionState,
+        grab: &GrabHandle,
+        held: &Gd<Node3D>,
+        taken: Option<InstanceId>,
+    ) {
+        let tracker = self
+            .node
+            .class()
+            .id()
+            .and_then(|id| state.scene.get(id)?.tracker());
+        let is_left = tracker.is_some_and(|tracker| tracker.target() == TrackerTarget::LeftHand);
+        let at = self.grip().offset.inverse().position;
+        let distance = |point: &grip_points::GripPoint| point.pose.position.distance(at);
+        let nearest = grip_points::of(grab, held, is_left)
+            .min_by(|one, other| distance(one).total_cmp(&distance(other)));
+        if let Some(point) = nearest.filter(|point| Some(point.marker) != taken) {
+            let offset = point.pose.inverse();
+            self.offset = math::transform(offset.position, offset.orientation)
+                .scaled_local(self.offset.basis.get_scale());
+            self.marker = Some(point.marker);
+        }
+    }
+
+    /// Holds the node at a global transform, from any distance.
+    pub(super) fn hold_at(&mut self, held: Transform3D) {
+        self.offset = self.transform().affine_inverse() * held;
     }
 
     pub(super) const fn trigger(&self) -> Trigger {
@@ -98,10 +137,10 @@ impl HoldingHand {
     }
 
     /// Keeps the node at the global transform to which another hand has moved it. If this hand has
-    /// left the node, it returns to its old offset instead of floating at a distance.
+    /// left the node or is at a grip point, the node returns to its old offset instead.
     pub(super) fn take_back(&mut self, held: Transform3D) {
         let offset = self.transform().affine_inverse() * held;
-        if offset.origin.length() <= self.offset.origin.length() + SLACK {
+        if self.marker.is_none() && offset.origin.length() <= self.offset.origin.length() + SLACK {
             self.offset = offset;
         }
     }

@@ -5,8 +5,9 @@
 
 mod actions;
 mod auto_grab;
-
+mod events;
 mod grabs;
+mod grip_points;
 mod handle;
 mod hold;
 mod holding_hand;
@@ -16,9 +17,8 @@ mod pass;
 mod throw;
 
 pub(crate) use actions::{announce, begin, end, let_go};
-
+pub(crate) use events::react;
 pub(crate) use grabs::Grabs;
 pub(crate) use handle::{GrabClass, GrabHandle};
-pub(crate) use holding_hand::Trigger;
 pub(crate) use ownership_status::{OwnershipStatus, can_be_taken};
 pub(crate) use pass::GrabPass;

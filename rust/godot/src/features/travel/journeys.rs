@@ -1,7 +1,6 @@
 //! Leads this player's nodes through the stages of their journeys.
 
 use godot::prelude::*;
-use synced_physics::GripStatus;
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 use synced_transport::clock;
 
@@ -21,6 +20,14 @@ pub(crate) fn advance(session: &SessionHandle) {
         let id = journey.id;
         let end = match &journey.stage {
             Stage::ChangingRoom => None,
+            // The next avatar is spawned only in the session.
+            Stage::Arrived(_)
+                if session
+                    .with(|state| !state.connection.is_idle() && !state.connection.is_joined()) =>
+            {
+                session.with(|state| state.travelers.advance(id, travel::arrived()));
+                None
+            }
             Stage::Arrived(until) => {
                 if put_back(session, id, &journey) {
                     session.with(|state| state.travelers.finish(id));
@@ -66,7 +73,7 @@ fn proceed(
     stage: &Stage,
     destination: Option<Gd<Node>>,
 ) -> bool {
-    if state.attachments.status(id, state.connection.me()) == GripStatus::Lost {
+    if !state.attachments.is_in_hand(id) {
         return false;
     }
     // An authored node gets its new id with the answer.
@@ -132,10 +139,12 @@ fn destination(session: &SessionHandle, origin: &Origin) -> Option<Gd<Node>> {
     (!parts.has_own && parts.nodes.len() + parts.spawners.len() > 0).then_some(newest)
 }
 
-/// Attaches a node to the new instance of a holder that is no hand. Returns whether it did.
+/// Attaches a node to the new instance of its holder, and returns whether it did. A hand is only
+/// told that the node has arrived.
 fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> bool {
     let mount = &journey.attachment.mount;
     if mount.is_hand() {
+        session.with(|state| state.attachments.entry(id).arrived());
         return false;
     }
     let Some(holder) = session.with(|state| {
@@ -157,7 +166,7 @@ fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> bool {
         holder,
         kind: mount.kind,
         offset: mount.offset.into(),
-        is_loose: mount.is_loose,
+        coupling: mount.coupling,
     };
     attach::to_node(session, id, &target, Caller::Addon).is_ok()
 }

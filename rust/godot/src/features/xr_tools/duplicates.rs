@@ -6,11 +6,11 @@ use synced_protocol::id::NodeId;
 
 use super::{
     XrTools, mirror,
-    pickable::{OwnHolder, Pickable, Stage},
+    pickable::{Pickable, Stage},
 };
 use crate::{
     scene::travel,
-    state::{SessionHandle, Shared},
+    state::{OwnHolder, Resumer, SessionHandle, Shared},
 };
 
 /// Returns whether the game has built a pickable again for a holder that has brought its own, as
@@ -26,17 +26,30 @@ pub(super) fn refuse(
         return false;
     }
     let kind = OwnHolder::new(NodeId::ROOT, &pickable.node, by.clone()).kind;
+    let journeys = session.with(|state| state.travelers.journeys());
+    let traveling = journeys
+        .iter()
+        .filter_map(|journey| match &journey.resumer {
+            Some(Resumer::Toolkit(holder)) => Some(holder),
+            _ => None,
+        });
     let is_original = |old: &&OwnHolder| Some(old.held) != id && old.kind == kind && old.is_at(by);
-    let Some(original) = tools.with(|tools| Some(tools.traveling().iter().find(is_original)?.held))
+    let Some(old) = traveling
+        .chain(tools.borrow().bringers())
+        .find(is_original)
+        .cloned()
     else {
         return false;
     };
+    let original = old.held;
     let is_duplicate = session.with(|state| {
         if state.travelers.journey(original).is_none()
+            && state.attachments.is_in_hand(original)
             && matches!(pickable.stage, Stage::New { .. })
             && let Some(journey) = travel::plan(state, original, travel::arrived())
         {
             state.travelers.begin(original, journey);
+            state.travelers.resume_with(original, Resumer::Toolkit(old));
         }
         state.travelers.journey(original).is_some()
             && !state.roots.has_home(&Gd::clone(&pickable.node).upcast())

@@ -137,6 +137,9 @@ pub(super) fn drop(session: &SessionHandle, tools: &Shared<XrTools>, node: &Gd<N
     if !node.is_instance_valid() {
         return;
     }
+    let zone = script::call(node, "get_picked_up_by", &[]).try_to().ok();
+    let withheld = zone.and_then(|zone| snap_zones::Withheld::new(zone, node));
+    tools.with(|tools| tools.withheld().extend(withheld));
     as_session(tools, node, || {
         snap_zones::unheard(node, || _ = script::call(node, "drop", &[]))
     });

@@ -25,7 +25,7 @@ mod traveling;
 pub(crate) use classes::warning;
 pub(crate) use handles::{XrToolsClass, XrToolsHandle};
 pub(crate) use mirror::announce;
-pub(crate) use pass::{HANDS, XrToolsPass};
+pub(crate) use pass::{HANDS, XrToolsPass, react};
 pub(crate) use registry::XrTools;
 pub(crate) use rig_shift::RigShift;
 pub(crate) use share::{is_shareable, share, share_all};

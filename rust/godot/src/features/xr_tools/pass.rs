@@ -1,10 +1,11 @@
 //! Processes the pickables that hands and snap zones have taken or released, once per frame.
 
 use godot::prelude::*;
-use synced_protocol::id::NodeId;
+use synced_physics::HoldEvent;
+use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
-use super::{carrier, levers, mirror, pickables, registry::XrTools, script, traveling};
+use super::{carrier, levers, mirror, pickables, registry::XrTools, script, snap_zones, traveling};
 use crate::{
     features::{jumps::Jumps, sockets::Sockets},
     scene::report,
@@ -60,7 +61,7 @@ impl XrToolsPass {
 
         self.watch_hands(session, tools);
         spawn_hands(session, tools);
-        traveling::take_back(session, tools);
+        tools.with(|tools| tools.withheld().retain(snap_zones::Withheld::goes_on));
         while let Some((id, is_pressed)) = session.with(|state| state.attachments.next_action()) {
             mirror::act(session, tools, id, is_pressed);
         }
@@ -151,6 +152,21 @@ impl XrToolsPass {
                 tools.with(|tools| tools.mark(id));
             }
         }
+    }
+}
+
+/// Makes XR Tools follow what has become of this player's hold. Runs scripts.
+pub(crate) fn react(
+    session: &SessionHandle,
+    tools: &Shared<XrTools>,
+    id: NodeId,
+    event: HoldEvent,
+) {
+    match event {
+        HoldEvent::Granted => {}
+        HoldEvent::Denied(rival) => pickables::ended(session, tools, id, rival),
+        HoldEvent::Lost => pickables::ended(session, tools, id, PlayerId::SERVER),
+        HoldEvent::Resumed => traveling::take_back(session, tools, id),
     }
 }
 

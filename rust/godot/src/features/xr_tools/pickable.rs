@@ -6,7 +6,7 @@ use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
 use super::{classes::ancestor, script};
-use crate::state::NodeHandle;
+use crate::state::{NodeHandle, OwnHolder};
 
 /// A pickable in the scene. Its nodes may have been freed, and only an `Rc` can be cloned then.
 #[derive(Debug, Clone)]
@@ -18,6 +18,8 @@ pub(super) struct Pickable {
     pub stage: Stage,
     /// The snap zone in which it begins each round.
     pub initial_zone: Option<Rc<Gd<Node3D>>>,
+    /// The holder that has brought it into this level or room, until the hold ends.
+    pub brought_by: Option<OwnHolder>,
 }
 
 /// What this player is doing with a pickable.
@@ -34,17 +36,6 @@ pub(super) enum Stage {
     Dropped(u64),
     /// The game has built it in place of a pickable that has traveled, so it is about to be freed.
     Duplicate,
-}
-
-/// One of this player's holders, in a form that outlasts a level.
-#[derive(Debug, Clone)]
-pub(super) struct OwnHolder {
-    pub held: NodeId,
-    pub node: Rc<Gd<Node3D>>,
-    /// The path from the `XROrigin3D`.
-    pub path: Option<NodePath>,
-    /// The scene file and the script of the held pickable.
-    pub kind: (GString, Option<InstanceId>),
 }
 
 impl OwnHolder {

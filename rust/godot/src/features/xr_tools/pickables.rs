@@ -1,9 +1,9 @@
 //! Turns what this player does with pickables into attachments.
 
 use godot::{classes::Engine, prelude::*};
-use synced_physics::{BodyEvent, GripStatus};
+use synced_physics::BodyEvent;
 use synced_protocol::{
-    attachment::{Attachment, MAX_REACH_M, Mount},
+    attachment::{Attachment, Coupling, MAX_REACH_M, Mount},
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::{Mutation, Receivers},
@@ -15,7 +15,7 @@ use super::{
     duplicates,
     hands::controller_of,
     levers, mirror,
-    pickable::{OwnHolder, Pickable, Stage},
+    pickable::{Pickable, Stage},
     registry::XrTools,
     script, snap_zones,
 };
@@ -24,7 +24,10 @@ use crate::{
     features::sockets::{self, Occasion, Sockets},
     scene::attachments::holders,
     send::attach::{self, Caller},
-    state::{Attachments, OptimisticChange, Proposal, SessionHandle, SessionState, Shared},
+    state::{
+        Attachments, OptimisticChange, OwnHolder, Proposal, Resumer, SessionHandle, SessionState,
+        Shared,
+    },
 };
 
 /// Handles XR Tools picking up a pickable, which it now holds and freezes.
@@ -46,7 +49,7 @@ pub(super) fn picked_up(
     let Some(id) = pickable.id() else {
         return false;
     };
-    tools.with(|tools| tools.traveling().retain(|old| old.held != id));
+    tools.with(|tools| tools.set_brought_by(node.instance_id(), None));
     session.with(|state| state.attachments.set_dropped(id, false));
     let target = snap_zones::is_zone(&by).then(|| snap_zones::target(node, &by));
     if let Some(target) = target.filter(|target| {
@@ -74,7 +77,9 @@ pub(super) fn picked_up(
     tools.with(|tools| tools.set_stage(node, Stage::Held(holder.clone())));
     if pickable.is_handle {
         levers::grabbed(session, &pickable);
-    } else if session.with(|state| attach::keeper(state, id)).is_none() {
+    } else if let Some(keeper) = session.with(|state| attach::keeper(state, id)) {
+        session.with(|state| state.attachments.entry(id).deny(keeper));
+    } else {
         hold(session, tools, &pickable, &holder);
     }
     true
@@ -101,7 +106,7 @@ fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, h
             .filter(|(_, offset)| offset.position.length() < MAX_REACH_M)
             .unwrap_or((NodeId::ROOT, Pose::default()));
         Mount {
-            is_loose: true,
+            coupling: Coupling::Loose,
             ..holders::in_hand(state, id, hand, offset)
         }
     });
@@ -282,50 +287,68 @@ fn keep_holding(
     pickable: &Pickable,
     holder: &OwnHolder,
 ) -> bool {
-    let (id, by) = (holder.held, pickable.id().and_then(|_| pickable.holder()));
-    let (status, owner, is_own) = session.with(|state| {
-        let (me, owner) = (
-            state.connection.me(),
-            state.replicated.get(id).map(|node| node.owner()),
-        );
+    if let Some(by) = pickable.id().and_then(|_| pickable.holder()) {
+        // XR Tools signals no pickup when the second hand takes over.
+        if by.instance_id() != holder.node.instance_id_unchecked() {
+            picked_up(session, tools, &pickable.node);
+        }
+        return true;
+    }
+    if !sends_on_journey(session, holder) {
+        attach::let_go(session, holder.held, true);
+    }
+    give_up(session, tools, pickable);
+    false
+}
+
+/// Returns whether a pickable is traveling. The holder then gets it back on arrival.
+fn sends_on_journey(session: &SessionHandle, holder: &OwnHolder) -> bool {
+    session.with(|state| {
+        state
+            .travelers
+            .resume_with(holder.held, Resumer::Toolkit(holder.clone()))
+    })
+}
+
+fn give_up(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable) {
+    tools.with(|tools| tools.set_stage(&pickable.node, Stage::Mirrored));
+    mirror::drop(session, tools, &pickable.node);
+}
+
+/// Makes XR Tools follow the end of this player's hold, which a `rival` may have caused.
+pub(super) fn ended(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId, rival: PlayerId) {
+    let held = tools.borrow().held(id);
+    let Some((pickable, holder)) =
+        held.filter(|_| !session.with(|state| state.attachments.is_in_hand(id)))
+    else {
+        return;
+    };
+    let (is_own, has_successor) = session.with(|state| {
+        let is_own = state.replicated.is_owned_by(id, state.connection.me())
+            || !state.connection.is_joined();
+        let machine = state
+            .attachments
+            .get(id)
+            .filter(|machine| machine.is_pending());
         (
-            state.attachments.status(id, me),
-            owner,
-            owner == Some(me) || !state.connection.is_joined(),
+            is_own,
+            machine
+                .and_then(|machine| machine.shown())
+                .is_some_and(|held| !held.mount.is_hand()),
         )
     });
-    let is_traveling = session.with(|state| state.travelers.journey(id).is_some());
-    let has_successor = session.with(|state| {
-        state.attachments.shown(id).is_some_and(|held| {
-            !held.mount.is_hand()
-                && state
-                    .attachments
-                    .get(id)
-                    .is_some_and(|machine| machine.is_pending())
-        })
-    });
-    match by {
-        Some(by) if status != GripStatus::Lost => {
-            // XR Tools signals no pickup when the second hand takes over.
-            if by.instance_id() != holder.node.instance_id_unchecked() {
-                picked_up(session, tools, &pickable.node);
-            }
-            return true;
-        }
-        _ if is_traveling => tools.with(|tools| tools.traveling().push(holder.clone())),
+    match pickable.id().and_then(|_| pickable.holder()) {
+        _ if sends_on_journey(session, &holder) => {}
         None => attach::let_go(session, id, true),
-        Some(by) if duplicates::refuse(session, tools, pickable, &by) => return true,
+        Some(by) if duplicates::refuse(session, tools, &pickable, &by) => return,
         Some(_) if has_successor || pickable.node.is_queued_for_deletion() => {}
         // The hands that others see have ended, with a session or a level.
         Some(_) if is_own && holder.node.is_instance_valid() => {
-            hold(session, tools, pickable, holder);
-            return true;
+            return hold(session, tools, &pickable, &holder);
         }
-        Some(_) => mirror::deny(session, tools, pickable, owner.unwrap_or(PlayerId::SERVER)),
+        Some(_) => mirror::deny(session, tools, &pickable, rival),
     }
-    tools.with(|tools| tools.set_stage(&pickable.node, Stage::Mirrored));
-    mirror::drop(session, tools, &pickable.node);
-    false
+    give_up(session, tools, &pickable);
 }
 
 /// Lets an empty hand take hold of a pickable in another player's hand, once it `has_closed`.

@@ -3,13 +3,16 @@
 use std::collections::{HashMap, HashSet};
 
 use godot::{classes::Node3D, prelude::*};
+use synced_protocol::id::NodeId;
 
 use super::{
     carrier::Carrier,
     handles::XrToolsHandle,
     hands::VisibleHands,
-    pickable::{OwnHolder, Pickable, Stage},
+    pickable::{Pickable, Stage},
+    snap_zones::Withheld,
 };
+use crate::state::OwnHolder;
 
 /// The XR Tools nodes that are synchronized.
 #[derive(Debug, Default)]
@@ -20,9 +23,8 @@ pub(crate) struct XrTools {
     pickables: HashMap<InstanceId, Pickable>,
     /// The pickable whose signals come from the session at the moment, and not from this player.
     mirrored: Option<InstanceId>,
-    /// The holders whose pickables are on their way to another level or room, or have not been
-    /// put down since.
-    traveling: Vec<OwnHolder>,
+    /// The pickables that snap zones must not take yet.
+    withheld: Vec<Withheld>,
     /// The hands, snap zones and player bodies whose signals are connected.
     connected: HashSet<InstanceId>,
     carriers: Vec<Carrier>,
@@ -72,8 +74,36 @@ impl XrTools {
         std::mem::replace(&mut self.mirrored, pickable)
     }
 
-    pub(super) const fn traveling(&mut self) -> &mut Vec<OwnHolder> {
-        &mut self.traveling
+    pub(super) const fn withheld(&mut self) -> &mut Vec<Withheld> {
+        &mut self.withheld
+    }
+
+    pub(super) fn set_brought_by(&mut self, pickable: InstanceId, holder: Option<OwnHolder>) {
+        if let Some(known) = self.pickables.get_mut(&pickable) {
+            known.brought_by = holder;
+        }
+    }
+
+    /// The holders that have brought their pickables from another level or room.
+    pub(super) fn bringers(&self) -> impl Iterator<Item = &OwnHolder> {
+        self.pickables
+            .values()
+            .filter_map(|pickable| pickable.brought_by.as_ref())
+    }
+
+    /// Returns the pickable with an id if one of this player's holders has it, and that holder.
+    pub(super) fn held(&self, id: NodeId) -> Option<(Pickable, OwnHolder)> {
+        self.marked.iter().find_map(|marked| {
+            let pickable = self
+                .pickable(*marked)
+                .filter(|pickable| !pickable.is_handle)?;
+            match &pickable.stage {
+                Stage::Held(holder) if holder.held == id => {
+                    Some((pickable.clone(), holder.clone()))
+                }
+                _ => None,
+            }
+        })
     }
 
     pub(super) fn forget(&mut self, pickable: InstanceId) {

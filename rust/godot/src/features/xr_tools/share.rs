@@ -159,6 +159,7 @@ fn share_pickable(
                 is_handle,
                 stage,
                 initial_zone: None,
+                brought_by: None,
             },
         )
     });

@@ -1,13 +1,65 @@
 //! Converts between snap zones and the holders of attachments.
 
 use godot::{
-    classes::{CollisionObject3D, PhysicsServer3D, object::ConnectFlags},
+    classes::{CollisionObject3D, Engine, PhysicsServer3D, object::ConnectFlags},
     prelude::*,
 };
-use synced_protocol::attachment::HolderKind;
+use synced_protocol::attachment::{Coupling, HolderKind};
 
 use super::script;
 use crate::{engine::math, scene::attachments::holders, send::attach::Target, state::Holder};
+
+/// A zone's list of the pickables in its area.
+const NEARBY: &str = "_object_in_grab_area";
+/// An area reports that a body has left it within this many physics ticks.
+const AREA_DELAY_TICKS: u64 = 3;
+
+/// A pickable that the session has taken from a zone. A zone with the snap mode `RANGE` would take
+/// it back before its area reports the exit, and that would count as an act of this player.
+#[derive(Debug)]
+pub(super) struct Withheld {
+    zone: Gd<Node3D>,
+    pickable: Gd<Node3D>,
+    until_tick: u64,
+}
+
+impl Withheld {
+    /// Takes a pickable off a zone's list. Returns `None` if the zone does not take it by itself.
+    pub(super) fn new(zone: Gd<Node3D>, pickable: &Gd<Node3D>) -> Option<Self> {
+        if !(is_zone(&zone) && script::get(&zone, "snap_mode").booleanize()) {
+            return None;
+        }
+        script::get(&zone, NEARBY)
+            .try_to::<VarArray>()
+            .ok()?
+            .erase(&pickable.to_variant());
+        Some(Self {
+            zone,
+            pickable: pickable.clone(),
+            until_tick: Engine::singleton().get_physics_frames() + AREA_DELAY_TICKS,
+        })
+    }
+
+    /// Returns `false` once the area is up to date, and then lists a pickable that is still in it.
+    pub(super) fn goes_on(&self) -> bool {
+        let Some(mut nearby) = script::get(&self.zone, NEARBY)
+            .try_to::<VarArray>()
+            .ok()
+            .filter(|_| self.pickable.is_instance_valid())
+        else {
+            return false;
+        };
+        let (pickable, goes_on) = (
+            self.pickable.to_variant(),
+            Engine::singleton().get_physics_frames() < self.until_tick,
+        );
+        nearby.erase(&pickable);
+        if !goes_on && script::call(&self.zone, "overlaps_body", vslice![pickable]).booleanize() {
+            nearby.push(&pickable);
+        }
+        goes_on
+    }
+}
 
 pub(super) fn is_zone(holder: &Gd<Node3D>) -> bool {
     holder.is_instance_valid() && holder.has_method("has_snapped_object")
@@ -35,7 +87,7 @@ pub(super) fn target(pickable: &Gd<Node3D>, zone: &Gd<Node3D>) -> Target {
         holder,
         kind,
         offset,
-        is_loose: false,
+        coupling: Coupling::Rigid,
     }
 }
 

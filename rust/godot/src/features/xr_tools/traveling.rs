@@ -1,43 +1,30 @@
 //! Returns pickables to this player's holders in another level or room.
 
 use godot::prelude::*;
-use synced_physics::GripStatus;
+use synced_protocol::id::NodeId;
 
-use super::{XrTools, mirror, pickable::OwnHolder, pickables};
+use super::{XrTools, mirror, pickables};
 use crate::{
     scene::attachments::holders,
-    state::{SessionHandle, Shared},
+    state::{OwnHolder, Resumer, SessionHandle, Shared},
 };
 
-/// Gives the pickables that have arrived back to their holders.
-pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>) {
-    let arrived: Vec<_> = session.with(|state| {
-        tools.with(|tools| {
-            tools.traveling().retain(|old| {
-                state.travelers.journey(old.held).is_some()
-                    || state.attachments.status(old.held, state.connection.me()) != GripStatus::Lost
-            });
-            tools
-                .traveling()
-                .iter()
-                .filter_map(|old| Some((state.travelers.arrived(old.held)?, old.clone())))
-                .collect()
-        })
+/// Gives a pickable that has arrived back to its holder, once that exists.
+pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId) {
+    let found = session.with(|state| match &state.travelers.journey(id)?.resumer {
+        Some(Resumer::Toolkit(old)) => holders::root(state, id).zip(successor(tools, old)),
+        _ => None,
     });
-    for (id, old) in arrived {
-        let root = session.with(|state| holders::root(state, id));
-        let Some((mut root, holder)) = root.zip(successor(tools, &old)) else {
-            continue;
-        };
-        let now = OwnHolder::new(id, &root, holder.clone());
-        root.set_global_position(holder.get_global_position());
-        mirror::drop(session, tools, &root);
-        mirror::pick_up(session, tools, &root, &holder);
-        tools.with(|tools| tools.traveling().retain(|other| other.held != old.held));
-        if pickables::picked_up(session, tools, &root) {
-            session.with(|state| state.travelers.finish(old.held));
-            tools.with(|tools| tools.traveling().push(now));
-        }
+    let Some((mut root, holder)) = found else {
+        return;
+    };
+    let now = OwnHolder::new(id, &root, holder.clone());
+    root.set_global_position(holder.get_global_position());
+    mirror::drop(session, tools, &root);
+    mirror::pick_up(session, tools, &root, &holder);
+    if pickables::picked_up(session, tools, &root) {
+        session.with(|state| state.travelers.finish(id));
+        tools.with(|tools| tools.set_brought_by(root.instance_id_unchecked(), Some(now)));
     }
 }
 

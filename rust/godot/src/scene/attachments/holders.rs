@@ -2,7 +2,7 @@
 
 use godot::{classes::ClassDb, prelude::*};
 use synced_protocol::{
-    attachment::{HolderKind, Mount},
+    attachment::{Coupling, HolderKind, Mount},
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::{OnOwnerLeft, ParentRef},
@@ -10,7 +10,7 @@ use synced_protocol::{
 use synced_transport::clock;
 
 use crate::{
-    engine::{hierarchy::self_and_ancestors, math},
+    engine::{hierarchy::self_and_ancestors, math, space},
     scene::tree,
     state::{HolderKey, SceneNode, SessionState},
     tracker::Tracker,
@@ -25,6 +25,21 @@ pub(crate) fn root(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
 /// The global pose of a node in the tree.
 pub(crate) fn pose(node: &Gd<Node3D>) -> Pose {
     math::pose(node.get_global_transform())
+}
+
+/// Gives a node in the tree a global pose, and keeps its scale. May run scripts.
+pub(crate) fn move_to(node: &mut Gd<Node3D>, pose: Pose) {
+    let scale = node.get_global_basis().get_scale();
+    node.set_global_transform(math::transform(pose.position, pose.orientation).scaled_local(scale));
+}
+
+/// The global pose to which an offset refers. A towed node does not turn with its holder.
+pub(crate) fn frame_pose(holder: &Gd<Node3D>, coupling: Coupling) -> Pose {
+    let mut frame = pose(holder);
+    if coupling == Coupling::Towed {
+        frame.orientation = space::root::pose().spatial.rotation().unwrap_or_default();
+    }
+    frame
 }
 
 /// Returns this player's mount that begins now.
@@ -90,10 +105,31 @@ pub(super) fn resolve(
         _ if reference(state, &holder)? != mount.holder => false,
         HolderKind::Socket => holder.is_class("SyncedSocket") || is_socket_for(&holder, root),
         HolderKind::Rack => is_rack(&holder),
-        HolderKind::Node => true,
+        HolderKind::Node => has_consent(mount, &holder),
     };
     (is_valid && holder.is_inside_tree() && holder != *root && !root.is_ancestor_of(&holder))
         .then_some(holder)
+}
+
+/// Returns the second hand of a mount, if it belongs to the same player as the first.
+pub(super) fn resolve_second_hand(
+    state: &SessionState,
+    mount: &Mount,
+    held: &Gd<Node3D>,
+) -> Option<Gd<Node3D>> {
+    let id = mount.second_hand.as_ref()?.hand;
+    let is_own = state.connection.is_implicit()
+        || !state.connection.is_joined()
+        || state.replicated.is_owned_by(id, mount.player);
+    root(state, id).filter(|hand| is_own && hand != held && !held.is_ancestor_of(hand))
+}
+
+/// Returns `false` if a player holds on to the hand of an avatar that does not allow it.
+pub(super) fn has_consent(mount: &Mount, holder: &Gd<Node3D>) -> bool {
+    mount.coupling != Coupling::Towed
+        || holder
+            .get_parent()
+            .is_some_and(|avatar| avatar.is_in_group("_synced_holdable"))
 }
 
 /// Whether a node is a `SyncedSocket` whose filter passes `thing`, or an XR Tools snap zone. A

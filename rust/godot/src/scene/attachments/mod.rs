@@ -7,6 +7,6 @@ mod placement;
 mod requests;
 pub(crate) mod rescue;
 
-pub(crate) use mounting::{update, update_node};
-pub(crate) use placement::{Moment, grip, place, receive};
+pub(crate) use mounting::{drop_from_hand, update, update_node};
+pub(crate) use placement::{Moment, grip, grips, place, receive};
 pub(crate) use requests::send;

@@ -4,14 +4,14 @@ use godot::prelude::*;
 use synced_physics::{Blend, BodyEvent, Mover, Role, separation_m};
 use synced_protocol::{
     attachment::{Attachment, HolderKind},
-    id::NodeId,
+    id::{NodeId, PlayerId},
     time::Micros,
 };
 use synced_transport::clock;
 
 use super::{holders, placement};
 use crate::{
-    engine::{rigid_body::RigidBody, space},
+    engine::{joints, math, rigid_body::RigidBody, space},
     scene::{confirm, report, tree},
     state::{Holder, HolderChange, Mounted, PropertyKey, SessionHandle, SessionState},
 };
@@ -25,6 +25,8 @@ const UNNOTICED_M: f32 = 0.005;
 enum Sequel {
     /// The node goes to its confirmed pose.
     Return(Box<Mounted>),
+    /// The node has blended to that pose, and gets it exactly.
+    Arrive,
     /// The node stays where it is, which one player must confirm.
     Stay,
     ReportMissing,
@@ -35,7 +37,7 @@ pub(crate) fn update(session: &SessionHandle) {
     session.with(SessionState::pull_attachments);
     // A blend must begin from holders that are in their places.
     if session.with(|state| state.attachments.has_due()) {
-        placement::place(session, placement::Moment::Frame);
+        placement::place(session, placement::Moment::Change);
     }
     let mut last = None;
     while let Some(id) = session.with(|state| state.attachments.next(last)) {
@@ -48,6 +50,7 @@ pub(crate) fn update(session: &SessionHandle) {
 pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
     match session.with(|state| step(state, id)) {
         Some(Sequel::Return(mounted)) => show_confirmed_pose(session, id, *mounted),
+        Some(Sequel::Arrive) => apply_confirmed_pose(session, id),
         Some(Sequel::Stay) => super::dropping::detach(session, id, || {}),
         Some(Sequel::ReportMissing) => report::remote_error(
             session,
@@ -63,6 +66,25 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
     });
 }
 
+/// Returns a node to this player's hand, from which it drops, if its next holder has refused it.
+/// It would otherwise drop from inside that holder's content.
+pub(crate) fn drop_from_hand(session: &SessionHandle, id: NodeId) {
+    let pose = session.with(|state| {
+        let machine = state
+            .attachments
+            .get(id)
+            .filter(|machine| !machine.is_pending())?;
+        machine.shown().filter(|shown| !shown.mount.is_hand())?;
+        let mount = machine.logged_hand(state.connection.me())?;
+        Some(holders::pose(&holders::root(state, mount.holder.anchor)?) * mount.offset.into())
+    });
+    let Some(pose) = pose else { return };
+    update_node(session, id);
+    if let Some(mut root) = session.with(|state| holders::root(state, id)) {
+        holders::move_to(&mut root, pose);
+    }
+}
+
 /// Advances a node's state machine. Returns whether it shows another attachment now.
 fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
     let (me, is_flying) = (state.connection.me(), approach(state, id) == Some(true));
@@ -71,9 +93,13 @@ fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
         .get(id)
         .is_some_and(|node| node.is_confirmed())
         && !state.connection.is_replaying();
+    let owner = state
+        .replicated
+        .get(id)
+        .map_or(PlayerId::SERVER, |node| node.owner());
     let machine = state.attachments.get_mut(id)?;
     machine.rename(me);
-    Some(machine.advance(me, is_flying, |player, at| {
+    Some(machine.advance(me, owner, is_flying, |player, at| {
         !is_live || state.clock.shown_at_time(player, clock::now()).trackers >= at
     }))
 }
@@ -135,6 +161,10 @@ fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
 /// Steers a body that another player has caught. Returns whether it is still flying here.
 fn approach(state: &mut SessionState, id: NodeId) -> Option<bool> {
     let mount = &state.attachments.get(id)?.upcoming()?.mount;
+    if mount.is_pulled() {
+        state.scene.get_mut(id)?.tell_body(BodyEvent::Jointed);
+        return None;
+    }
     let hand =
         holders::root(state, mount.holder.anchor).filter(|_| mount.is_hand() && !mount.is_streamed);
     let Some(hand) = hand else {
@@ -160,17 +190,27 @@ fn is_current(state: &SessionState, id: NodeId) -> bool {
         return state.attachments.shown(id).is_none() || instance(state, id).is_none();
     };
     let is_found = |holder: &Holder| match holder.node {
-        Some(_) => holder.frame().is_some(),
+        Some(_) => holder
+            .frame()
+            .is_some_and(|frame| holders::has_consent(&holder.mount, frame)),
         None => {
             !holder.mount.has_frame()
                 || holder.is_filtered
                 || holders::resolve(state, &holder.mount, &mounted.root).is_none()
         }
     };
-    let has_returned = mounted.returns_to.is_some() && mounted.blend.is_over(clock::now());
+    let has_second_hand = |holder: &Holder| match holder.second_hand {
+        Some(_) => holder.second_frame().is_some(),
+        None => holders::resolve_second_hand(state, &holder.mount, &mounted.root).is_none(),
+    };
+    let has_returned =
+        matches!(mounted.role, Role::Returning { .. }) && mounted.blend.is_over(clock::now());
     state.scene.alive(id).is_some_and(|node| {
         node.root().instance_id_unchecked() == mounted.root.instance_id_unchecked()
-    }) && mounted.holders.iter().all(is_found)
+    }) && mounted
+        .holders
+        .iter()
+        .all(|holder| is_found(holder) && has_second_hand(holder))
         && !has_returned
 }
 
@@ -197,6 +237,7 @@ fn find_holders(
                     .is_some_and(|socket| !holders::is_socket_for(socket, root));
             Holder {
                 node: node.filter(|_| !is_filtered).map(Into::into),
+                second_hand: holders::resolve_second_hand(state, mount, root).map(Into::into),
                 is_own: mount.player == state.connection.me(),
                 is_filtered,
                 mount: mount.clone(),
@@ -211,7 +252,7 @@ fn mount(
     id: NodeId,
     root: Gd<Node3D>,
     (shown, now): (&Attachment, Vec<Holder>),
-    old: Option<Mounted>,
+    mut old: Option<Mounted>,
     is_own: bool,
 ) {
     let Some(node) = state.scene.get(id) else {
@@ -226,13 +267,15 @@ fn mount(
     };
     let from = old
         .as_ref()
-        .filter(|old| old.role.is_placed)
+        .filter(|old| old.role.is_placed())
         .and_then(|old| placement::shown_pose(old, me))
         .unwrap_or_else(|| holders::pose(&root));
     let mut mounted = Mounted {
-        role: old.as_ref().map_or_else(Role::default, |old| old.role),
+        role: old
+            .as_mut()
+            .map(|old| std::mem::take(&mut old.role))
+            .unwrap_or_default(),
         holders: now.clone(),
-        returns_to: None,
         is_dropped: false,
         in_last_tick: None,
         blend: Blend::default(),
@@ -246,14 +289,16 @@ fn mount(
         key: (shown.mount.player == me && (shown.travels || is_in_own_hand))
             .then(|| holders::key(state, shown.mount.holder.anchor))
             .flatten(),
-        received: None,
-        measured: None,
         root: root.clone(),
     };
 
     let is_recent = state.clock.now().since(shown.mount.since) < RECENT;
-    let had_company = old.as_ref().is_some_and(|old| old.holders.len() > 1);
-    if (had_company || !is_own && (is_recent || old.is_some()))
+    let has_two_hands =
+        |holders: &[Holder]| holders.iter().any(|holder| holder.second_hand.is_some());
+    let had_company = old
+        .as_ref()
+        .is_some_and(|old| old.holders.len() > 1 || has_two_hands(&old.holders));
+    if (had_company || has_two_hands(&now) || !is_own && (is_recent || old.is_some()))
         && let Some(to) = placement::shown_pose(&mounted, me)
     {
         mounted.blend = Blend::new(from, to, clock::now());
@@ -271,7 +316,8 @@ fn mount(
 }
 
 fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool) -> Option<Sequel> {
-    let (me, was_suspended) = (state.connection.me(), old.role.is_suspended);
+    let (me, was_suspended) = (state.connection.me(), old.role.is_suspended());
+    let has_returned = matches!(old.role, Role::Returning { .. });
     let before = std::mem::take(&mut old.holders);
     if let Some(hand) = before
         .first()
@@ -310,7 +356,11 @@ fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool)
         return None;
     }
     let sequel = if old.has_final_pose && has_holder && !is_own {
-        Sequel::Return(Box::new(old))
+        if has_returned {
+            Sequel::Arrive
+        } else {
+            Sequel::Return(Box::new(old))
+        }
     } else {
         Sequel::Stay
     };
@@ -325,13 +375,14 @@ fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted,
         std::mem::replace(&mut mounted.role, role),
     );
     placement::set_ignored(mounted, Vec::new());
+    let role = &mounted.role;
     if !mounted.root.is_instance_valid() {
         return;
     }
     let Some(mut body) = RigidBody::of(&mounted.root.clone().upcast()) else {
         return;
     };
-    if before.is_placed && !role.is_placed {
+    if before.is_placed() && !role.is_placed() {
         body.set_frozen(false);
     }
     if let Some(id) = id
@@ -340,7 +391,7 @@ fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted,
     {
         let mover = node.mover(me).unwrap_or(Mover::Nobody);
         if let Some(body) = node.body_mut() {
-            body.change_role([before, role], attachment.is_pending(), mover);
+            body.change_role([&before, role], attachment.is_pending(), mover);
         }
     }
 }
@@ -350,20 +401,19 @@ fn maintain(state: &mut SessionState, id: NodeId) {
     let Some(mounted) = state.attachments.mounted(id) else {
         return;
     };
-    let role = mounted.role;
-    if role.is_placed
+    let (is_seated, is_suspended) = (mounted.role.is_seated(), mounted.role.is_suspended());
+    if mounted.role.is_placed()
         && !mounted.is_dropped
         && let Some(mut body) =
             RigidBody::of(&mounted.root.clone().upcast()).filter(|body| !body.is_frozen())
     {
         body.set_frozen(true);
+        joints::let_drag(&mounted.root);
     }
-    if role.is_seated
-        && let Some(node) = state.scene.get_mut(id)
-    {
+    if is_seated && let Some(node) = state.scene.get_mut(id) {
         node.tell_body(BodyEvent::Seated);
     }
-    suspend(state, id, role.is_suspended);
+    suspend(state, id, is_suspended);
 }
 
 fn suspend(state: &mut SessionState, id: NodeId, is_suspended: bool) {
@@ -390,27 +440,26 @@ fn pose_keys(state: &SessionState, id: NodeId) -> Vec<PropertyKey> {
 /// Moves a node that is no body to its confirmed pose, over several frames if that is visible.
 fn show_confirmed_pose(session: &SessionHandle, id: NodeId, mut mounted: Mounted) {
     let from = holders::pose(&mounted.root);
+    apply_confirmed_pose(session, id);
+    session.with(|state| {
+        let root = holders::root(state, id);
+        let to = root.map(|root| holders::pose(&root));
+        let Some(to) = to.filter(|to| separation_m(from, *to) > UNNOTICED_M) else {
+            return;
+        };
+        mounted.role = Role::Returning {
+            to: math::pose(mounted.root.get_transform()),
+        };
+        mounted.blend = Blend::new(from, to, clock::now());
+        state.attachments.put_mounted(id, mounted);
+        maintain(state, id);
+    });
+}
+
+fn apply_confirmed_pose(session: &SessionHandle, id: NodeId) {
     for at in session.with(|state| pose_keys(state, id)) {
         if let Some(write) = session.with(|state| confirm::confirm_again(state, at)) {
             write.apply();
         }
     }
-    session.with(|state| {
-        let root = holders::root(state, id).filter(|_| mounted.returns_to.is_none());
-        let to = root.map(|root| holders::pose(&root));
-        let Some(to) = to.filter(|to| separation_m(from, *to) > UNNOTICED_M) else {
-            return;
-        };
-        mounted.role = Role {
-            is_placed: true,
-            is_suspended: true,
-            ..Role::default()
-        };
-        (mounted.returns_to, mounted.blend) = (
-            Some(mounted.root.get_transform()),
-            Blend::new(from, to, clock::now()),
-        );
-        state.attachments.put_mounted(id, mounted);
-        maintain(state, id);
-    });
 }

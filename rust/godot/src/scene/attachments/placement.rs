@@ -7,9 +7,9 @@ use godot::{
     prelude::*,
 };
 use synced_client::playout::{Meaning, ValueStream};
-use synced_physics::Grip;
+use synced_physics::{AttachmentState, Grip, Role};
 use synced_protocol::{
-    attachment::{HolderKind, Offset},
+    attachment::{Coupling, HolderKind, Offset},
     id::{NodeId, PlayerId},
     input::Pose,
     time::Micros,
@@ -33,6 +33,9 @@ pub(crate) enum Moment {
     Tick,
     /// Between ticks, where physics interpolation would delay a node.
     Frame,
+    /// Like `Frame`, before holders change. A node that is about to be free stays where it is,
+    /// because its hand may have moved on since the release.
+    Change,
 }
 
 /// Moves all attached nodes, holders first. May run scripts.
@@ -43,13 +46,18 @@ pub(crate) fn place(session: &SessionHandle, moment: Moment) {
             if is_rearranged {
                 ignore_carriers(state, id);
             }
-            target(state, id)
+            let stays = moment == Moment::Change
+                && state
+                    .attachments
+                    .get(id)
+                    .is_some_and(AttachmentState::is_ending);
+            if stays { None } else { target(state, id) }
         });
         if let Some((mut root, transform)) = moved {
             root.set_global_transform(transform);
             match moment {
                 Moment::Tick => pose::flush(&mut root),
-                Moment::Frame => physics_interpolation::skip(&root),
+                Moment::Frame | Moment::Change => physics_interpolation::skip(&root),
             }
         }
         if moment == Moment::Tick {
@@ -73,13 +81,15 @@ fn note_tick(state: &mut SessionState, id: NodeId) {
 /// Returns a node that has to move, with its new global transform.
 fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform3D)> {
     let mounted = state.attachments.mounted_mut(id).filter(|mounted| {
-        mounted.role.is_placed
+        mounted.role.is_placed()
             && !mounted.is_dropped
             && mounted.root.is_instance_valid()
             && mounted.root.is_inside_tree()
     })?;
-    if let Some((stream, Holder { mount, .. })) =
-        mounted.received.as_mut().zip(mounted.holders.first_mut())
+    if let Role::Placed {
+        received: Some(stream),
+    } = &mut mounted.role
+        && let Some(Holder { mount, .. }) = mounted.holders.first_mut()
         && let Some(offset) = stream
             .play(state.clock.shown_at(mount.player).trackers)
             .as_ref()
@@ -108,12 +118,30 @@ fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform
     (!is_there && to.is_finite()).then(|| (mounted.root.clone(), to))
 }
 
-/// Returns a holder's present grip, if this game has the holder.
+/// Returns the present grips of a holder and its second hand, as far as this game has them.
+pub(crate) fn grips(holder: &Holder) -> [Option<Grip>; 2] {
+    let mount = &holder.mount;
+    let grip = |(frame, offset): (&Gd<Node3D>, Offset)| Grip {
+        holder: holders::frame_pose(frame, mount.coupling),
+        offset: offset.into(),
+    };
+    let second = mount.second_hand.as_ref().map(|second| second.offset);
+    [
+        holder.frame().zip(Some(mount.offset)),
+        holder.second_frame().zip(second),
+    ]
+    .map(|found| found.map(grip))
+}
+
+/// Returns the grip that has the effect of both.
 pub(crate) fn grip(holder: &Holder) -> Option<Grip> {
-    Some(Grip {
-        holder: holders::pose(holder.frame()?),
-        offset: holder.mount.offset.into(),
-    })
+    match grips(holder) {
+        [Some(first), Some(second)] if !holder.mount.is_pulled() => Some(Grip {
+            offset: first.holder.inverse() * first.steer(second),
+            ..first
+        }),
+        [first, _] => first,
+    }
 }
 
 /// Returns the global pose at which the player `me` sees a node.
@@ -134,7 +162,15 @@ pub(super) fn shown_pose(mounted: &Mounted, me: PlayerId) -> Option<Pose> {
             ),
             (lead, partner) => lead.or(partner)?.pose(),
         },
-        _ => math::pose(pose::parent_transform(&mounted.root) * mounted.returns_to?),
+        _ => {
+            let Role::Returning { to } = mounted.role else {
+                return None;
+            };
+            math::pose(
+                pose::parent_transform(&mounted.root)
+                    * math::transform(to.position, to.orientation),
+            )
+        }
     };
     Some(mounted.blend.apply(pose, clock::now()))
 }
@@ -158,9 +194,20 @@ pub(crate) fn receive(
     }
     state.pull_attachments();
     if let Some(offset) = offset {
-        if let Some(mounted) = state.attachments.mounted_mut(at.node)
+        let logged = state
+            .replicated
+            .get(at.node)
+            .and_then(|node| node.attachment());
+        let mount = logged
+            .or_else(|| state.attachments.shown(at.node))
+            .map(|held| &held.mount);
+        if mount.is_some_and(|mount| mount.coupling == Coupling::Rigid && stamp > mount.since) {
+            // A rigid mount streams its offset only to date its end.
+            state.attachments.entry(at.node).streamed(stamp);
+        } else if let Some(mounted) = state.attachments.mounted_mut(at.node)
+            && let Role::Placed { received } = &mut mounted.role
             && mounted.holders.first().is_some_and(|Holder { mount, .. }| {
-                mount.is_loose && stamp > mount.since && offset.is_within(mount.reach_m())
+                mount.is_loose() && stamp > mount.since && offset.is_within(mount.reach_m())
             })
         {
             let pose = Pose::from(offset);
@@ -168,9 +215,8 @@ pub(crate) fn receive(
                 Affine3A::from_rotation_translation(pose.orientation, pose.position)
                     .to_cols_array(),
             );
-            mounted
-                .received
-                .get_or_insert_with(|| ValueStream::new(Meaning::default()))
+            received
+                .get_or_insert_with(|| ValueStream::new(Meaning::default()).into())
                 .push(stamp, value);
         }
         return true;
@@ -200,7 +246,7 @@ fn ignore_carriers(state: &mut SessionState, id: NodeId) {
         .filter_map(|node| Some(node.try_cast::<PhysicsBody3D>().ok()?.get_rid()))
         .collect();
     if let Some(mounted) = state.attachments.mounted_mut(id)
-        && mounted.role.is_placed
+        && mounted.role.is_placed()
     {
         set_ignored(mounted, bodies);
     }

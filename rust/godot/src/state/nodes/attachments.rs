@@ -6,12 +6,10 @@ use std::{
 };
 
 use godot::prelude::*;
-use synced_client::playout::ValueStream;
-use synced_physics::{AttachmentState, Blend, GripStatus, Role};
+use synced_physics::{AttachmentState, Blend, HoldEvent, Role};
 use synced_protocol::{
     attachment::{Attachment, HolderKind, MAX_ATTACHMENT_DEPTH, Mount},
     id::{NodeId, PlayerId},
-    input::Pose,
     mutation::ParentRef,
     time::Micros,
 };
@@ -33,14 +31,19 @@ pub(crate) struct Holder {
     /// `None` if this game lacks the holder. The node may have been freed, and only an `Rc` can be
     /// cloned then.
     pub node: Option<Rc<Gd<Node3D>>>,
+    /// The mount's second hand, likewise.
+    pub second_hand: Option<Rc<Gd<Node3D>>>,
 }
 
 impl Holder {
     /// The holder, while it is in the tree.
     pub(crate) fn frame(&self) -> Option<&Gd<Node3D>> {
-        self.node
-            .as_deref()
-            .filter(|node| node.is_instance_valid() && node.is_inside_tree())
+        self.node.as_deref().filter(is_in_tree)
+    }
+
+    /// The second hand, while it is in the tree.
+    pub(crate) fn second_frame(&self) -> Option<&Gd<Node3D>> {
+        self.second_hand.as_deref().filter(is_in_tree)
     }
 
     /// Whether the two differ at most in their offsets.
@@ -49,7 +52,8 @@ impl Holder {
             (
                 holder.mount.kind,
                 (holder.mount.is_hand() && !holder.is_own).then_some(holder.mount.player),
-                holder.node.as_deref().map(Gd::instance_id_unchecked),
+                [&holder.node, &holder.second_hand]
+                    .map(|node| node.as_deref().map(Gd::instance_id_unchecked)),
             )
         };
         key(self) == key(other)
@@ -67,8 +71,6 @@ pub(crate) struct Mounted {
     pub in_last_tick: Option<Transform3D>,
     /// The holder and the partner. Empty while the node returns to its confirmed pose.
     pub holders: Vec<Holder>,
-    /// That pose, relative to the parent.
-    pub returns_to: Option<Transform3D>,
     pub blend: Blend,
     /// The global scale when the node was attached.
     pub scale: Vector3,
@@ -80,18 +82,6 @@ pub(crate) struct Mounted {
     pub has_final_pose: bool,
     /// Finds this player's holder again after a journey.
     pub key: Option<HolderKey>,
-    pub received: Option<ValueStream>,
-    pub measured: Option<Measurement>,
-}
-
-/// The last look at a node that this game moves in its holder's frame.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Measurement {
-    /// The poses in shared space.
-    pub node: Pose,
-    pub holder: Pose,
-    /// The local time of the last streamed offset, until that is proposed.
-    pub streamed_at: Option<Micros>,
 }
 
 /// A change of holders that the game has yet to be told of.
@@ -139,12 +129,10 @@ pub(crate) struct Attachments {
     /// The mounted nodes, holders first.
     order: Vec<NodeId>,
     changes: BTreeMap<(NodeId, InstanceId), HolderChange>,
-    /// The requests from before the session. They count only if this game declares their node.
-    provisional: BTreeSet<NodeId>,
     /// The movable nodes that were bound in this frame, and whether this game has created each.
     bound: BTreeMap<NodeId, bool>,
-    /// The nodes for which the log has refused a request of this player in this frame.
-    refused: BTreeSet<NodeId>,
+    /// The local time at which the last frame has moved this player's hands.
+    placed_at: Micros,
     /// Whether the action of a node in another player's hand was pressed or released.
     actions: VecDeque<(NodeId, bool)>,
 }
@@ -195,7 +183,7 @@ impl Attachments {
         else {
             return;
         };
-        let is_own = state.is_pending() || state.is_borrowed().is_some();
+        let is_own = state.is_pending() || state.is_in_hand() || state.has_events();
         if state.is_idle() {
             self.active.remove(&id);
             self.states.remove(&id);
@@ -218,9 +206,15 @@ impl Attachments {
             .filter_map(|id| Some((*id, self.shown(*id)?)))
     }
 
-    pub(crate) fn status(&self, id: NodeId, me: PlayerId) -> GripStatus {
-        self.get(id)
-            .map_or(GripStatus::Lost, |state| state.status(me))
+    /// Whether this player's hand has a node, by a granted or an undecided grab.
+    pub(crate) fn is_in_hand(&self, id: NodeId) -> bool {
+        self.get(id).is_some_and(AttachmentState::is_in_hand)
+    }
+
+    /// Takes the next event of any of this player's holds.
+    pub(crate) fn next_event(&mut self) -> Option<(NodeId, HoldEvent)> {
+        let mut active = self.active.iter();
+        active.find_map(|id| Some((*id, self.states.get_mut(id)?.poll()?)))
     }
 
     pub(crate) fn content_of(&self, socket: &ParentRef) -> Option<NodeId> {
@@ -278,7 +272,7 @@ impl Attachments {
     /// Records that a movable node was bound, and whether its state comes from this game.
     pub(crate) fn bound(&mut self, id: NodeId, is_created: bool, nodes: &ReplicatedNodes) {
         self.bound.insert(id, is_created);
-        if self.provisional.remove(&id) && !is_created {
+        if !is_created && self.get(id).is_some_and(AttachmentState::is_provisional) {
             self.entry(id).reset(None);
             self.entry(id).confirm(
                 nodes.get(id).and_then(|node| node.attachment()).cloned(),
@@ -295,12 +289,8 @@ impl Attachments {
         self.bound.keys().copied()
     }
 
-    pub(crate) fn refuse(&mut self, id: NodeId) {
-        self.refused.insert(id);
-    }
-
-    pub(crate) fn is_refused(&self, id: NodeId) -> bool {
-        self.refused.contains(&id)
+    pub(crate) const fn placed_at(&self) -> Micros {
+        self.placed_at
     }
 
     /// Whether any node is about to change its holder.
@@ -311,9 +301,9 @@ impl Attachments {
             .any(AttachmentState::is_due)
     }
 
-    pub(crate) fn end_frame(&mut self) {
+    pub(crate) fn end_frame(&mut self, now: Micros) {
         self.bound.clear();
-        self.refused.clear();
+        self.placed_at = now;
         self.actions.clear();
     }
 
@@ -336,20 +326,16 @@ impl Attachments {
                     ..*held
                 })
             });
-            self.provisional.extend(
-                kept.as_ref()
-                    .filter(|held| !held.mount.is_hand())
-                    .map(|_| id),
-            );
             state.reset(kept);
         }
     }
 
     /// Detaches the nodes that were kept in their sockets for the next session.
     pub(crate) fn drop_provisional(&mut self) {
-        for id in std::mem::take(&mut self.provisional) {
-            self.entry(id).reset(None);
-        }
+        let states = self.states.values_mut();
+        states
+            .filter(|state| state.is_provisional())
+            .for_each(|state| state.reset(None));
     }
 
     pub(crate) fn add_action(&mut self, id: NodeId, is_pressed: bool) {
@@ -371,6 +357,11 @@ impl Attachments {
 
     pub(crate) fn mounted_mut(&mut self, id: NodeId) -> Option<&mut Mounted> {
         self.mounted.get_mut(&id)
+    }
+
+    /// The mounted nodes, in no particular order.
+    pub(crate) fn all_mounted(&self) -> impl Iterator<Item = (NodeId, &Mounted)> {
+        self.mounted.iter().map(|(id, mounted)| (*id, mounted))
     }
 
     pub(crate) fn set_dropped(&mut self, id: NodeId, is_dropped: bool) {
@@ -427,4 +418,8 @@ impl Attachments {
 
 fn socket_of(held: &Attachment) -> Option<&ParentRef> {
     (held.mount.kind == HolderKind::Socket).then_some(&held.mount.holder)
+}
+
+fn is_in_tree(node: &&Gd<Node3D>) -> bool {
+    node.is_instance_valid() && node.is_inside_tree()
 }

@@ -89,9 +89,17 @@ impl SharedBody {
         self.logic.let_go(mover, &mut self.engine);
     }
 
-    pub(crate) fn change_role(&mut self, roles: [Role; 2], is_requested: bool, mover: Mover) {
+    pub(crate) fn change_role(&mut self, roles: [&Role; 2], is_requested: bool, mover: Mover) {
         self.logic
             .change_role(roles, is_requested, mover, &mut self.engine);
+    }
+
+    pub(crate) fn begin_pull(&mut self) {
+        self.logic.begin_pull(&mut self.engine);
+    }
+
+    pub(crate) fn end_pull(&mut self, mover: Mover) {
+        self.logic.end_pull(mover);
     }
 
     pub(super) fn thaw(&mut self) {
@@ -118,7 +126,7 @@ impl SharedBody {
 
     /// Whether local physics is currently moving the body.
     pub(super) fn is_awake(&self) -> bool {
-        self.logic.is_dynamic() && !self.engine.body().is_sleeping()
+        self.logic.is_pulled() || self.logic.is_dynamic() && !self.engine.body().is_sleeping()
     }
 
     /// The shared position in the last tick, if physics moves the body.

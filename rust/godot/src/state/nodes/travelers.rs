@@ -32,6 +32,34 @@ pub(crate) struct Journey {
     /// The attachment that the node gets back.
     pub attachment: Attachment,
     pub key: Option<HolderKey>,
+    /// `None` unless the node was in a hand, and has left that.
+    pub resumer: Option<Resumer>,
+}
+
+/// What takes a node into its hand again after a journey.
+#[derive(Debug, Clone)]
+pub(crate) enum Resumer {
+    Grab(Trigger),
+    Toolkit(OwnHolder),
+}
+
+/// What has started the hold of a `SyncedGrab`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Trigger {
+    Script,
+    /// Auto-grab also ends the hold, when the grip opens.
+    AutoGrab,
+}
+
+/// One of this player's XR Tools holders, in a form that outlasts a level.
+#[derive(Debug, Clone)]
+pub(crate) struct OwnHolder {
+    pub held: NodeId,
+    pub node: Rc<Gd<Node3D>>,
+    /// The path from the `XROrigin3D`.
+    pub path: Option<NodePath>,
+    /// The scene file and the script of the held pickable.
+    pub kind: (GString, Option<InstanceId>),
 }
 
 /// The stages of a journey. It begins with `Leaving` or `ChangingRoom`.
@@ -94,6 +122,14 @@ impl Travelers {
         }
     }
 
+    /// Returns `false` if the node is on no journey.
+    pub(crate) fn resume_with(&mut self, id: NodeId, resumer: Resumer) -> bool {
+        let journey = self.journeys.get_mut(&self.key(id));
+        journey
+            .map(|journey| journey.resumer = Some(resumer))
+            .is_some()
+    }
+
     pub(crate) fn rename(&mut self, former: NodeId, id: NodeId) {
         for journey in self.journeys.values_mut() {
             let names = [&mut journey.id, &mut journey.attachment.mount.holder.anchor];
@@ -106,12 +142,6 @@ impl Travelers {
 
     pub(crate) fn finish(&mut self, id: NodeId) {
         self.journeys.remove(&self.key(id));
-    }
-
-    /// Returns the present id of a node that waits for its holder.
-    pub(crate) fn arrived(&self, id: NodeId) -> Option<NodeId> {
-        let journey = self.journey(id)?;
-        matches!(journey.stage, Stage::Arrived(_)).then_some(journey.id)
     }
 
     pub(crate) const fn sought(&mut self) -> &mut BTreeSet<NodeId> {
@@ -128,8 +158,11 @@ impl Travelers {
 
     /// Ends the journeys between levels. The caller must free the returned nodes.
     pub(crate) fn end_session(&mut self) -> Vec<Gd<Node>> {
-        self.journeys
-            .retain(|_, journey| matches!(journey.stage, Stage::ChangingRoom));
+        self.journeys.retain(|_, journey| match journey.stage {
+            Stage::ChangingRoom => true,
+            Stage::Arrived(_) => journey.id.is_derived(),
+            _ => false,
+        });
         self.sought.clear();
         let spawners = std::mem::take(&mut self.spawners).into_values();
         spawners.map(|spawner| spawner.node().clone()).collect()

@@ -362,6 +362,7 @@ impl LiveLane {
             report_live(io, LiveData::Hands(Bytes::copy_from_slice(datagram)));
         }
         let surroundings = Surroundings {
+            world,
             views,
             positions: &self.positions,
         };
@@ -393,9 +394,10 @@ impl LiveLane {
     }
 
     /// Renews the plans and demands that are due.
-    pub(super) fn tick_trackers(&mut self, views: &Views, io: &mut RoomIo<'_>) {
+    pub(super) fn tick_trackers(&mut self, world: &World, views: &Views, io: &mut RoomIo<'_>) {
         self.fanout.tick(
             Surroundings {
+                world,
                 views,
                 positions: &self.positions,
             },

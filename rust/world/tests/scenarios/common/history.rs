@@ -275,11 +275,13 @@ fn mutation() -> impl Strategy<Value = Mutation> {
 
 /// Attaches or detaches a node, or takes it into transit.
 fn holding() -> impl Strategy<Value = Vec<Mutation>> {
-    (0..8, node(), node(), owner(), any::<bool>()).prop_map(
-        |(choice, node, holder, player, is_loose)| {
+    use synced_protocol::attachment::Coupling::{Loose, Pulled, Rigid, Towed};
+    let coupling = proptest::sample::select(vec![Rigid, Rigid, Loose, Loose, Pulled, Towed]);
+    (0..8, node(), node(), owner(), coupling).prop_map(
+        |(choice, node, holder, player, coupling)| {
             let attach = |holder, kind| {
                 let mount = Mount {
-                    is_loose,
+                    coupling,
                     ..Mount::new(ParentRef::at(holder), kind, player)
                 };
                 let attachment = Box::new(Attachment {

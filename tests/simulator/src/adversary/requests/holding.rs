@@ -1,7 +1,7 @@
 //! Requests that attach, detach and carry nodes.
 
 use synced_protocol::{
-    attachment::{Attachment, HolderKind, Mount},
+    attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{NodeId, PlayerId},
     mutation::{Mutation, ParentRef},
 };
@@ -17,6 +17,8 @@ const KINDS: [HolderKind; 4] = [
     HolderKind::Node,
     HolderKind::Rack,
 ];
+
+const COUPLINGS: [Coupling; 3] = [Coupling::Loose, Coupling::Pulled, Coupling::Towed];
 
 impl Requests<'_> {
     /// Returns a node that players pick up.
@@ -100,7 +102,7 @@ impl Requests<'_> {
         match self.random.below(6) {
             0 => mount.player = self.player(),
             1 => mount.offset.position[0] = self.random.pick(&[5.0, f32::INFINITY]),
-            2 => mount.is_loose = true,
+            2 => mount.coupling = self.random.pick(&COUPLINGS),
             3 => mount.kind = self.random.pick(&KINDS),
             _ => mount.holder = self.parent(),
         }

@@ -132,6 +132,18 @@ impl TreeGame {
         if self.shown(id) != node.attachment() {
             return Some(format!("it shows {id} with another holder"));
         }
+        let hand = node
+            .attachment()
+            .and_then(|held| held.hand_of(self.link.me));
+        if !self
+            .hands
+            .get(&id)
+            .copied()
+            .unwrap_or_default()
+            .agrees(hand.is_some())
+        {
+            return Some(format!("the events of its hold on {id} contradict the log"));
+        }
         let anchor = match parent.anchor {
             NodeId::ROOT => Some(TOP),
             anchor => self.instances.get(&anchor).copied(),

@@ -194,9 +194,7 @@ impl TreeGame {
         tracing::trace!(seq = seq.0, ?answer);
         let is_rejected = matches!(answer, Answer::Rejected(_));
         if !(is_rejected && self.has_bug(InjectedBug::UnheardRefusal)) {
-            self.things
-                .values_mut()
-                .for_each(|state| state.resolve(seq));
+            self.answer_holds(seq, answer);
         }
         for change in self.proposals.resolve(seq) {
             match change {
@@ -225,6 +223,7 @@ impl TreeGame {
         (
             self.bound,
             self.things,
+            self.hands,
             self.order,
             self.actions,
             self.reactions,

@@ -1,19 +1,23 @@
 //! Holds things and carries them to other levels. The shipped
 //! [`AttachmentState`](synced_physics::AttachmentState) decides what is shown and proposed.
 
+use synced_physics::HoldEvent;
 use synced_protocol::{
     attachment::{Attachment, HolderKind, Mount},
-    id::{NodeId, PlayerId},
+    id::{ClientSeq, NodeId, PlayerId},
     limits::MAX_TREE_DEPTH,
     mutation::{Mutation, ParentRef},
     time::Micros,
     whereabouts::SceneKey,
 };
-use synced_scene::{Game, OptimisticChange, Proposal};
+use synced_scene::{Answer, Game, OptimisticChange, Proposal};
 use synced_testbed::builders::{below, under};
 
 use super::TreeGame;
-use crate::levels::places::{LEVELS, id_at};
+use crate::{
+    checker::Invariant,
+    levels::places::{LEVELS, id_at},
+};
 
 impl TreeGame {
     pub(super) fn shown(&self, id: NodeId) -> Option<&Attachment> {
@@ -38,9 +42,62 @@ impl TreeGame {
             if let Some(node) = self.replicated.get(id) {
                 let state = self.things.entry(id).or_default();
                 state.confirm(node.attachment().cloned(), Micros::ZERO);
-                state.advance(self.link.me, false, |_, _| true);
+                self.advance_hold(id);
             }
         }
+    }
+
+    pub(super) fn answer_holds(&mut self, seq: ClientSeq, answer: Answer) {
+        self.confirm_holders();
+        for (id, state) in &mut self.things {
+            let is_granted = match answer {
+                Answer::Unknown => state.logged_hand(self.link.me).is_some(),
+                answer => answer == Answer::Confirmed,
+            };
+            let owner = self
+                .replicated
+                .get(*id)
+                .map_or(PlayerId::SERVER, |node| node.owner());
+            state.resolve(seq, is_granted.then_some(()).ok_or(owner));
+        }
+    }
+
+    /// Updates a hold, and checks that a grab gets one verdict and one end.
+    fn advance_hold(&mut self, id: NodeId) {
+        let owner = self
+            .replicated
+            .get(id)
+            .map_or(PlayerId::SERVER, |node| node.owner());
+        self.things
+            .entry(id)
+            .or_default()
+            .advance(self.link.me, owner, false, |_, _| true);
+        while let Some(event) = self.things.entry(id).or_default().poll() {
+            self.events.push(match event {
+                HoldEvent::Granted => "granted grabs",
+                HoldEvent::Denied(_) => "denied grabs",
+                HoldEvent::Lost | HoldEvent::Resumed => "ended holds",
+            });
+            if !self.hands.entry(id).or_default().follow(event) {
+                self.fail(
+                    Invariant::SameHolder,
+                    format!("{event:?} ends no grab of {id}"),
+                );
+            }
+        }
+    }
+
+    fn request(&mut self, id: NodeId, attachment: Attachment) {
+        self.advance_hold(id);
+        let may_join = attachment.is_shared;
+        if attachment.mount.is_hand() {
+            self.hands.entry(id).or_default().close();
+        }
+        self.things
+            .entry(id)
+            .or_default()
+            .attach(attachment, may_join, true);
+        self.submit(id);
     }
 
     /// Grabs, joins, stores or drops a thing. `other` may become its holder.
@@ -65,8 +122,7 @@ impl TreeGame {
             travels: is_hand,
             ..Attachment::new(Mount::new(holder, kind, self.link.me))
         };
-        state.attach(attachment, true, true);
-        self.submit(id);
+        self.request(id, attachment);
     }
 
     /// The parked things in this player's hand that are not being moved.
@@ -93,11 +149,7 @@ impl TreeGame {
                     is_shared: false,
                     ..held
                 };
-                self.things
-                    .entry(id)
-                    .or_default()
-                    .attach(alone, false, true);
-                self.submit(id);
+                self.request(id, alone);
                 self.carry(id, ParentRef::transit(name));
             }
         }
@@ -129,8 +181,8 @@ impl TreeGame {
     }
 
     fn submit(&mut self, id: NodeId) {
+        self.advance_hold(id);
         let (me, state) = (self.link.me, self.things.entry(id).or_default());
-        state.advance(me, false, |_, _| true);
         let Some(outgoing) = state.outgoing(id, me) else {
             return;
         };

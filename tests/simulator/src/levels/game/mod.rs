@@ -4,6 +4,7 @@ mod checks;
 mod commands;
 mod engine;
 mod frame;
+mod hand;
 mod hands;
 mod scripts;
 
@@ -55,6 +56,7 @@ pub struct TreeGame {
     /// The scenes that are spawned again when they return, with their index in the spawner's list.
     pooled: BTreeMap<Key, u16>,
     things: BTreeMap<NodeId, AttachmentState>,
+    hands: BTreeMap<NodeId, hand::Hand>,
 
     random: Random,
     /// The number of scripts that the next frame runs, and that may still run inside commands.
@@ -106,6 +108,7 @@ impl TreeGame {
             found_spawners: [SpawnerId::opened("Spawner")].into(),
             pooled: BTreeMap::new(),
             things: BTreeMap::new(),
+            hands: BTreeMap::new(),
             random: Random::new(seed, Purpose::Players),
             actions: 0,
             reactions: 0,
@@ -205,11 +208,14 @@ impl Game for TreeGame {
 
     fn forget(&mut self, id: NodeId, _: bool) {
         self.things.remove(&id);
+        self.hands.remove(&id);
     }
 
     fn rename(&mut self, former: NodeId, id: NodeId) {
         let state = self.things.remove(&former);
         self.things.extend(state.map(|state| (id, state)));
+        let hand = self.hands.remove(&former);
+        self.hands.extend(hand.map(|hand| (id, hand)));
         self.events.push("taken nodes");
     }
 

@@ -105,7 +105,7 @@ impl Game {
                 self.log_index = end.log_index;
                 self.records.commit_ended(end.log_index);
                 if let Some(seq) = end.own {
-                    self.resolve(seq);
+                    self.resolve(seq, Ok(()));
                 }
             }
             SessionEvent::Rejected { seq, .. } => self.undo(seq),
@@ -185,7 +185,7 @@ impl Game {
             return;
         };
         ball.confirmed = position;
-        if ball.holding.role.is_suspended {
+        if ball.holding.role.is_suspended() {
             return;
         }
         let is_own = self
@@ -264,18 +264,18 @@ impl Game {
         }
     }
 
-    fn resolve(&mut self, seq: ClientSeq) -> Option<Pending> {
+    fn resolve(&mut self, seq: ClientSeq, answer: Result<(), PlayerId>) -> Option<Pending> {
         self.balls.activate_where(|ball| {
             let before = ball.ownership.mover(self.me);
             ball.ownership.resolve(seq);
-            ball.holding.state.resolve(seq);
+            ball.holding.state.resolve(seq, answer);
             ball.ownership.mover(self.me) != before
         });
         self.pending.remove(&seq)
     }
 
     fn undo(&mut self, seq: ClientSeq) {
-        match self.resolve(seq) {
+        match self.resolve(seq, Err(PlayerId::SERVER)) {
             Some(Pending::Pose(id)) => {
                 if let Some(ball) = self.balls.get_mut(id) {
                     ball.body.handle(BodyEvent::RestRefused);

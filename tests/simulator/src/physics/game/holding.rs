@@ -109,9 +109,10 @@ impl Game {
             })
         });
         let was_pending = state.is_pending();
-        let has_changed = state.advance(me, is_flying, |player, at| {
+        let has_changed = state.advance(me, ball.ownership.owner(), is_flying, |player, at| {
             shown_at(&self.delays, player, now) >= at
         });
+        while state.poll().is_some() {}
         let target = state.shown().and_then(in_hand);
         if has_changed {
             ball.change_role(me, was_pending);
@@ -119,10 +120,10 @@ impl Game {
                 Blend::new(pose_at(ball.sphere.position()), to, self.now)
             });
         }
-        if ball.holding.role.is_placed && !ball.sphere.is_frozen() {
+        if ball.holding.role.is_placed() && !ball.sphere.is_frozen() {
             ball.sphere.execute(Command::Freeze);
         }
-        if ball.holding.role.is_seated {
+        if ball.holding.role.is_seated() {
             ball.body.handle(BodyEvent::Seated);
         }
         if let Some(target) = target {
@@ -167,13 +168,13 @@ impl Ball {
         );
         let (mover, is_freed) = (
             self.ownership.mover(me),
-            before.is_placed && !role.is_placed,
+            before.is_placed() && !role.is_placed(),
         );
         if is_freed {
             self.sphere.execute(Command::Thaw);
         }
         self.body
-            .change_role([before, *role], state.is_pending(), mover, &mut self.sphere);
+            .change_role([&before, role], state.is_pending(), mover, &mut self.sphere);
         if is_freed && !is_own && mover == Mover::Nobody && !self.ownership.is_interrupted() {
             self.body.handle(BodyEvent::Confirmed);
         }

@@ -113,6 +113,7 @@ struct Receiver {
 /// What decides who receives a tracker, and at which LOD.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Surroundings<'a> {
+    pub(super) world: &'a World,
     pub(super) views: &'a Views,
     pub(super) positions: &'a NodePositions,
 }
@@ -248,7 +249,7 @@ impl Fanout {
         }
     }
 
-    /// Sets the players whose trackers a connection does not receive.
+    /// Sets the players whose trackers a connection receives only while they hold something.
     pub(super) fn on_blocked(&mut self, id: ConnectionId, players: &[PlayerId]) {
         let changed = self.blocks.set(id, players);
         let Ok(index) = self.index_of(id) else {
@@ -476,7 +477,9 @@ impl Fanout {
                     distance_m = distance_m.into_iter().chain(distance).reduce(f32::min);
                 }
             }
-            if !is_shown || self.blocks.contains(id, player) {
+            // A held thing has no stream of its own, and would stand still without the hand.
+            let is_holder = |(node, _): &PlacedTracker| surroundings.world.is_holder(*node);
+            if !is_shown || self.blocks.contains(id, player) && !trackers.iter().any(is_holder) {
                 sender.links_mut()[index].close();
             } else if wanted > 0 {
                 let is_active = now.since(sender.heard_at()) < IDLE;

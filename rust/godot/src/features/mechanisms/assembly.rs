@@ -1,0 +1,95 @@
+//! The bodies that joints connect.
+
+use godot::{classes::RigidBody3D, prelude::*};
+use synced_physics::Arm;
+use synced_protocol::id::{NodeId, PlayerId};
+
+use crate::{engine::joints, state::SessionState};
+
+/// A larger mechanism counts as fixed beyond this many bodies, which bounds the search.
+const PARTS_MAX: usize = 64;
+
+/// The bodies that can move when a hand pulls one of them.
+#[derive(Debug)]
+pub(super) struct Assembly {
+    /// The body at which the search has begun comes first.
+    parts: Vec<Gd<RigidBody3D>>,
+    /// Whether a joint leads to something that the hands cannot move.
+    is_anchored: bool,
+}
+
+impl Assembly {
+    pub(super) fn around(state: &SessionState, body: &Gd<RigidBody3D>) -> Self {
+        let id = |part: &Gd<RigidBody3D>| state.directory.id_of(part.instance_id());
+        let mounted = |part: &Gd<RigidBody3D>| state.attachments.mounted(id(part)?);
+        let is_fixed = |part: &Gd<RigidBody3D>| {
+            part.is_freeze_enabled()
+                || mounted(part)
+                    .is_some_and(|mounted| mounted.role.is_suspended() || mounted.role.is_placed())
+        };
+        let whole = Self::search(body, is_fixed);
+        if whole.is_anchored {
+            return whole;
+        }
+        // A lever must not take a vehicle from its driver.
+        Self::search(body, |part| {
+            let node = id(part).and_then(|id| state.replicated.get(id));
+            node.is_some_and(|node| node.owner() != PlayerId::SERVER && node.attachment().is_none())
+                && mounted(part).is_none()
+                && part.get_mass() > body.get_mass()
+        })
+    }
+
+    fn search(body: &Gd<RigidBody3D>, is_fixed: impl Fn(&Gd<RigidBody3D>) -> bool) -> Self {
+        let (mut parts, mut is_anchored, mut visited) = (vec![body.clone()], false, 0);
+        while let Some(part) = parts.get(visited).cloned() {
+            for neighbor in joints::neighbors(&part.upcast()) {
+                match neighbor.and_then(|neighbor| neighbor.try_cast().ok()) {
+                    Some(known) if parts.contains(&known) => {}
+                    Some(new) if parts.len() < PARTS_MAX && !is_fixed(&new) => parts.push(new),
+                    _ => is_anchored = true,
+                }
+            }
+            visited += 1;
+        }
+        Self { parts, is_anchored }
+    }
+
+    /// Whether a hand pulls the first body. It carries the heaviest part of a loose assembly
+    /// instead, such as the handle of a flail.
+    pub(super) fn is_pulled(&self) -> bool {
+        let (held, others) = (&self.parts[0], &self.parts[1..]);
+        !held.is_freeze_enabled()
+            && (self.is_anchored || others.iter().any(|part| part.get_mass() >= held.get_mass()))
+    }
+
+    pub(super) fn stiffen(&self) {
+        self.parts
+            .iter()
+            .for_each(|part| joints::stiffen(&part.clone().upcast()));
+    }
+
+    pub(super) fn contains(&self, body: &Gd<RigidBody3D>) -> bool {
+        self.parts.contains(body)
+    }
+
+    /// The strength of a hand on one of the bodies.
+    pub(super) fn arm(&self, held: &Gd<RigidBody3D>) -> Arm {
+        let total_kg = self.parts.iter().map(|part| part.get_mass()).sum();
+        Arm::new(held.get_mass(), total_kg, self.is_anchored)
+    }
+
+    /// The parts that are synced.
+    pub(super) fn ids(&self, state: &SessionState) -> Vec<NodeId> {
+        let parts = self.parts.iter();
+        parts
+            .filter_map(|part| state.directory.id_of(part.instance_id()))
+            .collect()
+    }
+}
+
+/// Whether a hand that takes this root pulls it, and does not carry it.
+pub(crate) fn is_pulled(state: &SessionState, root: &Gd<Node3D>) -> bool {
+    let body = root.clone().try_cast();
+    body.is_ok_and(|body| Assembly::around(state, &body).is_pulled())
+}

@@ -1,0 +1,107 @@
+//! One hand that pulls a body.
+
+use godot::{
+    classes::{PhysicsDirectBodyState3D, PhysicsServer3D, RigidBody3D},
+    prelude::*,
+};
+use synced_physics::{Arm, Grip, HandTrack, Pull, Velocities};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    input::Pose,
+};
+
+use crate::engine::{
+    joints::PinnedMass,
+    math::{self, vec3, vector3},
+};
+
+/// What the attachments say of a hand. A change of it makes another hand.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct HandKey {
+    pub held: NodeId,
+    pub body: InstanceId,
+    pub player: PlayerId,
+    pub offset: Pose,
+    /// Whether only the holder's game has the hand, and therefore streams the mechanism.
+    pub is_streamed: bool,
+    pub is_second: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct PullingHand {
+    key: HandKey,
+    body: Gd<RigidBody3D>,
+    arm: Arm,
+    mass: PinnedMass,
+    track: HandTrack,
+}
+
+impl PullingHand {
+    pub(super) fn new(key: HandKey, body: &Gd<RigidBody3D>, grip: Grip, arm: Arm) -> Self {
+        Self {
+            key,
+            body: body.clone(),
+            arm,
+            mass: PinnedMass::new(body, vector3(grip.offset.inverse().position), arm.mass_kg),
+            track: HandTrack::new(grip.holder),
+        }
+    }
+
+    pub(super) const fn key(&self) -> HandKey {
+        self.key
+    }
+
+    pub(super) const fn arm(&self) -> Arm {
+        self.arm
+    }
+
+    pub(super) fn is_pinned(&self) -> bool {
+        self.mass.is_pinned()
+    }
+
+    pub(super) const fn track(&mut self) -> &mut HandTrack {
+        &mut self.track
+    }
+
+    fn body_state(&self) -> Option<Gd<PhysicsDirectBodyState3D>> {
+        let rid = self.is_pinned().then(|| self.body.get_rid())?;
+        PhysicsServer3D::singleton().body_get_direct_state(rid)
+    }
+
+    /// Reads the body for a tick of `seconds`. Returns `None` while it is not simulated.
+    pub(super) fn sense(&mut self, seconds: f32, slack_m: f32) -> Option<Pull> {
+        let state = self.body_state()?;
+        let body = math::pose(state.get_transform());
+        let grip = body * self.key.offset.inverse();
+        let lever = vector3(grip.position - body.position);
+        let velocities = Velocities {
+            linear: vec3(state.get_velocity_at_local_position(lever)),
+            angular: vec3(state.get_angular_velocity()),
+        };
+        Some(Pull {
+            arm: self.arm,
+            hand: self.track.next_tick(seconds),
+            grip: (grip, velocities),
+            slack_m,
+        })
+    }
+
+    /// Has the next step change the velocities of the grip, as far as the joints allow.
+    pub(super) fn apply(&self, pull: &Pull, change: Velocities, seconds: f32) {
+        let (grip, velocities) = pull.grip;
+        self.mass.launch(
+            vector3(grip.position),
+            vector3(velocities.linear + change.linear),
+        );
+        let Some(mut state) = self.body_state() else {
+            return;
+        };
+        let (axes, inverse) = (
+            state.get_principal_inertia_axes(),
+            vec3(state.get_inverse_inertia()),
+        );
+        let inertia = inverse.map(|inverse| if inverse > 0.0 { inverse.recip() } else { 0.0 });
+        let spin = vec3(axes.transposed() * vector3(change.angular));
+        state.apply_torque_impulse(axes * vector3(self.arm.twist(inertia, spin, seconds)));
+    }
+}

@@ -1,0 +1,196 @@
+//! A mechanism while hands hold it, and its hand-over to a simulator afterwards.
+
+use synced_physics::{Grip, Mover, Pull, Request, Scene};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    simulation::SimulationClaim,
+    time::Micros,
+};
+use synced_transport::clock;
+
+use super::hand::{HandKey, PullingHand};
+use crate::{scene::physics::PhysicsScene, state::SessionState};
+
+/// Releases that are closer than this count as simultaneous. Both players then claim the parts, and
+/// the log decides.
+const RELEASE_TOLERANCE: Micros = Micros::from_millis(100);
+
+#[derive(Debug)]
+pub(super) struct Mechanism {
+    /// The synced parts.
+    parts: Vec<NodeId>,
+    hands: Vec<PullingHand>,
+    history: History,
+}
+
+/// What has happened since the first hand took the mechanism.
+#[derive(Debug, Default, Clone, Copy)]
+struct History {
+    /// Whether this player has claimed the parts for its present hold.
+    has_claimed: bool,
+    /// The session time of this player's last release.
+    own_release: Option<Micros>,
+    /// The last release of any other player.
+    other_release: Option<(Micros, PlayerId)>,
+}
+
+impl Mechanism {
+    /// Begins without hands. `former` is the same mechanism before a change of its hands or joints.
+    pub(super) fn new(parts: Vec<NodeId>, former: Option<&Self>) -> Self {
+        Self {
+            parts,
+            hands: Vec::new(),
+            history: former.map(|former| former.history).unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn contains(&self, part: NodeId) -> bool {
+        self.parts.contains(&part)
+    }
+
+    pub(super) fn hands(&self) -> &[PullingHand] {
+        &self.hands
+    }
+
+    pub(super) fn add_hand(&mut self, hand: PullingHand) {
+        self.hands.push(hand);
+    }
+
+    /// Takes all hands, and records the release of those that are not among the `found` ones.
+    pub(super) fn take_hands(
+        &mut self,
+        state: &SessionState,
+        found: &[(HandKey, Grip)],
+    ) -> Vec<PullingHand> {
+        let (keys, history) = (self.hands.iter().map(PullingHand::key), &mut self.history);
+        for HandKey { player, .. } in keys.filter(|key| found.iter().all(|(found, _)| found != key))
+        {
+            if player == state.connection.me() {
+                (history.has_claimed, history.own_release) = (false, Some(state.clock.now()));
+            } else {
+                let at = state.clock.shown_at(player).trackers;
+                history.other_release = history.other_release.max(Some((at, player)));
+            }
+        }
+        std::mem::take(&mut self.hands)
+    }
+
+    /// Hands the parts that are in none of the `held` mechanisms to the player who has let go last.
+    pub(super) fn hand_over(mut self, state: &mut SessionState, held: &[Self]) {
+        self.parts
+            .retain(|id| held.iter().all(|mechanism| !mechanism.contains(*id)));
+        let History {
+            own_release,
+            other_release,
+            ..
+        } = self.history;
+        let other_at = other_release.map(|(at, _)| at);
+        if own_release.is_some_and(|at| Some(at + RELEASE_TOLERANCE) >= other_at) {
+            claim(state, &self.parts);
+        } else if let Some((_, player)) = other_release {
+            self.parts
+                .iter()
+                .for_each(|id| state.clock.released(*id, player));
+        }
+        self.parts.iter().for_each(|id| unseat(state, *id));
+    }
+
+    /// Records the `found` poses of the hands at the end of a frame of `seconds`.
+    pub(super) fn record(&mut self, state: &SessionState, found: &[(HandKey, Grip)], seconds: f32) {
+        let players = self.hands.iter().map(|hand| hand.key().player);
+        let others = players.filter(|player| *player != state.connection.me());
+        let shown_at = others
+            .map(|player| state.clock.shown_at(player).trackers)
+            .min();
+        let delay_s = shown_at.map_or(0.0, |at| state.clock.now().since(at).as_secs_f64() as f32);
+        for hand in &mut self.hands {
+            if let Some((_, grip)) = found.iter().find(|(key, _)| *key == hand.key()) {
+                hand.track().record(grip.holder, seconds, delay_s);
+            }
+        }
+    }
+
+    /// Keeps the parts out of the ordinary replication. A new binding undoes that.
+    pub(super) fn maintain(&mut self, state: &mut SessionState) {
+        let me = state.connection.me();
+        let is_own = self.hands.iter().any(|hand| hand.key().player == me);
+        if is_own && !std::mem::replace(&mut self.history.has_claimed, true) {
+            claim(state, &self.parts);
+        }
+        let is_streamed = self.hands.iter().all(|hand| hand.key().is_streamed);
+        for &id in &self.parts {
+            if is_streamed {
+                unseat(state, id);
+            } else if let Some(body) = state
+                .scene
+                .get_mut(id)
+                .filter(|node| node.is_alive())
+                .and_then(|node| node.body_mut())
+            {
+                body.begin_pull();
+            }
+        }
+    }
+
+    /// Sets the forces of the next step. `pulls` is an empty buffer.
+    pub(super) fn pull(&mut self, me: PlayerId, seconds: f32, pulls: &mut Vec<Pull>) {
+        let own = self.hands.iter_mut().filter(|hand| hand.key().player == me);
+        let slack_m = own.map(|hand| hand.track().slack_m()).fold(0.0, f32::max);
+        pulls.extend(self.hands.iter_mut().map_while(|hand| {
+            hand.sense(
+                seconds,
+                if hand.key().player == me {
+                    0.0
+                } else {
+                    slack_m
+                },
+            )
+        }));
+        for ((hand, pull), change) in self
+            .hands
+            .iter()
+            .zip(&*pulls)
+            .zip(Pull::solve(pulls, seconds))
+        {
+            hand.apply(pull, change, seconds);
+        }
+        pulls.clear();
+    }
+}
+
+/// Makes this player the simulator of the parts that nobody holds.
+fn claim(state: &mut SessionState, parts: &[NodeId]) {
+    let since = state.replicated.log_index();
+    let is_free = |id: &NodeId| {
+        let node = state.scene.get(*id).filter(|node| node.body().is_some());
+        state.attachments.shown(*id).is_none()
+            && node.is_some_and(|node| node.ownership().is_some())
+    };
+    let free = Vec::from_iter(parts.iter().copied().filter(is_free));
+    if !free.is_empty() {
+        PhysicsScene::new(state).send(Request::Claim(free, SimulationClaim::Touch { since }));
+    }
+}
+
+fn unseat(state: &mut SessionState, id: NodeId) {
+    if state
+        .attachments
+        .mounted(id)
+        .is_some_and(|mounted| mounted.role.is_seated())
+    {
+        return;
+    }
+    let me = state.connection.me();
+    let Some(node) = state.scene.get_mut(id) else {
+        return;
+    };
+    let mover = node.mover(me).unwrap_or(Mover::Nobody);
+    node.body_mut()
+        .into_iter()
+        .for_each(|body| body.end_pull(mover));
+    // The simulator was right to be silent until now.
+    state
+        .simulators()
+        .record_activity(mover.player(me), clock::now());
+    state.scene.wake(id);
+}

@@ -1,0 +1,177 @@
+//! Groups the pulling hands by their mechanisms, and runs those.
+
+use godot::{classes::RigidBody3D, prelude::*};
+use synced_physics::{Grip, Pull, Role};
+use synced_protocol::{attachment::Coupling, time::Micros};
+use synced_transport::clock;
+
+use super::{
+    assembly::{Assembly, is_pulled},
+    hand::{HandKey, PullingHand},
+    mechanism::Mechanism,
+};
+use crate::{
+    engine::{error_log, joints, raw::tick_length},
+    scene::{attachments, report},
+    state::{Holder, HolderChange, SessionHandle, SessionState, Shared},
+};
+
+/// Joints have no signal for a change, so they are searched again after this many ticks.
+const SEARCH_INTERVAL_TICKS: u32 = 15;
+
+/// The mechanisms that hands are holding.
+#[derive(Debug, Default)]
+pub(crate) struct Mechanisms {
+    held: Vec<Mechanism>,
+    ticks_since_search: u32,
+    /// The local time at which the hands were last recorded.
+    recorded_at: Micros,
+    found: Vec<(HandKey, Grip)>,
+    pulls: Vec<Pull>,
+}
+
+/// Follows the changes of holders. Runs in each tick, before the bodies' state machines.
+pub(crate) fn update(session: &SessionHandle, mechanisms: &Shared<Mechanisms>) {
+    session.with(|state| mechanisms.with(|mechanisms| mechanisms.update(state)));
+}
+
+/// Reports another player's grab that has found other joints than this game has.
+pub(crate) fn check_joints(session: &SessionHandle, change: &HolderChange) {
+    let is_remote = |holder: &&Holder| holder.mount.is_hand() && !holder.is_own;
+    let Some(holder) = change
+        .added()
+        .find(is_remote)
+        .filter(|_| change.root.is_instance_valid())
+    else {
+        return;
+    };
+    let fault = match holder.mount.coupling {
+        Coupling::Pulled if joints::neighbors(&change.root).is_empty() => {
+            "pulls this body on a joint that this game lacks"
+        }
+        Coupling::Rigid
+            if holder.mount.has_frame() && session.with(|state| is_pulled(state, &change.root)) =>
+        {
+            "carries this body, and lacks the joint that it has in this game"
+        }
+        _ => return,
+    };
+    let message = format!("another player {fault}. Create and free the joint in every game");
+    if error_log::admits_remote((change.id, fault)) {
+        report::warning(&change.root.clone().upcast::<Node>(), &message);
+    }
+}
+
+impl Mechanisms {
+    fn update(&mut self, state: &mut SessionState) {
+        self.find_hands(state);
+        if self.found.is_empty() && self.held.is_empty() {
+            return;
+        }
+        let hands = || self.held.iter().flat_map(Mechanism::hands);
+        let is_current = hands().count() == self.found.len()
+            && hands().all(|hand| {
+                hand.is_pinned() && self.found.iter().any(|(key, _)| *key == hand.key())
+            });
+        self.ticks_since_search += 1;
+        if !is_current || self.ticks_since_search >= SEARCH_INTERVAL_TICKS {
+            self.regroup(state);
+        }
+        self.held
+            .iter_mut()
+            .for_each(|mechanism| mechanism.maintain(state));
+    }
+
+    fn find_hands(&mut self, state: &SessionState) {
+        self.found.clear();
+        for (held, mounted) in state.attachments.all_mounted() {
+            let root = &mounted.root;
+            if !(matches!(mounted.role, Role::Pulled)
+                && root.is_instance_valid()
+                && root.is_inside_tree())
+            {
+                continue;
+            }
+            for holder in mounted
+                .holders
+                .iter()
+                .filter(|holder| holder.is_own || !holder.mount.is_streamed)
+            {
+                let grips = attachments::grips(holder).into_iter().zip([false, true]);
+                self.found.extend(grips.filter_map(|(grip, is_second)| {
+                    let key = HandKey {
+                        held,
+                        body: root.instance_id(),
+                        player: holder.mount.player,
+                        offset: grip?.offset,
+                        is_streamed: holder.mount.is_streamed,
+                        is_second,
+                    };
+                    Some((key, grip?))
+                }));
+            }
+        }
+    }
+
+    fn regroup(&mut self, state: &mut SessionState) {
+        self.ticks_since_search = 0;
+        let (mut before, mut known) = (std::mem::take(&mut self.held), Vec::new());
+        for former in &mut before {
+            known.extend(former.take_hands(state, &self.found));
+        }
+        known.retain(PullingHand::is_pinned);
+        let mut assemblies = Vec::<Assembly>::new();
+        for &(key, grip) in &self.found {
+            let Ok(body) = Gd::<RigidBody3D>::try_from_instance_id(key.body) else {
+                continue;
+            };
+            let index = assemblies
+                .iter()
+                .position(|assembly| assembly.contains(&body));
+            let index = index.unwrap_or_else(|| {
+                let assembly = Assembly::around(state, &body);
+                let former = before.iter().find(|former| former.contains(key.held));
+                if former.is_none() {
+                    assembly.stiffen();
+                }
+                self.held.push(Mechanism::new(assembly.ids(state), former));
+                assemblies.push(assembly);
+                assemblies.len() - 1
+            });
+            let arm = assemblies[index].arm(&body);
+            let same = known
+                .iter()
+                .position(|hand| hand.key() == key && hand.arm() == arm);
+            self.held[index].add_hand(match same {
+                Some(same) => known.swap_remove(same),
+                None => PullingHand::new(key, &body, grip, arm),
+            });
+        }
+        for former in before {
+            former.hand_over(state, &self.held);
+        }
+    }
+
+    /// Records the hands' poses. Runs once per frame, after all hands have moved.
+    pub(crate) fn record(&mut self, state: &SessionState) {
+        let now = clock::now();
+        let seconds = now
+            .since(std::mem::replace(&mut self.recorded_at, now))
+            .as_secs_f64() as f32;
+        if self.held.is_empty() {
+            return;
+        }
+        self.find_hands(state);
+        for mechanism in &mut self.held {
+            mechanism.record(state, &self.found, seconds);
+        }
+    }
+
+    /// Sets the forces of the next step. Runs in each tick, after the game's scripts.
+    pub(crate) fn pull(&mut self, state: &SessionState) {
+        for mechanism in &mut self.held {
+            let seconds = tick_length().as_secs_f64() as f32;
+            mechanism.pull(state.connection.me(), seconds, &mut self.pulls);
+        }
+    }
+}

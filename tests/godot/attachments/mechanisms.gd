@@ -1,0 +1,146 @@
+extends "res://mechanism_test.gd"
+## Hands pull a door, its knob, a drawer, a lever and a wheel, alone and together.
+
+
+func _test() -> void:
+	await build()
+	# Offline, where any hand can grab.
+	spawn_hand()
+	await _turn("Door", 3, Vector3(0.4, 0, 0), -0.5, 0)
+	await join(1)
+	await join(2)
+	await _turn("Door", 2, Vector3(0.4, 0, 0), -1.2, 2)
+	await _turn("Knob", 1, Vector3.ZERO, 0.6, 2)
+	await _slide_and_tilt()
+	await _turn_together()
+	await _fight()
+	await _tear_off()
+	await _use_both_hands()
+	await _lack_a_joint()
+
+
+## The player pulls the door to an angle. The first [param count] players see that.
+func _turn(path: String, who: int, point: Vector3, angle: float, count: int) -> void:
+	if player == who:
+		await grip(path, point)
+		await pull(path, 0.9 * absf(angle - at("Door").rotation.y), around(HINGE, Vector3.UP, angle - at("Door").rotation.y))
+	if player == who or player <= count:
+		await until("the door follows " + path, func() -> bool: return absf(at("Door").rotation.y - angle) < 0.02)
+	await meet()
+	if player == who:
+		at(path + "/SyncedGrab").release()
+	await expect_same_rest(["Door", "Knob"], count)
+	check("it stays where it was left", player > count or absf(at("Door").rotation.y - angle) < 0.05)
+	check_gaps()
+
+
+func _slide_and_tilt() -> void:
+	if player == 2:
+		await grip("Drawer", Vector3(0.25, 0, 0))
+		var from := hand.global_position
+		await pull("Drawer", 0.35, func(share: float) -> Vector3: return from + Vector3(0.35 * share, 0, 0))
+		hand.global_position += Vector3(0.25, 0.2, 0)
+		await get_tree().create_timer(0.5).timeout
+		check("the drawer stops at its limit", absf(at("Drawer").position.x - RAIL.x - 0.4) < 0.02)
+		at("Drawer/SyncedGrab").release()
+		await grip("Lever", Vector3(0, 0.25, 0))
+		await pull("Lever", 0.6, around(FULCRUM, Vector3.BACK, 1.2))
+		# The lever is let go in motion.
+		hand.global_position = around(FULCRUM, Vector3.BACK, -0.3).call(1.0)
+		await frames(4)
+		at("Lever/SyncedGrab").release()
+	await meet()
+	await expect_same_rest(["Drawer", "Lever"], 2)
+	check_gaps()
+
+
+func _turn_together() -> void:
+	for who: int in [1, 2]:
+		if player == who:
+			await grip("Wheel", Vector3(RIM if who == 1 else -RIM, 0, 0))
+			await until("the grab is confirmed", func() -> bool: return not at("Wheel/SyncedNode").is_pending())
+		await meet()
+	await get_tree().create_timer(0.5).timeout
+	await meet()
+	if player < 3:
+		await pull("Wheel", RIM * (TAU + 1.0), around(AXLE, Vector3.BACK, TAU + 1.0))
+	await meet()
+	await join(3)
+	await until("a late joiner sees the held wheel", func() -> bool: return absf(at("Wheel").rotation.z - 1.0) < 0.03)
+	await until("and the door", func() -> bool: return absf(at("Door").rotation.y - 0.6) < 0.05)
+	if player == 3:
+		widest_gap = 0.0
+	await meet()
+	if player < 3:
+		at("Wheel/SyncedGrab").release()
+	await expect_same_rest(["Wheel", "Door", "Knob", "Drawer", "Lever"])
+	check_gaps()
+
+
+## Two guests pull the door and its knob in opposite directions, and shake them.
+func _fight() -> void:
+	var path: String = ["", "Door", "Knob"][player - 1]
+	if path:
+		await grip(path, Vector3(0.4, 0, 0) if player == 2 else Vector3.ZERO)
+	await meet()
+	var from := hand.global_position
+	var normal: Vector3 = at("Door").basis.z * (1 if player == 2 else -1)
+	var fastest := 0.0
+	for frame in 150:
+		hand.global_position = from + normal * minf(frame * 0.01, 0.3) + Vector3.UP * 0.15 * sin(frame * 0.4) * float(frame < 100)
+		fastest = maxf(fastest, at("Door").linear_velocity.length())
+		await get_tree().process_frame
+	check("the door is not launched: %.1f m/s" % fastest, fastest < 3.0)
+	await meet()
+	if path:
+		at(path + "/SyncedGrab").release()
+	await expect_same_rest(["Door", "Knob"])
+	check_gaps()
+
+
+func _tear_off() -> void:
+	if player == 3:
+		await grip("Door", Vector3(0.4, 0, 0))
+		var releases := []
+		at("Door/SyncedGrab").released.connect(func(_linear: Vector3, _angular: Vector3) -> void: releases.append(true))
+		hand.global_position.y += 0.7
+		await until("a hand that leaves lets go", func() -> bool: return releases.size() == 1 and not at("Door/SyncedGrab").is_held())
+	await meet()
+	await expect_same_rest(["Door", "Knob"])
+	check_gaps()
+
+
+func _use_both_hands() -> void:
+	var angle: float = at("Wheel").rotation.z
+	if player == 2:
+		var other: Node3D = at("Spawner").spawn("res://hand.tscn", {position = at("Wheel").to_global(Vector3(0, RIM, 0))})
+		await grip("Wheel", Vector3(0, -RIM, 0))
+		at("Wheel/SyncedGrab").grab(other.get_node("SyncedNode"))
+		# One hand stays, so the wheel turns half as far as the other.
+		other.global_position = AXLE + (other.global_position - AXLE).rotated(Vector3.BACK, 0.8)
+	await until("both hands pull", func() -> bool: return absf(angle_difference(angle, at("Wheel").rotation.z) - 0.4) < 0.05)
+	await meet()
+	if player == 2:
+		# The wheel outlasts its holder.
+		SyncedSession.leave()
+		await SyncedSession.session_left
+		SyncedSession.quick_start({port = port})
+		await until("joined again", SyncedSession.is_joined)
+	await meet()
+	await expect_same_rest(["Wheel"])
+	check("nothing was reported: %s" % [output.problems], output.problems.is_empty())
+
+
+func _lack_a_joint() -> void:
+	if player == 3:
+		add_joint(PinJoint3D.new(), "Nail", at("Apple").transform, "Apple")
+		await grip("Apple", Vector3.ZERO)
+	else:
+		await until("the missing joint is reported", func() -> bool:
+			return output.problems.any(func(problem: String) -> bool: return "Apple" in problem and "joint" in problem))
+	await meet()
+	if player == 3:
+		at("Nail").free()
+		await frames(10)
+		hand.position.y = 1.0
+	await expect("Apple", hand_of(3), Vector3(2, 1, 0), 0.01)
