@@ -4,6 +4,8 @@ extends RefCounted
 const Body := preload("body.gd")
 ## A closing grip takes a hand within this many meters.
 const REACH := 0.2
+## The depth to which attachments nest.
+const CHAIN_MAX := 8
 const GRIP_CLOSED := 0.6
 const GRIP_OPEN := 0.45
 
@@ -21,6 +23,8 @@ var _other_floor := 0.0
 var _height := 0.0
 ## Whether the left and the right grip are closed. One that has never been open takes nothing.
 var _is_closed: Array[bool] = [true, true]
+## The positions of the left and the right hand in the avatar, as they were last drawn.
+var _hands: Array[Vector3] = [Vector3.ZERO, Vector3.ZERO]
 
 
 func begin(own: Body, own_hand: Node3D, other_hand: Node3D) -> bool:
@@ -29,13 +33,15 @@ func begin(own: Body, own_hand: Node3D, other_hand: Node3D) -> bool:
 		return false
 	if not _is_holdable(other_hand) or not own.synced._hold_on(other_hand):
 		return false
+	var is_changing_hands := is_active
 	is_active = true
 	_own_hand = own_hand
 	_other_hand = other_hand
 	_is_by_grip = false
 	_gap = own_hand.global_position - other_hand.global_position
-	_other_floor = other_hand.get_parent_node_3d().global_position.y
-	_height = own.global_position.y - _other_floor
+	_other_floor = _get_floor(other_hand)
+	if not is_changing_hands:
+		_height = own.global_position.y - _other_floor
 	return true
 
 
@@ -54,6 +60,13 @@ func end(own: Body, root: Node3D) -> void:
 		own.synced.detach()
 
 
+## Runs before the rig, which puts the hands into their resting poses until the trackers move them.
+func note_hands(own: Body) -> void:
+	if own != null and own._is_whole():
+		_hands[0] = own.left_hand.position
+		_hands[1] = own.right_hand.position
+
+
 ## Runs in each frame, after the avatar has followed the rig.
 func update(own: Body, root: Node3D, avatars: Dictionary[int, Body]) -> void:
 	if own == null or root == null or not own._is_whole():
@@ -63,8 +76,8 @@ func update(own: Body, root: Node3D, avatars: Dictionary[int, Body]) -> void:
 	if not is_active:
 		return
 	if is_instance_valid(_own_hand) and _is_holdable(_other_hand) and own.synced.get_holder() == _other_hand:
-		_other_floor = _other_hand.get_parent_node_3d().global_position.y
-		_move(own, root, _other_hand.global_position + _gap - _own_hand.global_position)
+		_other_floor = _get_floor(_other_hand)
+		_move(own, root, _other_hand.global_position + _gap - own.to_global(_hands[int(_own_hand == own.right_hand)]))
 	else:
 		end(own, root)
 
@@ -79,9 +92,10 @@ func _follow_grips(own: Body, root: Node3D, avatars: Dictionary[int, Body]) -> v
 		if is_active and _is_by_grip and hand == _own_hand and not _is_closed[side]:
 			end(own, root)
 		elif _is_closed[side] and not was_closed and not SyncedGrab._is_holding(synced):
-			var nearest := _find_nearest(hand.global_position, avatars)
+			var nearest := _find_nearest(own.to_global(_hands[side]), avatars)
 			if nearest != null and begin(own, hand, nearest):
 				_is_by_grip = true
+				_gap = own.to_global(_hands[side]) - nearest.global_position
 
 
 static func _find_nearest(to: Vector3, avatars: Dictionary[int, Body]) -> Node3D:
@@ -98,6 +112,17 @@ static func _find_nearest(to: Vector3, avatars: Dictionary[int, Body]) -> Node3D
 static func _is_holdable(hand: Variant) -> bool:
 	var avatar := hand.get_parent() as Body if is_instance_valid(hand) else null
 	return avatar != null and avatar.can_be_held and avatar.visible and not avatar.is_local() and avatar._is_whole() and hand in [avatar.left_hand, avatar.right_hand]
+
+
+## Returns the height of the floor below a hand's player, or below whoever carries that player.
+static func _get_floor(hand: Node3D) -> float:
+	var avatar: Body = hand.get_parent()
+	for link in CHAIN_MAX:
+		var holder := avatar.synced.get_holder()
+		if holder == null or holder.get_parent() is not Body:
+			break
+		avatar = holder.get_parent()
+	return avatar.global_position.y
 
 
 func _move(own: Body, root: Node3D, by: Vector3) -> void:

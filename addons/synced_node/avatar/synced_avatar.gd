@@ -174,9 +174,12 @@ func _process(delta: float) -> void:
 	if _is_due and not SyncedSession.is_changing_room():
 		_spawn_own()
 	var own := _own if is_instance_valid(_own) else null
+	var may_hold_on := _handhold.is_active or get_tree().has_group(Body._HOLDABLE)
+	if may_hold_on:
+		_handhold.note_hands(own)
 	if own != null:
 		_rig.move(own, _get_followed(), keep_model_size, animate_hands, delta)
-	if _handhold.is_active or get_tree().has_group(Body._HOLDABLE):
+	if may_hold_on:
 		_handhold.update(own, _rig.get_root(), _avatars)
 	_space.update(personal_space, own, _avatars, delta)
 
@@ -237,7 +240,8 @@ func wave() -> void:
 
 ## Makes this player hold on to another with [param own_hand], until [method let_go]. Each hand is
 ## the [code]left_hand[/code] or the [code]right_hand[/code] of an avatar. The [XROrigin3D] or the
-## camera then moves so that the hands keep their distance, or its [CharacterBody3D] if it is in one.
+## camera then moves so that the hands keep their present distance, however large, or its
+## [CharacterBody3D] if it is in one.
 ## Returns [code]false[/code] if the other player has not enabled [member can_be_held], is hidden,
 ## or holds on to this one. In every game, the avatar's [method SyncedNode.get_holder] returns
 ## [param other_hand].

@@ -2,6 +2,7 @@
 extends EditorNode3DGizmoPlugin
 ## Draws the reach and the grip points of a [SyncedGrab], and the radius of a [SyncedSocket].
 
+const COLORS := {"reach": Color(0.4, 0.8, 1.0, 0.6), "right_hand": Color(1.0, 0.6, 0.2), "left_hand": Color(0.5, 1.0, 0.5)}
 const CIRCLE_SEGMENTS := 32
 ## A right hand at the origin, as pairs of points in meters: an arrow along -Z, a stroke along +Y,
 ## and the outline of the palm.
@@ -12,11 +13,17 @@ const HAND: PackedVector3Array = [
 	Vector3(0.02, -0.04, 0.04), Vector3(0.02, -0.04, -0.04), Vector3(0.02, -0.04, -0.04), Vector3(0.02, 0.04, -0.04),
 ]
 
+var _materials: Dictionary[String, StandardMaterial3D] = {}
 
+
+# The materials of create_material() would be faint while the SyncedGrab or a marker is selected.
 func _init() -> void:
-	create_material("reach", Color(0.4, 0.8, 1.0))
-	create_material("right_hand", Color(1.0, 0.6, 0.2), false, true)
-	create_material("left_hand", Color(0.5, 1.0, 0.5), false, true)
+	for material: String in COLORS:
+		_materials[material] = StandardMaterial3D.new()
+		_materials[material].albedo_color = COLORS[material]
+		_materials[material].shading_mode = BaseMaterial3D.SHADING_MODE_UNSHADED
+		_materials[material].transparency = BaseMaterial3D.TRANSPARENCY_ALPHA
+		_materials[material].no_depth_test = material != "reach"
 
 
 func _get_gizmo_name() -> String:
@@ -31,16 +38,18 @@ func _has_gizmo(_node: Node3D) -> bool:
 func _redraw(gizmo: EditorNode3DGizmo) -> void:
 	gizmo.clear()
 	var node := gizmo.get_node_3d()
-	var lines := get_lines(node)
-	# The distances are in meters, whatever the node's scale.
-	var unscaled := node.global_transform.affine_inverse() * node.global_transform.orthonormalized()
+	if not node.is_inside_tree() or is_zero_approx(node.global_basis.determinant()):
+		return
+	var lines := _get_lines(node)
 	for material: String in lines:
 		if not lines[material].is_empty():
-			gizmo.add_lines(unscaled * lines[material], get_material(material, gizmo))
+			# The distances are in meters, whatever the node's scale.
+			var unscaled := node.global_transform.affine_inverse() * node.global_transform.orthonormalized()
+			gizmo.add_lines(unscaled * lines[material], _materials[material])
 
 
 ## Returns the pairs of points for each material, in the node's frame without its scale.
-static func get_lines(node: Node3D) -> Dictionary[String, PackedVector3Array]:
+static func _get_lines(node: Node3D) -> Dictionary[String, PackedVector3Array]:
 	var reach := _get_rounded_box(AABB(), node.radius) if node is SyncedSocket else PackedVector3Array()
 	var right := PackedVector3Array()
 	var to_node := node.global_transform.orthonormalized().inverse()

@@ -38,6 +38,12 @@ impl Arm {
         }
     }
 
+    /// Whether the mechanism is fixed to something.
+    #[must_use]
+    pub const fn is_anchored(self) -> bool {
+        self.is_anchored
+    }
+
     /// Returns the angular impulse in N m s for a change of spin in rad/s, in a tick of `seconds`.
     /// Both are along the body's principal axes, about which it has the `inertia` in kg m².
     #[must_use]
@@ -80,17 +86,17 @@ impl HandTrack {
     }
 
     /// Adds the pose at the end of a frame of `seconds`. This game shows the other hands on the
-    /// mechanism `delay_s` late.
-    pub fn record(&mut self, pose: Pose, seconds: f32, delay_s: f32) {
+    /// mechanism `delay_s` late. Returns the hand's global movement if that is a jump.
+    pub fn record(&mut self, pose: Pose, seconds: f32, delay_s: f32) -> Option<Pose> {
         let step_m = pose.position.distance(self.frames[0].0.position);
         if step_m > PULL_STRAIN_M_MAX {
-            // The hand or the world root has jumped.
-            *self = Self::new(pose);
-            return;
+            let before = std::mem::replace(self, Self::new(pose)).frames[0].0;
+            return Some(pose * before.inverse());
         }
         self.lead_m = step_m + self.lead_m * (-seconds / (2.0 * delay_s).max(seconds)).exp();
         self.frames.rotate_right(1);
         (self.frames[0], self.ticks_since) = ((pose, seconds), 0);
+        None
     }
 
     /// Returns the hand's pose and velocities for the next tick of `seconds`. The pose is ahead,

@@ -5,6 +5,7 @@ const HINGE := Vector3(-4, 1.1, 5)
 const AXLE := Vector3(0, 1.2, 5)
 const RAIL := Vector3(3, 1, 5)
 const FULCRUM := Vector3(6, 1, 5)
+const SWITCH := Vector3(8, 1, 5)
 const RIM := 0.3
 
 ## The largest distance of any body from its joint so far, in meters.
@@ -32,6 +33,20 @@ func build() -> void:
 	lever.gravity_scale = 0.0
 	lever.angular_damp = 8.0
 	add_joint(HingeJoint3D.new(), "Fulcrum", Transform3D(Basis(), FULCRUM), "Lever")
+	var switch := add_body("Switch", SWITCH + Vector3(0, 0.03, 0), Vector3(0.01, 0.06, 0.01), 0.05)
+	switch.gravity_scale = 0.0
+	switch.angular_damp = 8.0
+	var pivot := HingeJoint3D.new()
+	pivot.set_flag(HingeJoint3D.FLAG_USE_LIMIT, true)
+	pivot.set_param(HingeJoint3D.PARAM_LIMIT_LOWER, -0.5)
+	pivot.set_param(HingeJoint3D.PARAM_LIMIT_UPPER, 0.5)
+	add_joint(pivot, "Pivot", Transform3D(Basis(), SWITCH), "Switch")
+	add_body("Stick", Vector3(-10, 0.05, 5), Vector3(0.2, 0.1, 0.1), 1.0)
+	add_body("Ball", Vector3(-9.75, 0.05, 5), Vector3(0.2, 0.1, 0.1), 2.0)
+	add_joint(PinJoint3D.new(), "Link", Transform3D(Basis(), Vector3(-9.88, 0.05, 5)), "Ball", "Stick")
+	add_body("Lamp", Vector3(-8, 0.05, 5), Vector3(0.2, 0.1, 0.1), 1.0)
+	add_body("Charm", Vector3(-7.75, 0.05, 5), Vector3(0.2, 0.1, 0.1), 0.2).reparent(at("Lamp"))
+	add_joint(PinJoint3D.new(), "Ring", Transform3D(Basis(), Vector3(-7.88, 0.05, 5)), "Lamp/Charm", "Lamp")
 	get_tree().process_frame.connect(_measure_gaps)
 
 

@@ -12,6 +12,8 @@ func _test() -> void:
 	await _turn("Door", 2, Vector3(0.4, 0, 0), -1.2, 2)
 	await _turn("Knob", 1, Vector3.ZERO, 0.6, 2)
 	await _slide_and_tilt()
+	await _flip_and_lock()
+	await _carry_loose_parts()
 	await _turn_together()
 	await _fight()
 	await _tear_off()
@@ -52,6 +54,52 @@ func _slide_and_tilt() -> void:
 	await meet()
 	await expect_same_rest(["Drawer", "Lever"], 2)
 	check_gaps()
+
+
+func _flip_and_lock() -> void:
+	if player == 2:
+		await grip("Switch", Vector3(0, 0.03, 0))
+		hand.position.x += 0.08
+		await until("the switch is at its stop", func() -> bool: return at("Switch").rotation.z < -0.4)
+		await frames(20)
+		at("Switch/SyncedGrab").release()
+		await grip("Drawer", Vector3.ZERO)
+	await meet()
+	await expect_same_rest(["Switch"], 2)
+	check("it stays there: %.2f" % at("Switch").rotation.z, player == 3 or at("Switch").rotation.z < -0.3)
+	at("Drawer").freeze = true
+	if player == 2:
+		await frames(10)
+		hand.position.y += 0.6
+		await until("a locked drawer resists", func() -> bool: return not at("Drawer/SyncedGrab").is_held())
+		check("and stays locked", at("Drawer").freeze)
+	await meet()
+	at("Drawer").freeze = false
+	check_gaps()
+
+
+## A body on a joint stays with the held one, also in a teleport. The lamp is carried with the charm
+## below it in the tree, and the stick is pulled, because its ball is heavier.
+func _carry_loose_parts() -> void:
+	for paths: Array in [["Stick", "Ball"], ["Lamp", "Lamp/Charm"]]:
+		if player == 2:
+			await grip(paths[0], Vector3.ZERO)
+			var farthest := 0.0
+			var fastest := 0.0
+			for tick in 80:
+				hand.position += Vector3(0, 0, 3) if tick == 60 else Vector3.UP * 0.01
+				await get_tree().physics_frame
+				await frames(1)
+				if tick < 60 or tick > 63:
+					farthest = maxf(farthest, at(paths[0]).global_position.distance_to(at(paths[1]).global_position))
+				fastest = maxf(fastest, at(paths[1]).linear_velocity.length())
+			check("%s stay together: %.2f m, %.1f m/s" % [paths, farthest, fastest], farthest < 0.5 and fastest < 10.0)
+			check("and in the hand", at(paths[0] + "/SyncedGrab").is_held())
+			at(paths[0] + "/SyncedGrab").release()
+		await meet()
+	# Godot never lets nested bodies rest.
+	at("Ring").free()
+	at("Lamp").freeze = true
 
 
 func _turn_together() -> void:

@@ -12,6 +12,11 @@ use godot::{
 
 use super::shapes;
 
+/// A larger mechanism counts as fixed beyond this many bodies, which bounds the search.
+const PARTS_MAX: usize = 64;
+/// A longer step of a body, in meters, is a teleport.
+const JUMP_M: f32 = 0.5;
+
 fn of(body: &Gd<Node3D>) -> Vec<Gd<Node>> {
     // A body has no list of its joints, but each joint in effect listens to this signal.
     let connections = body.get_signal_connection_list("tree_exiting");
@@ -61,12 +66,130 @@ pub(crate) fn stiffen(body: &Gd<Node3D>) {
     }
 }
 
-/// Lets a frozen body drag what hangs on its joints. A static body would not wake those.
-pub(crate) fn let_drag(root: &Gd<Node3D>) {
-    if let Ok(body) = root.clone().try_cast::<RigidBody3D>()
-        && !of(root).is_empty()
-    {
+/// Returns a body and all that its joints lead to, and whether one of those ends at something fixed.
+pub(crate) fn search(
+    body: &Gd<RigidBody3D>,
+    is_fixed: impl Fn(&Gd<RigidBody3D>) -> bool,
+) -> (Vec<Gd<RigidBody3D>>, bool) {
+    let (mut parts, mut is_anchored, mut visited) = (vec![body.clone()], false, 0);
+    while let Some(part) = parts.get(visited).cloned() {
+        for neighbor in neighbors(&part.upcast()) {
+            match neighbor.and_then(|neighbor| neighbor.try_cast().ok()) {
+                Some(known) if parts.contains(&known) => {}
+                Some(new) if parts.len() < PARTS_MAX && !is_fixed(&new) => parts.push(new),
+                _ => is_anchored = true,
+            }
+        }
+        visited += 1;
+    }
+    (parts, is_anchored)
+}
+
+/// Whether a body is in a physics space. A disabled one is not.
+pub(crate) fn is_simulated(body: &Gd<RigidBody3D>) -> bool {
+    PhysicsServer3D::singleton()
+        .body_get_space(body.get_rid())
+        .is_valid()
+}
+
+/// The global transform in the physics server, which is ahead of the node's.
+pub(crate) fn simulated_transform(body: &Gd<RigidBody3D>) -> Transform3D {
+    let transform =
+        PhysicsServer3D::singleton().body_get_state(body.get_rid(), BodyState::TRANSFORM);
+    transform.try_to().unwrap_or_default()
+}
+
+/// Moves bodies by a global transform, without giving them speed. Their nodes follow in a tick.
+pub(crate) fn jump(bodies: &[Gd<RigidBody3D>], by: Transform3D) {
+    let mut server = PhysicsServer3D::singleton();
+    for body in bodies.iter().filter(|body| body.is_instance_valid()) {
+        let (rid, to) = (
+            body.get_rid(),
+            (by * simulated_transform(body)).orthonormalized(),
+        );
+        // A kinematic body would sweep the whole way.
+        let is_kinematic = server.body_get_mode(rid) == BodyMode::KINEMATIC;
+        if is_kinematic {
+            server.body_set_mode(rid, BodyMode::STATIC);
+        }
+        server.body_set_state(rid, BodyState::TRANSFORM, &to.to_variant());
+        if is_kinematic {
+            server.body_set_mode(rid, BodyMode::KINEMATIC);
+        } else {
+            server.body_set_state(rid, BodyState::SLEEPING, &false.to_variant());
+        }
+    }
+}
+
+/// A frozen body that is moved, and the loose bodies on its joints, such as a pistol and its slide.
+#[derive(Debug, Default)]
+pub(crate) struct Dragged {
+    /// The frozen body comes first.
+    bodies: Vec<Gd<RigidBody3D>>,
+    nested: NestedParts,
+}
+
+impl Dragged {
+    /// Lets a body that has just been frozen drag its parts. A static body would not wake them.
+    pub(crate) fn new(root: &Gd<Node3D>) -> Self {
+        let Some(body) = root
+            .clone()
+            .try_cast::<RigidBody3D>()
+            .ok()
+            .filter(|_| !of(root).is_empty())
+        else {
+            return Self::default();
+        };
         PhysicsServer3D::singleton().body_set_mode(body.get_rid(), BodyMode::KINEMATIC);
+        let (bodies, is_anchored) = search(&body, |part| part.is_freeze_enabled());
+        Self {
+            nested: NestedParts::of(&bodies),
+            bodies: if is_anchored { Vec::new() } else { bodies },
+        }
+    }
+
+    /// Must precede each move of the frozen body to the global transform `to`.
+    pub(crate) fn prepare(&mut self, to: Transform3D) {
+        self.nested.leave_to_joints();
+        if let Some(from) = self.bodies.first().map(simulated_transform)
+            && from.origin.distance_to(to.origin) > JUMP_M
+        {
+            jump(
+                &self.bodies,
+                to.orthonormalized() * from.orthonormalized().affine_inverse(),
+            );
+        }
+    }
+}
+
+/// The parts of a mechanism that are below another part in the tree. They would be moved twice: as
+/// nodes, and by their joints.
+#[derive(Debug, Default)]
+pub(crate) struct NestedParts(Vec<Gd<RigidBody3D>>);
+
+impl NestedParts {
+    pub(crate) fn of(parts: &[Gd<RigidBody3D>]) -> Self {
+        let is_nested =
+            |part: &&Gd<RigidBody3D>| parts.iter().any(|other| other.is_ancestor_of(*part));
+        Self(parts.iter().filter(is_nested).cloned().collect())
+    }
+
+    /// Keeps the moves of their nodes from the physics server, until this value is dropped. Placing
+    /// a body at its resting pose undoes that.
+    pub(crate) fn leave_to_joints(&mut self) {
+        self.notify_physics(false);
+    }
+
+    fn notify_physics(&mut self, is_enabled: bool) {
+        for part in self.0.iter_mut().filter(|part| part.is_instance_valid()) {
+            part.set_notify_transform(is_enabled);
+        }
+    }
+}
+
+impl Drop for NestedParts {
+    fn drop(&mut self) {
+        self.notify_physics(true);
     }
 }
 
@@ -116,8 +239,11 @@ impl PinnedMass {
         }
     }
 
-    /// Whether the body has stayed in the tree.
+    /// Whether the body has stayed in the tree and in the simulation. Unpins it otherwise.
     pub(crate) fn is_pinned(&self) -> bool {
+        if self.rids.get().is_some() && !is_simulated(&self.body) {
+            free(&self.rids);
+        }
         self.rids.get().is_some()
     }
 

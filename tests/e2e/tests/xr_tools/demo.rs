@@ -158,6 +158,8 @@ fn a_scope_stays_on_a_rifle_and_a_cup_returns_after_their_player_has_left() -> O
     session.connect(&mut ben)?;
     ben.until(MOUNTED)?;
     ann.until("world.company()[0].size() == 1")?;
+    // Godot leaks a sound that has just been stopped when the game quits.
+    ben.run("await seconds(1.0)")?;
     quit(ben)?;
 
     let mut cid = join(&session, "cid", "spectator", "pickable")?;

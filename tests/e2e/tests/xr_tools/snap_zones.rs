@@ -57,7 +57,9 @@ fn a_joiners_zone_that_snaps_by_range_does_not_take_its_object_back() -> Outcome
         player.run("await seconds(1.0)")?;
         player.until(lies_there)?;
     }
-    // The zone still works.
+    // The zone still works. The ball must not roll away from the hand.
+    ann.run("world.pickable(\"StoredBall\").angular_damp = 20")?;
+    ben.until("world.pickable(\"StoredBall\").sleeping")?;
     ben.run(
         "await world.take(\"StoredBall\"); await world.move_to(Vector3(3, 1.6, 0.05)); \
          await world.release_grip()",

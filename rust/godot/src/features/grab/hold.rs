@@ -12,7 +12,7 @@ use synced_protocol::{
 
 use super::{handle::GrabHandle, holding_hand::HoldingHand};
 use crate::{
-    engine::math,
+    engine::{joints, math},
     features::{jumps::Jumps, mechanisms},
     scene::attachments::holders,
     state::{NodeHandle, SessionState, Trigger},
@@ -158,10 +158,10 @@ impl Hold {
         {
             (self.is_pulled, self.is_outdated) = (!self.is_pulled, true);
         }
-        let body = self.is_pulled.then(|| holders::pose(&self.root));
-        self.remove_hands(state, |hand| {
-            body.is_some_and(|body| hand.grip().is_torn_off(body))
-        })
+        let body = self.is_pulled.then(|| self.body()).flatten();
+        let pose = body.map(|body| math::pose(joints::simulated_transform(&body)));
+        self.hands_mut().for_each(|hand| hand.measure_strain(pose));
+        self.remove_hands(state, HoldingHand::is_torn_off)
     }
 
     /// Removes the matching and the freed hands. Returns whether any hand still holds the node. If

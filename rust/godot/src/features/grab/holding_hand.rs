@@ -2,7 +2,7 @@
 
 use godot::{classes::Engine, classes::Node3D, prelude::*};
 use synced_physics::Grip;
-use synced_protocol::{attachment::MAX_REACH_M, time::Micros};
+use synced_protocol::{attachment::MAX_REACH_M, input::Pose, time::Micros};
 
 use super::{grip_points, handle::GrabHandle, motion_history::MotionHistory};
 use crate::{
@@ -24,6 +24,8 @@ pub(super) struct HoldingHand {
     offset: Transform3D,
     /// The grip point at which the hand holds the node.
     marker: Option<InstanceId>,
+    /// The number of consecutive frames in which the hand has been too far from a pulled body.
+    strained_frames: u8,
     trigger: Trigger,
     /// Whether the hold has come from another room, and its new hand has not reported a closed grip
     /// yet. A new tracker starts with an open grip, which must not drop the node.
@@ -57,6 +59,7 @@ impl HoldingHand {
             root,
             offset: transform.affine_inverse() * held.get_global_transform(),
             marker: None,
+            strained_frames: 0,
             trigger,
             awaits_grip: false,
             history: MotionHistory::default(),
@@ -77,6 +80,21 @@ impl HoldingHand {
             holder: math::pose(self.transform()),
             offset: math::pose(self.offset),
         }
+    }
+
+    /// Takes the global pose of the body in this frame, if the hand pulls it.
+    pub(super) fn measure_strain(&mut self, body: Option<Pose>) {
+        let is_strained = body.is_some_and(|body| self.grip().is_torn_off(body));
+        self.strained_frames = if is_strained {
+            self.strained_frames + 1
+        } else {
+            0
+        };
+    }
+
+    /// A body follows a teleport only at the end of the frame, so one frame does not count.
+    pub(super) const fn is_torn_off(&self) -> bool {
+        self.strained_frames > 1
     }
 
     pub(super) const fn marker(&self) -> Option<InstanceId> {

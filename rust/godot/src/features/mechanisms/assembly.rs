@@ -6,9 +6,6 @@ use synced_protocol::id::{NodeId, PlayerId};
 
 use crate::{engine::joints, state::SessionState};
 
-/// A larger mechanism counts as fixed beyond this many bodies, which bounds the search.
-const PARTS_MAX: usize = 64;
-
 /// The bodies that can move when a hand pulls one of them.
 #[derive(Debug)]
 pub(super) struct Assembly {
@@ -41,17 +38,7 @@ impl Assembly {
     }
 
     fn search(body: &Gd<RigidBody3D>, is_fixed: impl Fn(&Gd<RigidBody3D>) -> bool) -> Self {
-        let (mut parts, mut is_anchored, mut visited) = (vec![body.clone()], false, 0);
-        while let Some(part) = parts.get(visited).cloned() {
-            for neighbor in joints::neighbors(&part.upcast()) {
-                match neighbor.and_then(|neighbor| neighbor.try_cast().ok()) {
-                    Some(known) if parts.contains(&known) => {}
-                    Some(new) if parts.len() < PARTS_MAX && !is_fixed(&new) => parts.push(new),
-                    _ => is_anchored = true,
-                }
-            }
-            visited += 1;
-        }
+        let (parts, is_anchored) = joints::search(body, is_fixed);
         Self { parts, is_anchored }
     }
 
@@ -59,14 +46,20 @@ impl Assembly {
     /// instead, such as the handle of a flail.
     pub(super) fn is_pulled(&self) -> bool {
         let (held, others) = (&self.parts[0], &self.parts[1..]);
-        !held.is_freeze_enabled()
-            && (self.is_anchored || others.iter().any(|part| part.get_mass() >= held.get_mass()))
+        self.is_anchored || others.iter().any(|part| part.get_mass() >= held.get_mass())
     }
 
     pub(super) fn stiffen(&self) {
         self.parts
             .iter()
             .for_each(|part| joints::stiffen(&part.clone().upcast()));
+    }
+
+    /// Moves all parts by a global transform, unless they are fixed to something.
+    pub(super) fn jump(&self, by: Transform3D) {
+        if !self.is_anchored {
+            joints::jump(&self.parts, by);
+        }
     }
 
     pub(super) fn contains(&self, body: &Gd<RigidBody3D>) -> bool {
@@ -77,6 +70,10 @@ impl Assembly {
     pub(super) fn arm(&self, held: &Gd<RigidBody3D>) -> Arm {
         let total_kg = self.parts.iter().map(|part| part.get_mass()).sum();
         Arm::new(held.get_mass(), total_kg, self.is_anchored)
+    }
+
+    pub(super) fn nested(&self) -> joints::NestedParts {
+        joints::NestedParts::of(&self.parts)
     }
 
     /// The parts that are synced.

@@ -1,5 +1,6 @@
 //! One hand that pulls a body.
 
+use glam::Vec3;
 use godot::{
     classes::{PhysicsDirectBodyState3D, PhysicsServer3D, RigidBody3D},
     prelude::*,
@@ -14,6 +15,9 @@ use crate::engine::{
     joints::PinnedMass,
     math::{self, vec3, vector3},
 };
+
+/// The part of its force that a loosening hand keeps from one tick to the next.
+const LOOSENING_SHARE: f32 = 0.55;
 
 /// What the attachments say of a hand. A change of it makes another hand.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -34,6 +38,9 @@ pub(super) struct PullingHand {
     arm: Arm,
     mass: PinnedMass,
     track: HandTrack,
+    /// The grip's global velocity in the last pull, and the change that the hand has asked for.
+    last_velocity: Vec3,
+    last_change: Vec3,
 }
 
 impl PullingHand {
@@ -44,6 +51,8 @@ impl PullingHand {
             arm,
             mass: PinnedMass::new(body, vector3(grip.offset.inverse().position), arm.mass_kg),
             track: HandTrack::new(grip.holder),
+            last_velocity: Vec3::ZERO,
+            last_change: Vec3::ZERO,
         }
     }
 
@@ -61,6 +70,10 @@ impl PullingHand {
 
     pub(super) const fn track(&mut self) -> &mut HandTrack {
         &mut self.track
+    }
+
+    pub(super) const fn body(&self) -> &Gd<RigidBody3D> {
+        &self.body
     }
 
     fn body_state(&self) -> Option<Gd<PhysicsDirectBodyState3D>> {
@@ -86,9 +99,24 @@ impl PullingHand {
         })
     }
 
+    /// Keeps the grip at its last velocity for a tick of `seconds`, with a part of the last force.
+    pub(super) fn loosen(&mut self, seconds: f32) {
+        if let Some(Pull {
+            grip: (grip, _), ..
+        }) = self.sense(seconds, 0.0)
+        {
+            self.last_change *= LOOSENING_SHARE;
+            self.mass.launch(
+                vector3(grip.position),
+                vector3(self.last_velocity + self.last_change),
+            );
+        }
+    }
+
     /// Has the next step change the velocities of the grip, as far as the joints allow.
-    pub(super) fn apply(&self, pull: &Pull, change: Velocities, seconds: f32) {
+    pub(super) fn apply(&mut self, pull: &Pull, change: Velocities, seconds: f32) {
         let (grip, velocities) = pull.grip;
+        (self.last_velocity, self.last_change) = (velocities.linear, change.linear);
         self.mass.launch(
             vector3(grip.position),
             vector3(velocities.linear + change.linear),

@@ -8,8 +8,15 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::hand::{HandKey, PullingHand};
-use crate::{scene::physics::PhysicsScene, state::SessionState};
+use super::{
+    assembly::Assembly,
+    hand::{HandKey, PullingHand},
+};
+use crate::{
+    engine::{joints::NestedParts, math},
+    scene::physics::PhysicsScene,
+    state::SessionState,
+};
 
 /// Releases that are closer than this count as simultaneous. Both players then claim the parts, and
 /// the log decides.
@@ -19,6 +26,7 @@ const RELEASE_TOLERANCE: Micros = Micros::from_millis(100);
 pub(super) struct Mechanism {
     /// The synced parts.
     parts: Vec<NodeId>,
+    nested: NestedParts,
     hands: Vec<PullingHand>,
     history: History,
 }
@@ -36,9 +44,10 @@ struct History {
 
 impl Mechanism {
     /// Begins without hands. `former` is the same mechanism before a change of its hands or joints.
-    pub(super) fn new(parts: Vec<NodeId>, former: Option<&Self>) -> Self {
+    pub(super) fn new(state: &SessionState, assembly: &Assembly, former: Option<&Self>) -> Self {
         Self {
-            parts,
+            parts: assembly.ids(state),
+            nested: assembly.nested(),
             hands: Vec::new(),
             history: former.map(|former| former.history).unwrap_or_default(),
         }
@@ -95,17 +104,25 @@ impl Mechanism {
         self.parts.iter().for_each(|id| unseat(state, *id));
     }
 
-    /// Records the `found` poses of the hands at the end of a frame of `seconds`.
+    /// Records the `found` poses of the hands at the end of a frame of `seconds`. A loose mechanism
+    /// jumps with the hands of its only holder.
     pub(super) fn record(&mut self, state: &SessionState, found: &[(HandKey, Grip)], seconds: f32) {
         let players = self.hands.iter().map(|hand| hand.key().player);
+        let is_alone = players.clone().min() == players.clone().max();
         let others = players.filter(|player| *player != state.connection.me());
         let shown_at = others
             .map(|player| state.clock.shown_at(player).trackers)
             .min();
         let delay_s = shown_at.map_or(0.0, |at| state.clock.now().since(at).as_secs_f64() as f32);
-        for hand in &mut self.hands {
-            if let Some((_, grip)) = found.iter().find(|(key, _)| *key == hand.key()) {
-                hand.track().record(grip.holder, seconds, delay_s);
+        let mut has_jumped = false;
+        for hand in self.hands.iter_mut().filter(|hand| hand.is_pinned()) {
+            if let Some((_, grip)) = found.iter().find(|(key, _)| *key == hand.key())
+                && let Some(jump) = hand.track().record(grip.holder, seconds, delay_s)
+                && !std::mem::replace(&mut has_jumped, true)
+                && is_alone
+            {
+                Assembly::around(state, hand.body())
+                    .jump(math::transform(jump.position, jump.orientation));
             }
         }
     }
@@ -113,6 +130,7 @@ impl Mechanism {
     /// Keeps the parts out of the ordinary replication. A new binding undoes that.
     pub(super) fn maintain(&mut self, state: &mut SessionState) {
         let me = state.connection.me();
+        self.nested.leave_to_joints();
         let is_own = self.hands.iter().any(|hand| hand.key().player == me);
         if is_own && !std::mem::replace(&mut self.history.has_claimed, true) {
             claim(state, &self.parts);
@@ -148,7 +166,7 @@ impl Mechanism {
         }));
         for ((hand, pull), change) in self
             .hands
-            .iter()
+            .iter_mut()
             .zip(&*pulls)
             .zip(Pull::solve(pulls, seconds))
         {

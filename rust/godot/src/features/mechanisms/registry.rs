@@ -19,10 +19,16 @@ use crate::{
 /// Joints have no signal for a change, so they are searched again after this many ticks.
 const SEARCH_INTERVAL_TICKS: u32 = 15;
 
+/// Jolt begins a step with the impulses of the last one. Without the hand, a joint's limit would
+/// then kick the body away, so the force fades over this many ticks.
+const LOOSENING_TICKS: u8 = 8;
+
 /// The mechanisms that hands are holding.
 #[derive(Debug, Default)]
 pub(crate) struct Mechanisms {
     held: Vec<Mechanism>,
+    /// The hands that have let go, with the number of ticks for which they stay pinned.
+    loosening: Vec<(PullingHand, u8)>,
     ticks_since_search: u32,
     /// The local time at which the hands were last recorded.
     recorded_at: Micros,
@@ -86,9 +92,12 @@ impl Mechanisms {
         self.found.clear();
         for (held, mounted) in state.attachments.all_mounted() {
             let root = &mounted.root;
-            if !(matches!(mounted.role, Role::Pulled)
-                && root.is_instance_valid()
-                && root.is_inside_tree())
+            let is_simulated = || {
+                root.clone()
+                    .try_cast()
+                    .is_ok_and(|body| joints::is_simulated(&body))
+            };
+            if !(matches!(mounted.role, Role::Pulled) && root.is_instance_valid() && is_simulated())
             {
                 continue;
             }
@@ -134,7 +143,7 @@ impl Mechanisms {
                 if former.is_none() {
                     assembly.stiffen();
                 }
-                self.held.push(Mechanism::new(assembly.ids(state), former));
+                self.held.push(Mechanism::new(state, &assembly, former));
                 assemblies.push(assembly);
                 assemblies.len() - 1
             });
@@ -147,6 +156,15 @@ impl Mechanisms {
                 None => PullingHand::new(key, &body, grip, arm),
             });
         }
+        known.retain(|hand| {
+            hand.arm().is_anchored()
+                && self
+                    .found
+                    .iter()
+                    .all(|(key, _)| key.body != hand.key().body)
+        });
+        self.loosening
+            .extend(known.into_iter().map(|hand| (hand, LOOSENING_TICKS)));
         for former in before {
             former.hand_over(state, &self.held);
         }
@@ -169,8 +187,16 @@ impl Mechanisms {
 
     /// Sets the forces of the next step. Runs in each tick, after the game's scripts.
     pub(crate) fn pull(&mut self, state: &SessionState) {
+        if self.held.is_empty() && self.loosening.is_empty() {
+            return;
+        }
+        let seconds = tick_length().as_secs_f64() as f32;
+        self.loosening.retain(|(_, ticks)| *ticks > 0);
+        for (hand, ticks) in &mut self.loosening {
+            hand.loosen(seconds);
+            *ticks -= 1;
+        }
         for mechanism in &mut self.held {
-            let seconds = tick_length().as_secs_f64() as f32;
             mechanism.pull(state.connection.me(), seconds, &mut self.pulls);
         }
     }

@@ -5,7 +5,7 @@ use synced_physics::HoldEvent;
 use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
-use super::{carrier, levers, mirror, pickables, registry::XrTools, script, snap_zones, traveling};
+use super::{carrier, levers, mirror, pickables, registry::XrTools, script, traveling};
 use crate::{
     features::{jumps::Jumps, sockets::Sockets},
     scene::report,
@@ -61,7 +61,13 @@ impl XrToolsPass {
 
         self.watch_hands(session, tools);
         spawn_hands(session, tools);
-        tools.with(|tools| tools.withheld().retain(snap_zones::Withheld::goes_on));
+        session.with(|state| {
+            tools.with(|tools| {
+                tools
+                    .withheld()
+                    .retain_mut(|withheld| withheld.goes_on(state))
+            })
+        });
         while let Some((id, is_pressed)) = session.with(|state| state.attachments.next_action()) {
             mirror::act(session, tools, id, is_pressed);
         }

@@ -4,13 +4,17 @@ use godot::{
     classes::{CollisionObject3D, Engine, PhysicsServer3D, object::ConnectFlags},
     prelude::*,
 };
+use synced_physics::Mover;
 use synced_protocol::attachment::{Coupling, HolderKind};
 
 use super::script;
-use crate::{engine::math, scene::attachments::holders, send::attach::Target, state::Holder};
+use crate::{
+    engine::math,
+    scene::attachments::holders,
+    send::attach::Target,
+    state::{Holder, SessionState},
+};
 
-/// A zone's list of the pickables in its area.
-const NEARBY: &str = "_object_in_grab_area";
 /// An area reports that a body has left it within this many physics ticks.
 const AREA_DELAY_TICKS: u64 = 3;
 
@@ -19,6 +23,8 @@ const AREA_DELAY_TICKS: u64 = 3;
 #[derive(Debug)]
 pub(super) struct Withheld {
     zone: Gd<Node3D>,
+    /// The zone's list of the pickables in its area.
+    nearby: VarArray,
     pickable: Gd<Node3D>,
     until_tick: u64,
 }
@@ -29,33 +35,44 @@ impl Withheld {
         if !(is_zone(&zone) && script::get(&zone, "snap_mode").booleanize()) {
             return None;
         }
-        script::get(&zone, NEARBY)
-            .try_to::<VarArray>()
-            .ok()?
-            .erase(&pickable.to_variant());
+        let mut nearby: VarArray = script::get(&zone, "_object_in_grab_area").try_to().ok()?;
+        nearby.erase(&pickable.to_variant());
         Some(Self {
             zone,
+            nearby,
             pickable: pickable.clone(),
             until_tick: Engine::singleton().get_physics_frames() + AREA_DELAY_TICKS,
         })
     }
 
-    /// Returns `false` once the area is up to date, and then lists a pickable that is still in it.
-    pub(super) fn goes_on(&self) -> bool {
-        let Some(mut nearby) = script::get(&self.zone, NEARBY)
-            .try_to::<VarArray>()
-            .ok()
-            .filter(|_| self.pickable.is_instance_valid())
-        else {
+    /// Returns `false` once the pickable has left the area, or is known to belong into it. The zone
+    /// lists it again in the latter case.
+    pub(super) fn goes_on(&mut self, state: &SessionState) -> bool {
+        if !(self.zone.is_instance_valid() && self.pickable.is_instance_valid()) {
             return false;
-        };
-        let (pickable, goes_on) = (
+        }
+        let (pickable, tick) = (
             self.pickable.to_variant(),
-            Engine::singleton().get_physics_frames() < self.until_tick,
+            Engine::singleton().get_physics_frames(),
         );
-        nearby.erase(&pickable);
-        if !goes_on && script::call(&self.zone, "overlaps_body", vslice![pickable]).booleanize() {
-            nearby.push(&pickable);
+        let id = state.directory.id_of(self.pickable.instance_id());
+        // This game's copy may still be on its way to where another player has the pickable.
+        let is_in_place = id.and_then(|id| state.scene.get(id)).is_none_or(|node| {
+            node.mover(state.connection.me())
+                .is_none_or(|mover| mover == Mover::Me)
+                || node.body().is_none_or(|body| body.logic().is_placed())
+        });
+        if !is_in_place {
+            self.until_tick = tick + AREA_DELAY_TICKS;
+        }
+        let is_inside = self
+            .zone
+            .call("overlaps_body", vslice![pickable])
+            .booleanize();
+        let goes_on = is_inside && tick < self.until_tick;
+        self.nearby.erase(&pickable);
+        if is_inside && !goes_on {
+            self.nearby.push(&pickable);
         }
         goes_on
     }

@@ -11,7 +11,7 @@ use synced_transport::clock;
 
 use super::{holders, placement};
 use crate::{
-    engine::{joints, math, rigid_body::RigidBody, space},
+    engine::{joints::Dragged, math, rigid_body::RigidBody, space},
     scene::{confirm, report, tree},
     state::{Holder, HolderChange, Mounted, PropertyKey, SessionHandle, SessionState},
 };
@@ -285,6 +285,10 @@ fn mount(
             .as_ref()
             .map(|old| old.ignored.clone())
             .unwrap_or_default(),
+        dragged: old
+            .as_mut()
+            .map(|old| std::mem::take(&mut old.dragged))
+            .unwrap_or_default(),
         has_final_pose: old.as_ref().map_or(is_own, |old| old.has_final_pose),
         key: (shown.mount.player == me && (shown.travels || is_in_own_hand))
             .then(|| holders::key(state, shown.mount.holder.anchor))
@@ -376,6 +380,9 @@ fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted,
     );
     placement::set_ignored(mounted, Vec::new());
     let role = &mounted.role;
+    if !role.is_placed() {
+        mounted.dragged = Dragged::default();
+    }
     if !mounted.root.is_instance_valid() {
         return;
     }
@@ -398,7 +405,7 @@ fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted,
 
 /// Puts the role into effect. A new binding and a change of owner undo that.
 fn maintain(state: &mut SessionState, id: NodeId) {
-    let Some(mounted) = state.attachments.mounted(id) else {
+    let Some(mounted) = state.attachments.mounted_mut(id) else {
         return;
     };
     let (is_seated, is_suspended) = (mounted.role.is_seated(), mounted.role.is_suspended());
@@ -408,7 +415,7 @@ fn maintain(state: &mut SessionState, id: NodeId) {
             RigidBody::of(&mounted.root.clone().upcast()).filter(|body| !body.is_frozen())
     {
         body.set_frozen(true);
-        joints::let_drag(&mounted.root);
+        mounted.dragged = Dragged::new(&mounted.root);
     }
     if is_seated && let Some(node) = state.scene.get_mut(id) {
         node.tell_body(BodyEvent::Seated);

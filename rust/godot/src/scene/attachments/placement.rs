@@ -115,7 +115,10 @@ fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform
         from.basis
     };
     let is_there = from.basis.approx_eq(&to.basis) && from.origin.distance_to(to.origin) < PLACED_M;
-    (!is_there && to.is_finite()).then(|| (mounted.root.clone(), to))
+    (!is_there && to.is_finite()).then(|| {
+        mounted.dragged.prepare(to);
+        (mounted.root.clone(), to)
+    })
 }
 
 /// Returns the present grips of a holder and its second hand, as far as this game has them.

@@ -16,6 +16,7 @@ use synced_protocol::{
 use synced_scene::{ReplicatedNodes, visits};
 
 use super::travelers::HolderKey;
+use crate::engine::joints::Dragged;
 
 /// The number of other players' actions that can wait for the end of a frame.
 const ACTIONS_MAX: usize = 256;
@@ -78,6 +79,7 @@ pub(crate) struct Mounted {
     pub turns: bool,
     /// The bodies that carry the node, and therefore do not collide with it.
     pub ignored: Vec<Rid>,
+    pub dragged: Dragged,
     /// Whether the node belongs at its confirmed pose when the attachment ends.
     pub has_final_pose: bool,
     /// Finds this player's holder again after a journey.
