@@ -148,6 +148,11 @@ impl Dragged {
         }
     }
 
+    /// The loose bodies, which may have been freed.
+    pub(crate) fn parts(&self) -> &[Gd<RigidBody3D>] {
+        self.bodies.get(1..).unwrap_or_default()
+    }
+
     /// Must precede each move of the frozen body to the global transform `to`.
     pub(crate) fn prepare(&mut self, to: Transform3D) {
         self.nested.leave_to_joints();

@@ -1,20 +1,18 @@
 //! A mechanism while hands hold it, and its hand-over to a simulator afterwards.
 
-use synced_physics::{Grip, Mover, Pull, Request, Scene};
+use synced_physics::{Grip, Pull};
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    simulation::SimulationClaim,
     time::Micros,
 };
-use synced_transport::clock;
 
 use super::{
     assembly::Assembly,
     hand::{HandKey, PullingHand},
+    parts::{claim, seat, unseat},
 };
 use crate::{
     engine::{joints::NestedParts, math},
-    scene::physics::PhysicsScene,
     state::SessionState,
 };
 
@@ -139,13 +137,8 @@ impl Mechanism {
         for &id in &self.parts {
             if is_streamed {
                 unseat(state, id);
-            } else if let Some(body) = state
-                .scene
-                .get_mut(id)
-                .filter(|node| node.is_alive())
-                .and_then(|node| node.body_mut())
-            {
-                body.begin_pull();
+            } else {
+                seat(state, id);
             }
         }
     }
@@ -174,41 +167,4 @@ impl Mechanism {
         }
         pulls.clear();
     }
-}
-
-/// Makes this player the simulator of the parts that nobody holds.
-fn claim(state: &mut SessionState, parts: &[NodeId]) {
-    let since = state.replicated.log_index();
-    let is_free = |id: &NodeId| {
-        let node = state.scene.get(*id).filter(|node| node.body().is_some());
-        state.attachments.shown(*id).is_none()
-            && node.is_some_and(|node| node.ownership().is_some())
-    };
-    let free = Vec::from_iter(parts.iter().copied().filter(is_free));
-    if !free.is_empty() {
-        PhysicsScene::new(state).send(Request::Claim(free, SimulationClaim::Touch { since }));
-    }
-}
-
-fn unseat(state: &mut SessionState, id: NodeId) {
-    if state
-        .attachments
-        .mounted(id)
-        .is_some_and(|mounted| mounted.role.is_seated())
-    {
-        return;
-    }
-    let me = state.connection.me();
-    let Some(node) = state.scene.get_mut(id) else {
-        return;
-    };
-    let mover = node.mover(me).unwrap_or(Mover::Nobody);
-    node.body_mut()
-        .into_iter()
-        .for_each(|body| body.end_pull(mover));
-    // The simulator was right to be silent until now.
-    state
-        .simulators()
-        .record_activity(mover.player(me), clock::now());
-    state.scene.wake(id);
 }

@@ -4,8 +4,10 @@
 //! nothing is streamed. The player who lets go last simulates it for everyone until it rests.
 
 mod assembly;
+mod carried;
 mod hand;
 mod mechanism;
+mod parts;
 mod registry;
 
 pub(crate) use assembly::is_pulled;

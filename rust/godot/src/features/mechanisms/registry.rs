@@ -7,6 +7,7 @@ use synced_transport::clock;
 
 use super::{
     assembly::{Assembly, is_pulled},
+    carried::CarriedParts,
     hand::{HandKey, PullingHand},
     mechanism::Mechanism,
 };
@@ -27,6 +28,7 @@ const LOOSENING_TICKS: u8 = 8;
 #[derive(Debug, Default)]
 pub(crate) struct Mechanisms {
     held: Vec<Mechanism>,
+    carried: CarriedParts,
     /// The hands that have let go, with the number of ticks for which they stay pinned.
     loosening: Vec<(PullingHand, u8)>,
     ticks_since_search: u32,
@@ -70,6 +72,13 @@ pub(crate) fn check_joints(session: &SessionHandle, change: &HolderChange) {
 
 impl Mechanisms {
     fn update(&mut self, state: &mut SessionState) {
+        self.update_held(state);
+        self.carried.update(state, |id| {
+            self.held.iter().any(|mechanism| mechanism.contains(id))
+        });
+    }
+
+    fn update_held(&mut self, state: &mut SessionState) {
         self.find_hands(state);
         if self.found.is_empty() && self.held.is_empty() {
             return;

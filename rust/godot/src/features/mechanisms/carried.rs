@@ -1,0 +1,59 @@
+//! The loose parts of a body that a player carries or wears, such as the slide of a pistol.
+//!
+//! Every game lets the body drag them. A stream of theirs would be older than the holder's hand.
+
+use synced_protocol::id::{NodeId, PlayerId};
+
+use super::parts::{claim, seat, unseat};
+use crate::state::SessionState;
+
+#[derive(Debug, Default)]
+pub(super) struct CarriedParts {
+    /// Each part with its player, in this tick and in the last one.
+    now: Vec<(NodeId, PlayerId)>,
+    before: Vec<(NodeId, PlayerId)>,
+}
+
+impl CarriedParts {
+    /// Runs in each tick. A part that is let go goes to its player, unless it `is_pulled`.
+    pub(super) fn update(&mut self, state: &mut SessionState, is_pulled: impl Fn(NodeId) -> bool) {
+        std::mem::swap(&mut self.now, &mut self.before);
+        self.now.clear();
+        let dragging = state
+            .attachments
+            .all_mounted()
+            .filter(|(_, mounted)| !mounted.dragged.parts().is_empty());
+        for (id, mounted) in dragging {
+            let held = state
+                .attachments
+                .shown(id)
+                .filter(|held| held.mount.is_hand() || held.travels);
+            let Some(mount) = held
+                .map(|held| &held.mount)
+                .filter(|mount| !mount.is_streamed)
+            else {
+                continue;
+            };
+            let parts = mounted
+                .dragged
+                .parts()
+                .iter()
+                .filter_map(|part| state.directory.id_of(part.instance_id_unchecked()));
+            let is_loose = |id: &NodeId| state.attachments.mounted(*id).is_none();
+            self.now
+                .extend(parts.filter(is_loose).map(|id| (id, mount.player)));
+        }
+        for &(id, player) in &self.before {
+            if is_pulled(id) || self.now.iter().any(|(known, _)| *known == id) {
+                continue;
+            }
+            if player == state.connection.me() {
+                claim(state, &[id]);
+            } else {
+                state.clock.released(id, player);
+            }
+            unseat(state, id);
+        }
+        self.now.iter().for_each(|(id, _)| seat(state, *id));
+    }
+}
