@@ -34,6 +34,7 @@ func _test() -> void:
 	await _hide()
 	await _hold_on()
 	check("nothing was reported: %s" % [_output.problems], _output.problems.is_empty())
+	await _leave_a_socket_behind()
 
 
 func _right(who := player) -> Node3D:
@@ -191,3 +192,13 @@ func _hold_on() -> void:
 		return rider.synced.get_holder() == null and rider.global_position.distance_to(Vector3(5, 0, 4)) < 0.01)
 	if player == 2:
 		XRServer.remove_tracker(tracker)
+
+
+func _leave_a_socket_behind() -> void:
+	if player == 2:
+		at("Card").position = at("Car/Seat").global_position
+		at("Card/SyncedNode").attach(at("Car/Seat"), true)
+		at("Card").position.x += 7.0
+		await until("the clamped offset is reported", func() -> bool: return not _output.problems.is_empty())
+		await frames(10)
+		check("once: %s" % [_output.problems], _output.problems.size() == 1 and "7.0 m from its holder" in _output.problems[0])

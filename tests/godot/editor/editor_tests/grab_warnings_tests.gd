@@ -37,3 +37,20 @@ func test_warns_about_throwing_a_node_that_is_not_a_body() -> void:
 	(scene_node(^"Lamp/SyncedNode") as SyncedNode).live_properties = ["transform"]
 	grab.throw_scale = 2.0
 	await check_warns(grab, "only a RigidBody3D can be thrown")
+
+
+func test_warns_about_a_grip_point_that_is_not_below_the_node() -> void:
+	grab.grip_points = [^"../../Lamp"]
+	await check_warns(grab, "must be a Marker3D below the node")
+
+
+func test_the_reach_and_both_hands_of_a_grip_point_are_drawn() -> void:
+	var ball: Node3D = grab.get_parent()
+	var marker := Marker3D.new()
+	marker.position.x = 0.3
+	ball.add_child(marker)
+	grab.grip_points = [grab.get_path_to(marker)]
+	grab.auto_grab = true
+	var lines: Dictionary = load("res://addons/synced_node/editor/gizmo_plugin.gd")._get_lines(ball)
+	check_equal(lines.right_hand[0].is_equal_approx(marker.position) and lines.left_hand[0].is_equal_approx(-marker.position), true, "the hands are mirrored")
+	check_equal(lines.reach[0].length() >= grab.reach - 0.001, true, "the reach surrounds the node")
