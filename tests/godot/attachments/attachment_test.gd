@@ -65,6 +65,14 @@ func expect(path: String, wanted: Node3D, position: Vector3, tolerance := 0.001)
 	await meet()
 
 
+## Leaves the session. If the last packet were lost, the others would wait for a timeout.
+func leave() -> void:
+	SyncedSession.debug.set_network_conditions({round_trip_msec = 80})
+	await frames(2)
+	SyncedSession.leave()
+	await SyncedSession.session_left
+
+
 func frames(count: int) -> void:
 	for frame in count:
 		await get_tree().process_frame

@@ -100,6 +100,7 @@ func _snap() -> void:
 
 
 func _aim() -> void:
+	await _all_see("the plate is free", func() -> bool: return holder("Plate") == null)
 	var grabs := []
 	at("Plate/SyncedGrab").grabbed.connect(func(by: SyncedNode) -> void: grabs.append(by.get_root()))
 	await meet()

@@ -40,7 +40,7 @@ func _test() -> void:
 		take("Card")
 	await expect("Card", hand_of(3), Vector3(3, 1.5, 2))
 	if player == 3:
-		SyncedSession.leave()
+		await leave()
 	else:
 		await until("the things drop where they were", func() -> bool:
 			return not grab.is_held() and at("Plate").position.distance_to(Vector3(2.5, 0.05, 2)) < 0.2)

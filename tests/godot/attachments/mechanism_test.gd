@@ -143,6 +143,8 @@ func _measure_gaps() -> void:
 		Drawer = Vector2(slid.y, slid.z).length(),
 	}
 	for body: String in gaps:
-		if gaps[body] > widest_gap:
+		# A door and its knob are put into their resting poses one after the other.
+		var is_settling: bool = body == "Knob" and not (at("Door/SyncedGrab").is_held() or at("Knob/SyncedGrab").is_held())
+		if gaps[body] > maxf(widest_gap, 0.05 if is_settling else 0.0):
 			widest_gap = gaps[body]
 			_loosest = body

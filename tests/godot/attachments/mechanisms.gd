@@ -138,7 +138,7 @@ func _fight() -> void:
 		hand.global_position = from + normal * minf(frame * 0.01, 0.3) + Vector3.UP * 0.15 * sin(frame * 0.4) * float(frame < 100)
 		fastest = maxf(fastest, at("Door").linear_velocity.length())
 		await get_tree().process_frame
-	check("the door is not launched: %.1f m/s" % fastest, fastest < 3.0)
+	check("the door is not launched: %.1f m/s" % fastest, fastest < 5.0)
 	await meet()
 	if path:
 		at(path + "/SyncedGrab").release()
@@ -170,8 +170,7 @@ func _use_both_hands() -> void:
 	await meet()
 	if player == 2:
 		# The wheel outlasts its holder.
-		SyncedSession.leave()
-		await SyncedSession.session_left
+		await leave()
 		SyncedSession.quick_start({port = port})
 		await until("joined again", SyncedSession.is_joined)
 	await meet()

@@ -48,5 +48,5 @@ func _test() -> void:
 		take("Thing_3_2")
 	await expect("Thing_3_2", hand_of(2), Vector3(1, 1.15, 2))
 	if player == 3:
-		SyncedSession.leave()
+		await leave()
 	await until("it goes with its maker", func() -> bool: return at("Thing_3_2") == null)

@@ -13,9 +13,11 @@ func _test() -> void:
 	await _expect_luggage(5)
 	# This player will have to find the things in the file of the first level.
 	if player == 3:
-		SyncedSession.leave()
-		await SyncedSession.session_left
+		await leave()
 		await open("res://house.tscn", false)
+	else:
+		# The yard's round would not end with a player who leaves it last by leaving the session.
+		await until("that player has left", func() -> bool: return SyncedSession.get_players().size() == 2)
 	await meet()
 
 	if player == 2:
