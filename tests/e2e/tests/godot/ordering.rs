@@ -132,8 +132,11 @@ var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT)
 world.add_child(hook); hook.start(0.001)"#
     ))?;
     ann.until(&format!("FileAccess.file_exists({stalled:?})"))?;
-    ann.run(&format!(r#"{animation}.play("jump"); await seconds(0.1)"#))?;
+    let version = r#"synced("Actor").get_property_version("AnimationPlayer:current_animation")"#;
     ann.until("is_settled()")?;
+    let before: i64 = ann.get(version)?;
+    ann.run(&format!(r#"{animation}.play("jump")"#))?;
+    ann.until(&format!("{version} > {before} and is_settled()"))?;
     std::fs::write(&file, "").map_err(Failure::of(file.display()))?;
     ben.run("await seconds(0.1)")?;
     ben.until("is_settled()")?;
