@@ -90,6 +90,9 @@ func _carry_loose_parts() -> void:
 				hand.position += Vector3(0, 0, 3) if tick == 60 else Vector3.UP * 0.01
 				await get_tree().physics_frame
 				await frames(1)
+				# Godot has kept the nested bodies in motion until the grab.
+				if tick < 20:
+					continue
 				if tick < 60 or tick > 63:
 					farthest = maxf(farthest, at(paths[0]).global_position.distance_to(at(paths[1]).global_position))
 				fastest = maxf(fastest, at(paths[1]).linear_velocity.length())

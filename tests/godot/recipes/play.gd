@@ -286,7 +286,8 @@ func _open_and_turn() -> void:
 	elif player == 2:
 		await _pull(at("Door"), Vector3(0.8, 0, 0), Vector3(-0.24, 0, 0.57))
 	await all_see("the door and the drawer are open", func() -> bool:
-		return absf(at("Door").rotation.y + PI / 4) < 0.05 and absf(at("Drawer").position.z + 7.7) < 0.02)
+		return absf(at("Door").rotation.y + PI / 4) < 0.05 and absf(at("Drawer").position.z + 7.7) < 0.02 \
+				and at("Door").angular_velocity.length() < 0.05)
 	for thing: String in ["Door", "Drawer"]:
 		at(thing + "/SyncedGrab").release()
 	for who: int in [1, 2]:

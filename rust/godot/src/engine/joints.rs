@@ -66,7 +66,7 @@ pub(crate) fn stiffen(body: &Gd<Node3D>) {
     }
 }
 
-/// Returns a body and all that its joints lead to, and whether one of those ends at something fixed.
+/// Returns a body and all that its joints lead to, and whether one ends at something fixed.
 pub(crate) fn search(
     body: &Gd<RigidBody3D>,
     is_fixed: impl Fn(&Gd<RigidBody3D>) -> bool,
