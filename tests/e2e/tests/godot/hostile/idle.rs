@@ -23,7 +23,7 @@ use super::{
 const NODES_PER_KIND: usize = 100;
 const FRAMES: u64 = 50;
 /// New nodes are examined once, a few in each frame, so the first measurements are higher.
-const MEASUREMENTS_MAX: usize = 60;
+const MEASUREMENTS_MAX: usize = 300;
 const LIVE: PropertyId = PropertyId(1);
 
 /// Returns the steps by which a player leaves one kind of state on a node.
