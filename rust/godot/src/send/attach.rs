@@ -1,7 +1,7 @@
 //! Attaches and detaches nodes: locally at once, and for other players once confirmed.
 
 use godot::prelude::*;
-use synced_physics::{BodyEvent, Role};
+use synced_physics::BodyEvent;
 use synced_protocol::{
     attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
@@ -12,7 +12,7 @@ use synced_protocol::{
 use synced_scene::SessionQueries;
 use synced_transport::clock;
 
-use super::{offsets, propose, written};
+use super::{propose, written};
 use crate::{
     scene::{
         advice::{self, Goal},
@@ -216,12 +216,6 @@ fn is_borrowed(state: &SessionState, id: NodeId) -> bool {
 
 /// Takes this player's hand off a node. Runs scripts.
 pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
-    let is_carried = session.with(|state| {
-        state.attachments.mounted(id).is_some_and(|mounted| {
-            matches!(mounted.role, Role::Carried { is_streamed: false })
-                && mounted.holders.len() == 1
-        })
-    });
     if session
         .with(|state| {
             state
@@ -232,9 +226,6 @@ pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
         .is_some()
     {
         submit(session, &[id], Caller::Addon);
-    }
-    if is_carried {
-        session.with(|state| offsets::date_release(state, id));
     }
     // The attachment may have ended with the hand, which leaves the ownership.
     let is_left = |state: &mut SessionState| {

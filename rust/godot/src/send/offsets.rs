@@ -36,12 +36,6 @@ pub(crate) fn run(state: &mut SessionState) {
     }
 }
 
-/// Tells the other games until when a released node has followed this player's hand. The log's
-/// entry has no time, and a body's stream begins only with the next tick.
-pub(super) fn date_release(state: &mut SessionState, id: NodeId) {
-    stream(state, id, state.attachments.placed_at(), Pose::default());
-}
-
 /// Sends an offset of the local time `at`, in place of the node's position.
 fn stream(state: &mut SessionState, id: NodeId, at: Micros, offset: Pose) {
     let config = state.scene.alive(id).map(|node| node.config());

@@ -256,7 +256,7 @@ impl LateFrame {
             &features.sockets,
         );
         holds::announce(session, features);
-        session.with(|state| state.attachments.end_frame(clock::now()));
+        session.with(|state| state.attachments.end_frame());
         announce_holders(session, features);
         attachments::place(session, Moment::Frame);
         session.with(|state| {

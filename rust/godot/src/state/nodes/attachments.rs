@@ -133,8 +133,6 @@ pub(crate) struct Attachments {
     changes: BTreeMap<(NodeId, InstanceId), HolderChange>,
     /// The movable nodes that were bound in this frame, and whether this game has created each.
     bound: BTreeMap<NodeId, bool>,
-    /// The local time at which the last frame has moved this player's hands.
-    placed_at: Micros,
     /// Whether the action of a node in another player's hand was pressed or released.
     actions: VecDeque<(NodeId, bool)>,
 }
@@ -291,10 +289,6 @@ impl Attachments {
         self.bound.keys().copied()
     }
 
-    pub(crate) const fn placed_at(&self) -> Micros {
-        self.placed_at
-    }
-
     /// Whether any node is about to change its holder.
     pub(crate) fn has_due(&self) -> bool {
         self.active
@@ -303,9 +297,8 @@ impl Attachments {
             .any(AttachmentState::is_due)
     }
 
-    pub(crate) fn end_frame(&mut self, now: Micros) {
+    pub(crate) fn end_frame(&mut self) {
         self.bound.clear();
-        self.placed_at = now;
         self.actions.clear();
     }
 
