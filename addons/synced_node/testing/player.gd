@@ -22,6 +22,8 @@ func _initialize() -> void:
 	if not network.is_empty():
 		# Each option overrides only the corresponding project setting.
 		SyncedSession.debug.set_network_conditions(SyncedSession.debug.get_network_conditions().merged(network, true))
+	if OS.get_environment("SYNCED_TEST_SERVER"):
+		ProjectSettings.set_setting("synced_node/rooms/server_url", OS.get_environment("SYNCED_TEST_SERVER"))
 	var path := OS.get_environment("SYNCED_TEST")
 	var script := load(path) as GDScript
 	var test: Object = script.new() if script != null and script.can_instantiate() else null

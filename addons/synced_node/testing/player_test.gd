@@ -3,7 +3,8 @@ extends Node
 ## See docs/testing.md.
 ##
 ## The runner's options precede the paths of the tests: [code]--players=2[/code],
-## [code]--timeout=60[/code] in seconds, and [code]--fps=72[/code]. The options
+## [code]--timeout=60[/code] in seconds, [code]--fps=72[/code], and [code]--server=PATH[/code], which
+## starts the program [code]synced[/code] at that path for each test. The options
 ## [code]--round-trip[/code], [code]--jitter[/code], [code]--stall[/code], [code]--loss[/code],
 ## [code]--bandwidth[/code], [code]--outage[/code] and [code]--outage-interval[/code] take the
 ## values of [method SyncedSessionDebug.set_network_conditions]. If you start Godot through a
@@ -11,12 +12,18 @@ extends Node
 
 const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 
+## How long a game keeps running after it has announced a sleep. Android leaves it longer.
+const _ANNOUNCEMENT_MSEC := 300
+
 ## This player's number, starting at 1. Player 1 hosts.
 var player := OS.get_environment("SYNCED_TEST_PLAYER").to_int()
 ## The number of players in the test.
 var players := OS.get_environment("SYNCED_TEST_PLAYERS").to_int()
 ## A free port for the session.
 var port := OS.get_environment("SYNCED_TEST_PORT").to_int()
+## The invite URL of the runner's dedicated server, or an empty string without
+## [code]--server[/code]. It also replaces the project's server for rooms.
+var server_url := OS.get_environment("SYNCED_TEST_SERVER")
 ## The current scene.
 var scene: Node:
 	get: return get_tree().current_scene
@@ -28,7 +35,12 @@ var _pending: Array[String] = []
 
 
 func _ready() -> void:
-	await _test()
+	if OS.get_environment("SYNCED_TEST_RESTARTED"):
+		while FileAccess.file_exists(_path("meeting %d" % (_meetings + 1), player)):
+			_meetings += 1
+		await _test_after_restart()
+	else:
+		await _test()
 	for what in _pending:
 		check("%s: the test ended before this check. Write `await` before until()." % what, false)
 	await meet()
@@ -42,6 +54,12 @@ func _test() -> void:
 	check("the test script has no _test() method: add one", false)
 
 
+## Override this with the steps that follow [method crash] in the restarted game. They usually
+## begin with [method open]. The player's [method meet] calls continue where they have stopped.
+func _test_after_restart() -> void:
+	check("the test script has no _test_after_restart() method: add one", false)
+
+
 ## Opens a scene, and waits until all players are in the same session. Starts the session if the
 ## scene does not. If [param in_session] is false, only opens the scene. Use that for a menu in
 ## which players host or join a session themselves.
@@ -53,18 +71,62 @@ func open(path: String, in_session := true) -> void:
 	if not in_session:
 		return
 	if SyncedSession.get_state() == SyncedSession.STATE_OFFLINE:
-		SyncedSession.quick_start({"port": port})
+		if server_url:
+			SyncedSession.connect_to_server(server_url)
+		else:
+			SyncedSession.quick_start({"port": port})
 	await until("joined", SyncedSession.is_joined)
 	_come_to("opened")
 	await until("all players have joined", func() -> bool: return SyncedSession.get_players().size() == players)
 
 
-## Waits until all players have reached this line.
+## Waits until all players have reached this line, except those who have crashed for good.
 func meet() -> void:
 	_meetings += 1
 	_come_to("meeting %d" % _meetings)
 	for other in range(1, players + 1):
 		await _until_here("meeting %d" % _meetings, other)
+
+
+## Like [method meet], and returns the [param value] that player [param who] has passed. It travels
+## outside the session, and cannot contain objects.
+func value_of(who: int, value: Variant) -> Variant:
+	var path := _path("value %d" % _meetings, who)
+	if player == who:
+		var file := FileAccess.open(path, FileAccess.WRITE)
+		file.store_var(value)
+		file.close()
+	await meet()
+	if not FileAccess.file_exists(path):
+		check("player %d has passed a value to value_of()" % who, false)
+		return null
+	return FileAccess.open(path, FileAccess.READ).get_var()
+
+
+## Stops this player's whole process for [param seconds], as a headset does when it sleeps. If
+## [param announced], the game first gets [constant Node.NOTIFICATION_APPLICATION_PAUSED]. Windows
+## cannot stop a process, so there it only blocks the main thread and cuts a guest's network.
+func sleep(seconds: float, announced := true) -> void:
+	# The caller may be a signal handler, within which no system pauses a game.
+	await get_tree().process_frame
+	if announced:
+		get_tree().root.propagate_notification(NOTIFICATION_APPLICATION_PAUSED)
+		OS.delay_msec(_ANNOUNCEMENT_MSEC)
+	if OS.has_feature("windows"):
+		SyncedSession.debug.simulate_outage(ceili(seconds * 1000.0))
+		OS.delay_msec(ceili(seconds * 1000.0))
+	else:
+		OS.execute("sh", ["-c", "kill -STOP {0}; sleep {1}; kill -CONT {0}".format([OS.get_process_id(), seconds])])
+	if announced:
+		get_tree().root.propagate_notification(NOTIFICATION_APPLICATION_RESUMED)
+	await get_tree().process_frame
+
+
+## Kills this player's game without notice. If [param restarts], the runner starts it again with the
+## same identity, and it runs [method _test_after_restart].
+func crash(restarts := false) -> void:
+	_Verdict.record_crash(restarts)
+	OS.kill(OS.get_process_id())
 
 
 ## Waits until [param condition] returns true. The test fails after [param seconds].
@@ -86,8 +148,8 @@ func check(what: String, holds: bool) -> void:
 
 ## The host leaves last, so that no client loses its session.
 func _leave() -> void:
-	if player < players:
-		await _until_here("left", player + 1)
+	for later in range(player + 1, players + 1):
+		await _until_here("left", later)
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		SyncedSession.leave()
 		await SyncedSession.session_left
@@ -95,9 +157,13 @@ func _leave() -> void:
 
 
 func _come_to(place: String) -> void:
-	FileAccess.open(_folder.path_join("%s %d" % [place, player]), FileAccess.WRITE).close()
+	FileAccess.open(_path(place, player), FileAccess.WRITE).close()
 
 
 func _until_here(place: String, who: int) -> void:
-	while who > 0 and not FileAccess.file_exists(_folder.path_join("%s %d" % [place, who])):
+	while who > 0 and not FileAccess.file_exists(_path(place, who)) and not _Verdict.has_crashed(who):
 		await get_tree().process_frame
+
+
+func _path(place: String, who: int) -> String:
+	return _folder.path_join("%s %d" % [place, who])

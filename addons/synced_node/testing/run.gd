@@ -4,7 +4,8 @@ extends SceneTree
 ##
 ##   godot --headless --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
 ##
-## Options: --players=2, --timeout=60 (seconds), --fps=N, and the network conditions of each client:
+## Options: --players=2, --timeout=60 (seconds), --fps=N, --server=PATH (of the program synced), and
+## the network conditions of each client:
 ## --round-trip=MSEC, --jitter=MSEC, --stall=MSEC, --loss=PERCENT, --bandwidth=KBPS,
 ## --outage=MSEC, --outage-interval=MSEC. See docs/testing.md.
 ##
@@ -13,6 +14,7 @@ extends SceneTree
 
 const PLAYER := "res://addons/synced_node/testing/player.gd"
 const Project := preload("res://addons/synced_node/testing/project.gd")
+const Server := preload("res://addons/synced_node/testing/server.gd")
 const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 const POLL_MSEC := 50
 const INTEGER_OPTIONS := ["players", "timeout", "fps"]
@@ -67,8 +69,10 @@ func _set_option(option: String, value: String) -> bool:
 			printerr("--%s needs a whole number of at least 1, as in --%s=%d." % [option, option, 3 if option == "players" else 90])
 			return false
 		_options[option] = value
+	elif option == "server":
+		_options[option] = value
 	else:
-		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(INTEGER_OPTIONS + NETWORK_OPTIONS.keys())])
+		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(INTEGER_OPTIONS + NETWORK_OPTIONS.keys() + ["server"])])
 		return false
 	return true
 
@@ -81,15 +85,14 @@ func _passes(test: String) -> bool:
 	OS.set_environment("SYNCED_TEST_PORT", str(_free_port()))
 	OS.set_environment("SYNCED_TEST_PLAYERS", _options["players"])
 	OS.set_environment("SYNCED_TEST_NETWORK", JSON.stringify(_network))
-	var arguments := ["--headless", "--no-header", "--path", _project, "--script", PLAYER]
-	if _options.has("fps"):
-		arguments += ["--max-fps", _options["fps"]]
+	var server := Server.new()
+	var failure := server.start(_options["server"], folder.get_current_dir()) if _options.has("server") else ""
+	OS.set_environment("SYNCED_TEST_SERVER", server.url)
 	var running: Array[int] = []
-	for player in range(1, int(_options["players"]) + 1):
-		OS.set_environment("SYNCED_TEST_PLAYER", str(player))
-		OS.set_environment("SYNCED_NODE_PLAYER_DATA", folder.get_current_dir().path_join("data %d" % player))
-		running.append(OS.create_process(_godot, arguments))
-	var failure := _wait(running)
+	if failure.is_empty():
+		running.assign(range(1, int(_options["players"]) + 1).map(_start.bind(false)))
+		failure = _wait(running, server)
+	server.stop()
 	for process in running:
 		if process > 0 and OS.is_process_running(process):
 			OS.kill(process)
@@ -97,12 +100,28 @@ func _passes(test: String) -> bool:
 	return failure.is_empty()
 
 
-## Waits for the players' processes. Returns why the test failed, or "" if it passed.
-func _wait(processes: Array[int]) -> String:
+## Returns the id of a player's new process, or -1.
+func _start(player: int, is_restart: bool) -> int:
+	OS.set_environment("SYNCED_TEST_PLAYER", str(player))
+	OS.set_environment("SYNCED_TEST_RESTARTED", "1" if is_restart else "")
+	OS.set_environment("SYNCED_NODE_PLAYER_DATA", OS.get_environment("SYNCED_TEST_FOLDER").path_join("data %d" % player))
+	# Without a profile, a restarted game could get the key of another player who has crashed.
+	OS.set_environment("SYNCED_NODE_IDENTITY", "test player %d" % player)
+	var arguments := ["--headless", "--no-header", "--path", _project, "--script", PLAYER]
+	if _options.has("fps"):
+		arguments += ["--max-fps", _options["fps"]]
+	return OS.create_process(_godot, arguments)
+
+
+## Waits for the players' processes, and restarts those that ask for it. Returns why the test
+## failed, or "" if it passed.
+func _wait(processes: Array[int], server: Server) -> String:
 	if processes.has(-1):
 		return "%s cannot be started" % _godot
 	var deadline := Time.get_ticks_msec() + int(_options["timeout"]) * 1000
 	while Time.get_ticks_msec() < deadline:
+		if server.url and not server.is_running():
+			return "the server has stopped"
 		var ended := 0
 		for player in range(1, processes.size() + 1):
 			var process := processes[player - 1]
@@ -111,6 +130,12 @@ func _wait(processes: Array[int]) -> String:
 			if Verdict.has_failed(player):
 				return "player %d failed a check or printed an error" % player
 			if is_running:
+				continue
+			if Verdict.take_restart(player):
+				processes[player - 1] = _start(player, true)
+				continue
+			if Verdict.has_crashed(player):
+				ended += 1
 				continue
 			if OS.get_process_exit_code(process) != 0:
 				return "player %d crashed or exited with code %d" % [player, OS.get_process_exit_code(process)]

@@ -13,6 +13,21 @@ static func record_completion() -> void:
 	_record("completed")
 
 
+## Records that this player's game is about to be killed on purpose.
+static func record_crash(restarts: bool) -> void:
+	_record("restarting" if restarts else "crashed")
+
+
+## Returns whether a player has crashed on purpose, and will not be back.
+static func has_crashed(player: int) -> bool:
+	return FileAccess.file_exists(_path("crashed", player))
+
+
+## Returns true once for each restart that a player has asked for.
+static func take_restart(player: int) -> bool:
+	return DirAccess.remove_absolute(_path("restarting", player)) == OK
+
+
 static func has_failed(player: int) -> bool:
 	return FileAccess.file_exists(_path("failed", player))
 

@@ -18,6 +18,10 @@ func begin() -> void:
 	if player == 1:
 		preload("reader.gd").new().build()
 	await meet()
+	await enter()
+
+
+func enter() -> void:
 	SyncedSession.player_name = ["Ann", "Ben", "Cat"][player - 1]
 	await open("res://main.tscn", false)
 	rig = at("XROrigin3D")
@@ -35,17 +39,6 @@ func all_see(what: String, condition: Callable) -> void:
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		await until(what, condition, 30.0)
 	await meet()
-
-
-## Returns one player's value to all, outside the session.
-func value_of(who: int, value: Variant) -> Variant:
-	var path := _folder.path_join("value %d" % _meetings)
-	if player == who:
-		var file := FileAccess.open(path, FileAccess.WRITE)
-		file.store_var(value)
-		file.close()
-	await meet()
-	return FileAccess.open(path, FileAccess.READ).get_var()
 
 
 func picture(title: String) -> void:

@@ -24,7 +24,7 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 11] = [
+const LOCAL_TOOLS: [&str; 13] = [
     "editor/android_permissions.gd",
     "editor/debugger/unshared/remedy.gd",
     "editor/export_scene_rules.gd",
@@ -36,6 +36,8 @@ const LOCAL_TOOLS: [&str; 11] = [
     "testing/player.gd",
     "testing/player_test.gd",
     "testing/run.gd",
+    "testing/server.gd",
+    "testing/verdict.gd",
 ];
 /// The reviewed calls, each of which may occur once in its file.
 const REVIEWED: &[(&str, &str)] = &[
@@ -91,9 +93,8 @@ const REVIEWED: &[(&str, &str)] = &[
     // The names are from the node's own class and script, and from the game's own synchronizers.
     ("debugger/survey/values.gd", "node.get(property)"),
     ("debugger/survey/coverage.gd", "from.get_node_or_null(path)"),
-    // The paths are those of the engine and of the test runner's own files.
+    // The path is that of the engine.
     ("testing/project.gd", "OS.execute(godot()"),
-    ("testing/verdict.gd", "FileAccess.open(_path(result)"),
     // The receivers are a method or a dictionary, and the file does not declare their types.
     ("avatar/body.gd", ".get(id)"),
     ("debugger/agent.gd", "_handle.call_deferred(message)"),

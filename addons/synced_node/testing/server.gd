@@ -1,0 +1,43 @@
+extends RefCounted
+## The dedicated server of one test.
+
+const _START_MSEC_MAX := 30_000
+
+## The server's invite URL, or an empty string if it has not started.
+var url := ""
+
+var _process := {}
+var _output := ""
+
+
+## Starts the program at [param path] on a free port of this machine. Returns why that has failed,
+## or an empty string.
+func start(path: String, folder: String) -> String:
+	var arguments := ["serve", "--listen", "127.0.0.1:0", "--data-dir", folder.path_join("server"),
+			"--game", ProjectSettings.get_setting("application/config/name"),
+			"--game-version", ProjectSettings.get_setting("application/config/version")]
+	_process = OS.execute_with_pipe(path, arguments, false) if FileAccess.file_exists(path) else {}
+	var pattern := RegEx.create_from_string("(synced://\\S+)\\s")
+	var deadline := Time.get_ticks_msec() + _START_MSEC_MAX
+	while is_running() and Time.get_ticks_msec() < deadline:
+		var found := pattern.search(_output)
+		if found:
+			url = found.get_string(1)
+			return ""
+		OS.delay_msec(20)
+	return "the server %s has not started. Pass the path of the program synced.\n%s" % [path, _output]
+
+
+## Also reads the server's output, because a full pipe would block it.
+func is_running() -> bool:
+	if _process.is_empty():
+		return false
+	var is_alive := OS.is_process_running(_process.pid)
+	for pipe: FileAccess in [_process.stdio, _process.stderr]:
+		_output = (_output + pipe.get_buffer(1 << 16).get_string_from_utf8()).right(1 << 14)
+	return is_alive
+
+
+func stop() -> void:
+	if is_running():
+		OS.kill(_process.pid)
