@@ -9,6 +9,7 @@ const _HitShape := preload("hit_shape.gd")
 ## The group by which the extension knows that a player allows others to hold on.
 const _HOLDABLE := &"_synced_holdable"
 const _NAME_TAG_GAP := 0.12
+const _AWAY_COLOR := Color(0.55, 0.57, 0.6)
 ## Limits the work that a player causes by changing models.
 const _MODEL_INTERVAL_MSEC := 500
 ## The range that XRServer accepts.
@@ -20,12 +21,12 @@ const _GOLDEN_RATIO := 0.618034
 ## The player whom the avatar shows. [code]0[/code] until [signal SyncedAvatar.avatar_added].
 var player_id := 0
 ## The color of the surfaces that have no material. It follows from [member player_id]. A change
-## applies only to this machine.
+## applies only to this machine. The avatar of a player who is away is gray instead.
 var color := Color.WHITE:
 	set(value):
 		color = value
 		if humanoid != null:
-			humanoid.color = value
+			humanoid.color = _AWAY_COLOR if _is_away else value
 ## The player's voice, or [code]null[/code] without [member SyncedAvatar.voice_enabled].
 var voice: SyncedVoice
 ## The player's [member XROrigin3D.world_scale], with which the model and the name tag grow. Without a
@@ -56,6 +57,9 @@ var _shown_scale := 1.0
 ## From the head to the name tag.
 var _tag_offset := Vector3.ZERO
 var _is_collapsed := false
+var _is_away := false
+## The name tag's text without the note for a player who is away.
+var _shown_name := ""
 ## The results of [method _is_whole] and [method is_local], which rarely change.
 var _was_whole := false
 var _was_local := false
@@ -131,7 +135,7 @@ func _dress(models: Array[PackedScene], show_hands: bool) -> void:
 		_show_humanoid()
 		humanoid.model_changed.connect(_apply_calibration)
 		humanoid.model_changed.connect(_measure_tag_offset)
-	humanoid.color = color
+	color = color
 	humanoid.first_person = is_local()
 	humanoid.show_hands = show_hands
 	humanoid.tracker_prefix = "/synced/%d" % player_id
@@ -196,10 +200,23 @@ func _set_player(id: int) -> void:
 	# The session's name, since a synced property would let a player change it at will.
 	var player_name: String = SyncedSession.get_players().get(id, "")
 	name_tag.text = "Player %d" % id if player_name == "Player" else player_name.strip_escapes()
+	_is_away = false
+	_show_away(id != 0 and SyncedSession.is_away(id))
 	name_tag.visible = not is_local()
 	_set_hit_layer(0)
 	hide()
 	_player_changed.emit()
+
+
+func _show_away(is_away: bool) -> void:
+	if _is_away == (is_away and not is_local()):
+		return
+	_is_away = not _is_away
+	color = color
+	# A game may have changed the text, so it is taken from the tag.
+	if _is_away:
+		_shown_name = name_tag.text
+	name_tag.text = tr("%s (away)") % _shown_name if _is_away else _shown_name
 
 
 func _resize() -> void:

@@ -163,6 +163,7 @@ func _ready() -> void:
 	SyncedSession.session_joined.connect(_on_session_joined)
 	SyncedSession.session_left.connect(_request_spawn)
 	SyncedSession.player_level_changed.connect(_update_presence.unbind(1))
+	SyncedSession.player_away_changed.connect(_on_player_away_changed)
 	SyncedSession.moderation.player_blocked_changed.connect(_update_presence.unbind(1))
 	tree_exiting.connect(_space.withdraw)
 	tree_exiting.connect(_rig.fit.bind(null))
@@ -223,12 +224,12 @@ func get_avatars() -> Array[Body]:
 
 
 ## Returns the avatar whose head is nearest to a global position, or [code]null[/code] if there is
-## none. Only the players in this level count, including this one.
+## none. Only the players in this level count, including this one, but not those who are absent.
 func get_nearest_avatar(to: Vector3) -> Body:
 	var nearest: Body
 	for avatar in get_avatars():
 		var is_here := avatar._is_whole() and (SyncedSession.is_game_server() or SyncedSession.is_in_same_level(avatar.player_id))
-		if is_here and (nearest == null or avatar.head.global_position.distance_to(to) < nearest.head.global_position.distance_to(to)):
+		if is_here and not SyncedSession.is_absent(avatar.player_id) and (nearest == null or avatar.head.global_position.distance_to(to) < nearest.head.global_position.distance_to(to)):
 			nearest = avatar
 	return nearest
 
@@ -352,6 +353,12 @@ func _on_player_changed(avatar: Body) -> void:
 		avatar._add_voice(_voice_settings)
 	_show_in_level(avatar)
 	avatar_added.emit(avatar)
+
+
+func _on_player_away_changed(player_id: int, away: bool) -> void:
+	var avatar := get_avatar(player_id)
+	if avatar != null:
+		avatar._show_away(away)
 
 
 func _update_presence(player_id: int) -> void:

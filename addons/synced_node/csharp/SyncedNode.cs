@@ -308,7 +308,6 @@ public static class SyncedSession
     public static SyncedSessionDebug Debug { get => Native.Get("debug").As<GodotObject>() is { } native ? new(native) : null; }
     public static Error ChangeLevel(string scenePath) => Native.Call("change_level", scenePath).As<Error>();
     public static Signal ChangeRoom(string room, Array carriedNodes = null, Dictionary options = null) => Native.Call("change_room", room, carriedNodes ?? new(), options ?? new()).As<Signal>();
-    public static void ClearCache() => Native.Call("clear_cache");
     public static Error ConnectToServer(string url, Dictionary options = null) => Native.Call("connect_to_server", url, options ?? new()).As<Error>();
     public static Signal CreateRoom(Dictionary options = null) => Native.Call("create_room", options ?? new()).As<Signal>();
     public static string GetErrorCode() => Native.Call("get_error_code").As<string>();
@@ -330,7 +329,8 @@ public static class SyncedSession
     public static SyncedSession.State GetState() => Native.Call("get_state").As<SyncedSession.State>();
     public static bool HasReturned() => Native.Call("has_returned").As<bool>();
     public static Error Host(Dictionary options = null) => Native.Call("host", options ?? new()).As<Error>();
-    public static bool IsAway() => Native.Call("is_away").As<bool>();
+    public static bool IsAbsent(long playerId) => Native.Call("is_absent", playerId).As<bool>();
+    public static bool IsAway(long playerId = 0) => Native.Call("is_away", playerId).As<bool>();
     public static bool IsChangingRoom() => Native.Call("is_changing_room").As<bool>();
     public static bool IsGameServer() => Native.Call("is_game_server").As<bool>();
     public static bool IsHost() => Native.Call("is_host").As<bool>();
@@ -355,6 +355,7 @@ public static class SyncedSession
     public static event System.Action<string, string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string, string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
+    public static event System.Action TokenNeeded { add => Native.Connect("token_needed", Callable.From(value)); remove => Native.Disconnect("token_needed", Callable.From(value)); }
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
     public static event System.Action<double, double, string> MaintenanceAnnounced { add => Native.Connect("maintenance_announced", Callable.From(value)); remove => Native.Disconnect("maintenance_announced", Callable.From(value)); }
     public static event System.Action MaintenanceCanceled { add => Native.Connect("maintenance_canceled", Callable.From(value)); remove => Native.Disconnect("maintenance_canceled", Callable.From(value)); }
@@ -364,6 +365,7 @@ public static class SyncedSession
     public static event System.Action<string, string> RoomListFailed { add => Native.Connect("room_list_failed", Callable.From(value)); remove => Native.Disconnect("room_list_failed", Callable.From(value)); }
     public static event System.Action<long, string> PlayerJoined { add => Native.Connect("player_joined", Callable.From(value)); remove => Native.Disconnect("player_joined", Callable.From(value)); }
     public static event System.Action<long> PlayerReturned { add => Native.Connect("player_returned", Callable.From(value)); remove => Native.Disconnect("player_returned", Callable.From(value)); }
+    public static event System.Action<long, bool> PlayerAwayChanged { add => Native.Connect("player_away_changed", Callable.From(value)); remove => Native.Disconnect("player_away_changed", Callable.From(value)); }
     public static event System.Action<long> HostChanged { add => Native.Connect("host_changed", Callable.From(value)); remove => Native.Disconnect("host_changed", Callable.From(value)); }
     public static event System.Action<long> PlayerLeft { add => Native.Connect("player_left", Callable.From(value)); remove => Native.Disconnect("player_left", Callable.From(value)); }
     public static event System.Action<long, byte[], long> MessageReceived { add => Native.Connect("message_received", Callable.From(value)); remove => Native.Disconnect("message_received", Callable.From(value)); }
@@ -383,6 +385,7 @@ public static class SyncedSession
 
 public record SyncedSessionDebug(GodotObject Native)
 {
+    public void ClearCache() => Native.Call("clear_cache");
     public long GetDigest() => Native.Call("get_digest").As<long>();
     public Dictionary GetNetworkConditions() => Native.Call("get_network_conditions").As<Dictionary>();
     public long GetServerId() => Native.Call("get_server_id").As<long>();

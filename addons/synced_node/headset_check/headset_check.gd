@@ -9,6 +9,7 @@ const _Hands := preload("hands.gd")
 const _Microphone := preload("microphone.gd")
 const _Party := preload("party.gd")
 const _Report := preload("report.gd")
+const _Sleep := preload("sleep.gd")
 
 const _REPORT_FILE := "user://headset_check.txt"
 const _RECORD_AUDIO := "android.permission.RECORD_AUDIO"
@@ -120,6 +121,7 @@ func _measure(hands: _Hands, microphone: _Microphone) -> void:
 		_frames.judge(_report, budget_usec)
 		await _measure_party(budget_usec)
 		_Hands.judge_fallbacks(_report)
+		await _measure_sleep()
 	else:
 		_report.add(_Report.SKIP, "Frame cost", "needs a headset")
 	if _was_interrupted:
@@ -141,7 +143,7 @@ func _request_permission() -> bool:
 
 
 func _measure_hands(hands: _Hands) -> void:
-	var instruction := "Step 1 of 3\n\nMove both hands in large circles in front of you."
+	var instruction := "Step 1 of 4\n\nMove both hands in large circles in front of you."
 	hands.take()
 	await _wait(instruction, hands.is_sampled, patience_seconds)
 	await _wait(instruction, func() -> bool: return false, _LEAD_SECONDS)
@@ -151,7 +153,7 @@ func _measure_hands(hands: _Hands) -> void:
 
 
 func _measure_microphone(microphone: _Microphone) -> void:
-	var instruction := "Step 2 of 3\n\nCount aloud in your normal voice. Nothing is recorded."
+	var instruction := "Step 2 of 4\n\nCount aloud in your normal voice. Nothing is recorded."
 	# The voice tries to open the microphone at the end of its first frame.
 	await _next_frame()
 	if microphone.is_available():
@@ -161,7 +163,7 @@ func _measure_microphone(microphone: _Microphone) -> void:
 
 
 func _measure_party(budget_usec: float) -> void:
-	var instruction := "Step 3 of 3\n\nWait while a party game is measured."
+	var instruction := "Step 3 of 4\n\nWait while a party game is measured."
 	var party := _Party.new()
 	party.name = "Party"
 	add_child(party)
@@ -170,6 +172,16 @@ func _measure_party(budget_usec: float) -> void:
 	await _step(instruction, func() -> void: pass)
 	party.judge(_report, budget_usec)
 	party.queue_free()
+
+
+func _measure_sleep() -> void:
+	var sleep := _Sleep.new()
+	add_child(sleep)
+	var instruction := "Step 4 of 4\n\nPress the headset's power button briefly, count to ten, and press it again.\n\nOn a PC, just wait."
+	if await _wait(instruction, sleep.has_slept, 2.0 * step_seconds):
+		await _wait("Step 4 of 4\n\nWait while the session returns.", sleep.has_ended, patience_seconds)
+	sleep.judge(_report)
+	sleep.queue_free()
 
 
 ## Shows a countdown, and calls [param watch] in every frame.

@@ -35,6 +35,8 @@ const MESSAGES: Dictionary[String, String] = {
 	"foreign_server": "This invitation is for another server, which gets no password from this game.",
 	"kicked": "You were removed from the room.",
 	"banned": "You are banned.",
+	"expired": "You were away for too long.",
+	"displaced": "Another player has taken your place while you were away.",
 	"full": "The room is full.",
 	"overloaded": "The server is overloaded. Try again in a minute.",
 	"other_version": "The room or the server needs another version of the game.",
@@ -64,6 +66,8 @@ const MESSAGES: Dictionary[String, String] = {
 
 var _is_in_room := false
 var _notice := _Notice.NONE
+## The status that [method _show_interruption] has set last.
+var _interruption := ""
 ## The factor by which [method _fit_window] has scaled the lobby.
 var _fit := 1.0
 
@@ -117,8 +121,10 @@ func _ready() -> void:
 	SyncedSession.session_failed.connect(_show_page.unbind(2))
 	visibility_changed.connect(_print_failures_if_hidden)
 	_print_failures_if_hidden()
-	SyncedSession.session_lost.connect(_status.set_text.bind("Reconnecting…").unbind(2))
-	SyncedSession.session_resumed.connect(_status.set_text.bind(""))
+	SyncedSession.session_lost.connect(_on_session_lost)
+	SyncedSession.session_resumed.connect(_show_interruption)
+	SyncedSession.host_changed.connect(_show_interruption.unbind(1))
+	SyncedSession.player_away_changed.connect(_show_interruption.unbind(2))
 	SyncedSession.room_list_failed.connect(_show_error)
 	SyncedSession.lan.games_changed.connect(_show_lan_games)
 	_update()
@@ -312,7 +318,7 @@ func _leave() -> void:
 
 
 func _is_connecting() -> bool:
-	return not _is_in_room and SyncedSession.get_state() != SyncedSession.STATE_OFFLINE
+	return not _is_in_room and (SyncedSession.get_state() != SyncedSession.STATE_OFFLINE or SyncedSession.is_changing_room())
 
 
 func _enter(request: Callable) -> void:
@@ -338,6 +344,9 @@ func _host(opens_port := false) -> void:
 	if %Password.text:
 		_show_error("host_has_password", "")
 		return
+	# Otherwise the new game would continue a lost session, without its spawned nodes.
+	if not SyncedSession.is_host():
+		SyncedSession.leave()
 	var options := host_options.merged(_direct_options())
 	var player_name: String = options.get("player_name", SyncedSession.player_name)
 	options.merge({lan_name = %RoomName.text if %RoomName.text else player_name})
@@ -385,6 +394,25 @@ func _print_failures_if_hidden() -> void:
 	set_meta(&"_observes_only", [] if is_seen else ["session_failed", "room_list_failed"])
 
 
+func _on_session_lost(code: String, message: String) -> void:
+	if SyncedSession.is_joined():
+		_show_interruption()
+	else:
+		_show_error(code, message)
+
+
+## Says what the session waits for. [i]Leave[/i] ends that wait.
+func _show_interruption() -> void:
+	var text := ""
+	if SyncedSession.is_absent(SyncedSession.get_host_id()) and not SyncedSession.is_host() and SyncedSession.get_room_code().is_empty():
+		text = "Waiting for the host…"
+	elif SyncedSession.get_state() == SyncedSession.STATE_RECONNECTING:
+		text = "Reconnecting…"
+	if text or _status.text == _interruption:
+		_status.text = text
+	_interruption = text
+
+
 func _on_session_failed(code: String, message: String) -> void:
 	if code in ["kicked", "banned"]:
 		# The message has the reason, which does not fit into the status line.
@@ -418,7 +446,7 @@ func _update() -> void:
 		_page = %Home
 	_show_page()
 	_update_search.call_deferred()
-	if SyncedSession.get_error_code().is_empty():
+	if SyncedSession.get_error_code().is_empty() and not (_is_in_room and _status.text == MESSAGES["displaced"]):
 		_status.text = ""
 	if _is_in_room:
 		var code := SyncedSession.get_room_code()

@@ -38,9 +38,20 @@ impl Backoff {
         }
     }
 
-    /// Sets how long to keep retrying after a connection loss.
-    pub(crate) const fn give_up_after(&mut self, span: Micros) {
-        self.policy.give_up_after = Some(span);
+    /// Sets how long to keep retrying after a connection loss, and the longest delay.
+    pub(crate) fn limit(&mut self, span: Option<Micros>, delay_max: Micros) {
+        self.policy.give_up_after = span;
+        self.policy.max = self.policy.max.min(delay_max);
+    }
+
+    /// Forgets the attempts so far.
+    pub(crate) const fn restart(&mut self) {
+        (self.attempt, self.lost_at, self.up_since) = (0, None, None);
+    }
+
+    /// Starts the time limit, unless it runs already. Returns its start.
+    pub(crate) fn on_lost(&mut self, now: Micros) -> Micros {
+        *self.lost_at.get_or_insert(now)
     }
 
     /// Records that the session is up.
@@ -64,7 +75,7 @@ impl Backoff {
                 self.attempt = 0;
             }
         }
-        let lost_at = *self.lost_at.get_or_insert(now);
+        let lost_at = self.on_lost(now);
         let at = now + self.wait();
         let policy = self.policy;
         let too_late = policy

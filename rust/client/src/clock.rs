@@ -120,6 +120,11 @@ impl ClockSync {
         }
     }
 
+    /// The shortest recent round trip when the last pong arrived, or zero.
+    pub(crate) fn last_round_trip(&self) -> Micros {
+        self.round_trip.unwrap_or_default()
+    }
+
     /// Converts local time to session time.
     #[must_use]
     pub fn session_time(&self, local: Micros) -> Micros {

@@ -7,6 +7,7 @@ use synced_protocol::{
     identity::SignedToken,
     mutation::Transaction,
     player_report::{ReportOutcome, ReportReason},
+    presence::AwayReport,
     time::Micros,
     value::Value,
     view::Observers,
@@ -88,7 +89,10 @@ pub enum SessionCommand {
     /// Set whom the player hears. Settings that are not valid are ignored.
     SetVoice(Box<VoiceSettings>),
     /// Report whether the player is away from the game. An away player hands over the host role.
-    SetAway(bool),
+    SetAway(AwayReport),
+    /// Report that the game is being suspended, or runs again. The player is absent meanwhile, and
+    /// the session has no connection.
+    SetSuspended(bool),
     /// Report another player to the operator.
     ReportPlayer {
         /// The reported player, who may have left recently.

@@ -5,6 +5,7 @@ use synced_protocol::{
     hlc::HlcTimestamp,
     input::Precision,
     message::{DeviceKey, Game, ResumeToken, SignedToken},
+    presence::RESUME_GRACE,
     push::PushConfig,
     room::RoomRequest,
     time::Micros,
@@ -177,8 +178,8 @@ pub struct RetryPolicy {
     pub attempts_max: Option<u32>,
     /// How long to keep retrying after each connection loss, or `None` to retry forever.
     pub give_up_after: Option<Micros>,
-    /// Replaces `give_up_after` when a player hosts the server, because such a server does not
-    /// restart.
+    /// Replaces `give_up_after` for a hosting game that has fallen silent without announcing it,
+    /// because such a server does not restart. It follows the transport's three seconds.
     pub give_up_host_after: Micros,
 }
 
@@ -191,8 +192,8 @@ impl Default for RetryPolicy {
             initial: Micros::from_millis(250),
             max: Micros::from_secs(5),
             attempts_max: None,
-            give_up_after: Some(Micros::from_secs(60)),
-            give_up_host_after: Micros::from_millis(1_500),
+            give_up_after: Some(RESUME_GRACE),
+            give_up_host_after: Micros::from_secs(12),
         }
     }
 }

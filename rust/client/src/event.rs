@@ -9,6 +9,7 @@ use synced_protocol::{
     link::CloseReason,
     message::{NodeEntry, PlayerEntry, Refusal, ServerEntry},
     mutation::{ParentRef, Rejection, Spawn},
+    presence::Presence,
     room::RoomInfo,
     simulation::Simulator,
     time::Micros,
@@ -116,6 +117,8 @@ pub enum SessionEvent {
         /// Whether servers drop the player's voice.
         is_muted: bool,
     },
+    /// A player has gone away, has become absent, or is back.
+    PresenceChanged(PlayerId, Presence),
     /// A player has reported its level.
     WhereaboutsChanged(PlayerId, Box<Whereabouts>),
     /// A level has another round or authority, or has lost its last player. It follows the removal
@@ -331,6 +334,7 @@ impl SessionEvent {
                 | Self::TeamChanged { .. }
                 | Self::WhereaboutsChanged(..)
                 | Self::MutedChanged { .. }
+                | Self::PresenceChanged(..)
                 | Self::Reparented { .. }
                 | Self::Detached { .. }
                 | Self::PropertySet { .. }
@@ -355,6 +359,9 @@ pub struct Joined {
     pub player: PlayerId,
     /// Whether the player reconnected. If so, pending proposals remain pending.
     pub resumed: bool,
+    /// Whether the player is still absent in the log. Its roles are then known only after the
+    /// [`SessionEvent::PresenceChanged`] that ends the absence.
+    pub is_absent: bool,
     /// Whether this session has taken over a player with the same identity, and that player's
     /// nodes.
     pub has_returned: bool,
@@ -373,7 +380,7 @@ pub enum EndReason {
     Refused(Refusal),
     /// The connection failed or was closed, and is not retried.
     Closed(CloseReason),
-    /// The session could not be resumed: the player was away for too long, or the server has
+    /// The session could not be resumed: the player was absent for too long, or the server has
     /// restarted without its state.
     Expired,
     /// A recording cannot be played. The string describes the cause.

@@ -56,6 +56,7 @@ pub mod session;
 pub mod session_channel;
 pub mod spectator;
 pub mod stats;
+mod suspension;
 pub mod teleport;
 mod upstream;
 mod validation;

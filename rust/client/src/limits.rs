@@ -144,6 +144,8 @@ pub const DISCOVERY_STABLE_AFTER: Micros = Micros::from_millis(500);
 pub const ROOM_RESTARTS_MAX: u8 = 3;
 /// The delay before a session asks for another room, so that the directory learns of the change.
 pub const ROOM_RESTART_DELAY: Micros = Micros::from_millis(250);
+/// How often a guest tries to reach a hosting game that does not answer.
+pub const HOST_REDIAL_INTERVAL: Micros = Micros::from_millis(500);
 
 const _: () = assert!(SESSION_MEMORY_MAX < HOSTILE_SERVER_MEMORY_MAX);
 const _: () = assert!(2 * MAX_WORLD_MEMORY_BYTES < SESSION_MEMORY_MAX);
@@ -194,3 +196,5 @@ pub const MESSAGE_ACK_DELAY: Micros = Micros::from_millis(25);
 pub const MESSAGES_LINGER_MAX: Micros = Micros::from_millis(300);
 /// How long a leaving player waits for each answer to its writes of players' data.
 pub const PLAYER_DATA_LINGER_MAX: Micros = Micros::from_secs(1);
+/// How long a game that leaves while it is suspended tries to tell its server.
+pub const FAREWELL_TIME_MAX: Micros = Micros::from_secs(1);

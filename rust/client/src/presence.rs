@@ -1,23 +1,25 @@
 //! Tells the server whether this player is away from the game.
 
 use bytes::Bytes;
-use synced_protocol::{control::encode, message::ClientMessage, time::Micros};
+use synced_protocol::{
+    control::encode, message::ClientMessage, presence::AwayReport, time::Micros,
+};
 
 use crate::report::Report;
 
 #[derive(Debug, Default)]
-pub(crate) struct Presence(Report<bool>);
+pub(crate) struct AwayReports(Report<AwayReport>);
 
-impl Presence {
-    pub(crate) fn set_away(&mut self, is_away: bool) {
+impl AwayReports {
+    pub(crate) fn set(&mut self, report: AwayReport) {
         // Servers assume presence.
-        if is_away || self.0.current().is_some() {
-            self.0.set(is_away, bool::eq);
+        if report != AwayReport::default() || self.0.current().is_some() {
+            self.0.set(report, AwayReport::eq);
         }
     }
 
     pub(crate) fn is_away(&self) -> bool {
-        self.0.current() == Some(&true)
+        self.0.current().is_some_and(|report| report.is_away)
     }
 
     pub(crate) fn connected(&mut self) {

@@ -72,6 +72,16 @@ impl ServerDiscovery {
         self.backoff()
     }
 
+    /// Begins a new search, of which the game has been told.
+    pub(crate) fn restart(&mut self, now: Micros, reason: CloseReason) {
+        *self = Self::default();
+        self.search = Some(ServerSearch {
+            started_at: now,
+            reason,
+            is_reported: true,
+        });
+    }
+
     /// How long to wait before the next attempt.
     pub(crate) fn backoff(&self) -> Micros {
         let Some(doublings) = self.failures.checked_sub(DISCOVERY_IMMEDIATE_ATTEMPTS + 1) else {

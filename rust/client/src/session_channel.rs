@@ -17,6 +17,7 @@ use synced_protocol::{
     link::{Event, Logic, Output},
     mutation::Transaction,
     player_report::{ReportOutcome, ReportReason},
+    presence::AwayReport,
     time::Micros,
     value::Value,
     view::Observers,
@@ -247,8 +248,13 @@ impl SessionChannel {
     }
 
     /// Reports whether the player is away from the game. An away player hands over the host role.
-    pub fn set_away(&mut self, is_away: bool) {
-        self.push(SessionCommand::SetAway(is_away));
+    pub fn set_away(&mut self, report: AwayReport) {
+        self.push(SessionCommand::SetAway(report));
+    }
+
+    /// See [`SessionCommand::SetSuspended`].
+    pub fn set_suspended(&mut self, is_suspended: bool) {
+        self.push(SessionCommand::SetSuspended(is_suspended));
     }
 
     /// [Reports a player](SessionCommand::ReportPlayer), and returns the channel of the outcome.

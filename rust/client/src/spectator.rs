@@ -185,6 +185,7 @@ impl Spectator {
             self.events.push_back(SessionEvent::Joined(Joined {
                 player: SPECTATOR,
                 resumed: false,
+                is_absent: false,
                 has_returned: false,
                 last_spawn_counter: 0,
                 log_index: self.world.log_index(),

@@ -31,6 +31,7 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
                 if PlayerEntry {
                     team: entry.team,
                     is_muted: entry.is_muted,
+                    presence: entry.presence,
                     whereabouts: entry.whereabouts.clone(),
                     ..before.clone()
                 } == entry =>
@@ -39,6 +40,7 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
                     player,
                     team,
                     is_muted,
+                    presence,
                     ..
                 } = entry;
                 if before.whereabouts != entry.whereabouts {
@@ -47,6 +49,9 @@ fn diff(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
                 }
                 if before.team != team {
                     emit(SessionEvent::TeamChanged { player, team });
+                }
+                if before.presence != presence {
+                    emit(SessionEvent::PresenceChanged(player, presence));
                 }
                 if before.is_muted != is_muted {
                     emit(SessionEvent::MutedChanged { player, is_muted });
@@ -187,6 +192,9 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
             player,
             is_muted: world.player(player)?.is_muted(),
         },
+        Effect::PresenceChanged { player } => {
+            SessionEvent::PresenceChanged(player, world.player(player)?.presence())
+        }
         Effect::WhereaboutsChanged { player } => {
             SessionEvent::WhereaboutsChanged(player, entry(player)?.whereabouts?)
         }

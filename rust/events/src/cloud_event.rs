@@ -213,6 +213,7 @@ impl EventWriter {
             ViewChange::Player(_)
             | ViewChange::Team(..)
             | ViewChange::Muted(..)
+            | ViewChange::Presence(..)
             | ViewChange::PlayerLeft(_) => touched.has_players = true,
             _ => {}
         }
@@ -247,7 +248,7 @@ impl EventWriter {
             ViewChange::Enter(_) => return tag("spawn", json::node(view, node?)),
             ViewChange::Reshape(_) => return tag("reshape", json::node(view, node?)),
             ViewChange::Player(entry) => return tag("player_joined", player(entry.player)?),
-            ViewChange::Team(id, _) | ViewChange::Muted(id, _) => {
+            ViewChange::Team(id, _) | ViewChange::Muted(id, _) | ViewChange::Presence(id, _) => {
                 return tag("player_changed", player(*id)?);
             }
             ViewChange::PlayerLeft(id) => return tag("player_left", PlayerRef { id: id.0 }),

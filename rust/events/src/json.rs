@@ -13,6 +13,7 @@ use synced_protocol::{
     id::NodeId,
     message::PlayerEntry,
     mutation::{Origin, ParentRef},
+    presence::Presence,
     time::Micros,
     value::Value,
 };
@@ -61,6 +62,7 @@ pub fn player(entry: PlayerEntry) -> impl Serialize {
         team: u8,
         roles: R,
         muted: bool,
+        presence: &'static str,
     }
     Player {
         id: entry.player.0,
@@ -69,6 +71,11 @@ pub fn player(entry: PlayerEntry) -> impl Serialize {
         team: entry.team.0,
         roles: entry.roles,
         muted: entry.is_muted,
+        presence: match entry.presence {
+            Presence::Present => "present",
+            Presence::Away => "away",
+            Presence::Absent => "absent",
+        },
     }
 }
 

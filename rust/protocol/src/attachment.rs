@@ -88,6 +88,9 @@ pub enum HolderKind {
     Node,
     /// Like a socket, but for any number of nodes at different offsets, such as a rifle's rail.
     Rack,
+    /// A place on the attaching player's body that only its own game has. It counts as a hand,
+    /// except that the node stays there while the player is absent.
+    Holster,
 }
 
 /// A pose in a holder's frame, without scale.
@@ -202,8 +205,8 @@ impl Mount {
 
     /// Whether the holder is a [hand](HolderKind::Hand).
     #[must_use]
-    pub fn is_hand(&self) -> bool {
-        self.kind == HolderKind::Hand
+    pub const fn is_hand(&self) -> bool {
+        matches!(self.kind, HolderKind::Hand | HolderKind::Holster)
     }
 
     /// Whether the player's game moves the node itself, and streams the changes of the offset.
@@ -229,7 +232,7 @@ impl Mount {
 
     /// Whether the mount ends when its player loses the node's ownership.
     #[must_use]
-    pub fn needs_owner(&self) -> bool {
+    pub const fn needs_owner(&self) -> bool {
         self.is_hand() || self.is_loose()
     }
 
@@ -243,7 +246,9 @@ impl Mount {
     #[must_use]
     pub const fn reach_m(&self) -> f32 {
         match self.kind {
-            HolderKind::Hand | HolderKind::Socket | HolderKind::Rack => MAX_REACH_M,
+            HolderKind::Hand | HolderKind::Holster | HolderKind::Socket | HolderKind::Rack => {
+                MAX_REACH_M
+            }
             HolderKind::Node => MAX_COORDINATE_M,
         }
     }

@@ -8,6 +8,7 @@ use crate::{
     id::{LogIndex, NodeId, PlayerId},
     identity::PlayerIdentity,
     mutation::Spawn,
+    presence::Presence,
     short_text::Role,
     simulation::Simulator,
     view::{Audience, Location, Team},
@@ -39,6 +40,8 @@ pub struct PlayerEntry {
     pub returns: u8,
     /// Whether a moderator has muted the player's voice.
     pub is_muted: bool,
+    /// Whether the player is at the game.
+    pub presence: Presence,
     /// The player's level, or `None` until its game has reported it.
     pub whereabouts: Option<Box<Whereabouts>>,
 }

@@ -67,6 +67,7 @@ mod parent_ref;
 pub mod peer;
 pub mod player_data;
 pub mod player_report;
+pub mod presence;
 pub mod push;
 pub mod rate_limit;
 pub mod refusal;

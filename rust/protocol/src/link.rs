@@ -99,6 +99,9 @@ pub enum Measurement {
         /// The time, without that in which the thread did not run.
         time: Micros,
     },
+    /// The process has not run for so long that its connections have timed out (clients only).
+    /// Local time may have stood still meanwhile.
+    Slept,
 }
 
 /// For whom a server's logic is working.
@@ -283,6 +286,8 @@ close_codes! {
     Superseded = 7, "the player reconnected on another connection";
     /// The player who hosted the server has ended the session.
     HostLeft = 8, "the host has ended the session";
+    /// The player's game is suspended or has fallen silent, and may resume later.
+    Suspended = 9, "the game was suspended";
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use crate::{
     memory,
     mutation::{Rejection, Transaction},
     player_report::{PlayerReport, ReportOutcome},
+    presence::{AwayReport, Presence},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
     sketch::{Correction, Epsilon, Occasion, SketchCells, SketchRequest},
     time::Micros,
@@ -66,7 +67,7 @@ pub enum ClientMessage {
     ListRooms(#[serde(with = "frozen")] RoomQuery),
     /// Reports whether the player is away from the game. An away player hands over the host role.
     /// A client that has sent this once resends it on each new connection.
-    Away(bool),
+    Away(AwayReport),
     /// Like [`Propose`](Self::Propose), with some values sent as edits of the
     /// [values that this connection wrote before](crate::edit::WrittenValues).
     ProposeEdits {
@@ -99,6 +100,9 @@ pub enum ClientMessage {
     /// Reports another player to the operator. The client resends this on each new connection until
     /// it is [answered](ServerMessage::Reported).
     Report(Box<PlayerReport>),
+    /// Announces that the game is being suspended. The player is absent from then on, and the
+    /// server closes the connection.
+    Suspend,
     /// Names the addon's release for the operator. The client sends this on each new connection.
     Release(#[serde(with = "NewKind::<{ Features::RELEASES.0 }>")] Release),
 }
@@ -350,6 +354,8 @@ pub struct Welcome {
     pub has_all_in_range: bool,
     /// The accepted probability that a refresh of live values misses a difference.
     pub epsilon: Epsilon,
+    /// Whether the player is still absent in the log. An update will then end that.
+    pub is_absent: bool,
     /// The server's release, unless the server is too old to name it.
     #[serde(with = "NewField::<{ Features::RELEASES.0 }>")]
     pub release: Option<Release>,
@@ -521,7 +527,7 @@ pub enum Change {
         /// Where the new client starts to count.
         numbering: Numbering,
     },
-    /// The host role moves, because the host is away or disconnected. A join or a departure moves
+    /// The host role moves, because the host is away or absent. A join or a departure moves
     /// the role without this entry.
     HostChanged {
         /// The new host.
@@ -540,11 +546,18 @@ pub enum Change {
     },
     /// A step of a transaction between rooms.
     BetweenRooms(Box<Record>),
-    /// Another player in a level replaces its authority, who is away or disconnected.
+    /// Another player in a level replaces its authority, who is away or absent.
     AuthorityChanged {
         /// The level, which the host is not in.
         level: SceneKey,
         /// The new authority.
         player: PlayerId,
+    },
+    /// A player has gone away, has become absent, or is back.
+    PresenceChanged {
+        /// The player, who stays in the session.
+        player: PlayerId,
+        /// The new state.
+        presence: Presence,
     },
 }

@@ -488,6 +488,18 @@ pub enum OnOwnerLeft {
     DespawnWithMaker,
 }
 
+impl OnOwnerLeft {
+    /// Whether a node with this rule and this owner is despawned when `player` leaves.
+    #[must_use]
+    pub fn ends_with(self, player: PlayerId, node: NodeId, owner: PlayerId) -> bool {
+        match self {
+            Self::Release => false,
+            Self::Despawn => owner == player,
+            Self::DespawnWithMaker => node.spawner() == Some(player),
+        }
+    }
+}
+
 /// A property and its initial value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PropertySpec {

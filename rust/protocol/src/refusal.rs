@@ -59,6 +59,10 @@ pub enum Refusal {
     },
     /// The server cannot keep up with the players that it already has.
     Overloaded,
+    /// The session cannot be resumed, because the player was absent for too long.
+    Expired,
+    /// The session cannot be resumed, because a newcomer has taken the absent player's place.
+    Displaced,
 }
 
 /// The reason why a player's signed token was not accepted.
@@ -124,6 +128,8 @@ impl fmt::Display for Refusal {
             }
             Self::NetworkFull => f.write_str("too many players are connected from this IP address"),
             Self::Overloaded => f.write_str("the server is overloaded: try again in a minute"),
+            Self::Expired => f.write_str("this player was absent for too long"),
+            Self::Displaced => f.write_str("another player has taken this absent player's place"),
             Self::NameTooLong => f.write_str("the player name or the game name is too long"),
             Self::Token(fault) => fault.fmt(f),
             Self::Room(refusal) => refusal.fmt(f),

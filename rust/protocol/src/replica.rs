@@ -16,6 +16,7 @@ use crate::{
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     moderation::{ModerationRecord, RoomBan},
     mutation::{Rejection, Transaction},
+    presence::AwayReport,
     refusal::GameId,
     short_text::Role,
     sketch::{Correction, SketchCells, SketchRequest},
@@ -151,13 +152,16 @@ pub enum LeaderRequest {
         player: PlayerId,
         /// The time since the connection was lost.
         ago: Micros,
+        /// Whether the game is known to be suspended or silent. Otherwise it may only be changing
+        /// servers.
+        is_absent: bool,
     },
     /// The player has reported whether it is away.
     Away {
         /// The player who has sent the report.
         player: PlayerId,
         /// See [`ClientMessage::Away`](crate::message::ClientMessage::Away).
-        is_away: bool,
+        report: AwayReport,
     },
 }
 
@@ -235,6 +239,12 @@ pub enum LeaderReply {
         player: PlayerId,
         /// The number that the player has given to the proposal.
         seq: ClientSeq,
+    },
+    /// A newcomer takes the place of an absent player. Every server gets this, because the player
+    /// may return to any of them.
+    Displaced {
+        /// The player whose departure follows.
+        player: PlayerId,
     },
 }
 

@@ -9,6 +9,7 @@ use crate::{
     id::mix,
     limits::{MAX_REGION_BYTES, MAX_ROOM_NAME_BYTES, MAX_ROOM_PROPERTIES, MAX_ROOM_PROPERTY_BYTES},
     network::Resource,
+    time::Micros,
 };
 
 /// Consonants that read as a slur, an obscenity or a symbol of hate, mostly in English. A `V` can
@@ -184,6 +185,9 @@ pub struct RoomOptions {
     pub region: String,
     /// The number of servers that hold the room: 1, 3 or 5, or 0 for the server's default.
     pub replicas: u8,
+    /// How long the room keeps the place of an absent player, or `None` for the server's default.
+    /// It is cut to [`RESUME_GRACE_MAX`](crate::presence::RESUME_GRACE_MAX).
+    pub resume_grace: Option<Micros>,
     /// The game's own data about the room, such as its map.
     #[serde(deserialize_with = "bounded::list")]
     pub properties: Vec<RoomProperty>,

@@ -14,6 +14,7 @@ use crate::{
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     mutation::{ParentRef, Receivers},
+    presence::Presence,
     simulation::Simulator,
     value::Value,
     view::{Audience, Location, Team},
@@ -161,6 +162,8 @@ pub enum ViewChange {
     Round(NodeId, Round),
     /// A node has another holder or offset, or none.
     Attachment(NodeId, Option<Box<Attachment>>),
+    /// A player has gone away, has become absent, or is back.
+    Presence(PlayerId, Presence),
 }
 
 impl Update {
@@ -194,6 +197,7 @@ impl ViewChange {
             | Self::Whereabouts(..)
             | Self::Team(..)
             | Self::Muted(..)
+            | Self::Presence(..)
             | Self::Level(..)
             | Self::Host(_)
             | Self::PlayerLeft(_) => None,
@@ -263,6 +267,7 @@ impl ViewChange {
             | Self::Locate(..)
             | Self::Team(..)
             | Self::Muted(..)
+            | Self::Presence(..)
             | Self::Level(..)
             | Self::Host(_)
             | Self::PlayerLeft(_) => 0,

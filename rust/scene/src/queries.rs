@@ -6,7 +6,7 @@ use synced_protocol::{
     short_text::Role,
     whereabouts::SceneKey,
 };
-use synced_world::Proposer;
+use synced_world::{Possession, Proposer};
 
 use crate::{game::Game, proposals::OptimisticChange, replicated::ReplicatedNode};
 
@@ -30,6 +30,27 @@ pub trait SessionQueries: Game {
         let host = Some(roster.host()).filter(|host| roster.rights(*host).governs(policy));
         let entry = self.levels().rounds().level(level);
         policy.stand_in(entry, host.unwrap_or(PlayerId::SERVER))
+    }
+
+    /// Whether this player may take a node because its owner is absent.
+    fn is_left_behind(&self, id: NodeId) -> bool {
+        self.replicated().possession(id).is_some_and(|node| {
+            self.is_of_absent_player(node)
+                && self.myself().may_take(id, node.policy, PlayerId::SERVER)
+                && node.is_left_behind(|id| self.replicated().possession(id))
+        })
+    }
+
+    /// Whether the content of a socket is an absent player, whose seat this player may take.
+    fn yields_seat(&self, content: NodeId) -> bool {
+        self.replicated().possession(content).is_some_and(|node| {
+            self.is_of_absent_player(node) && node.is_seated(|id| self.replicated().possession(id))
+        })
+    }
+
+    /// Whether another player owns a node, and is absent.
+    fn is_of_absent_player(&self, node: Possession<'_>) -> bool {
+        self.roster().is_absent(node.owner) && !self.link().is_mine(node.owner)
     }
 
     /// Whether a player has the level of a node open. An unknown level counts as open.

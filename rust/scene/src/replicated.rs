@@ -14,6 +14,7 @@ use synced_protocol::{
     whereabouts::Round,
     whereabouts::SceneKey,
 };
+use synced_world::Possession;
 
 use crate::{node_map::NodeMap, property_key::PropertyKey, values::engine_bytes, visits};
 
@@ -182,6 +183,17 @@ impl ReplicatedNodes {
     /// Whether [`Self::get`] finds the node.
     pub fn contains(&self, id: NodeId) -> bool {
         self.nodes.contains_key(&id)
+    }
+
+    /// Returns who has a node, and where it is.
+    pub fn possession(&self, id: NodeId) -> Option<Possession<'_>> {
+        self.get(id).map(|node| Possession {
+            id,
+            owner: node.owner(),
+            policy: node.spawn().policy,
+            parent: &node.spawn().parent,
+            attachment: node.attachment(),
+        })
     }
 
     /// Whether the node exists, and has this owner.

@@ -7,6 +7,7 @@ use synced_protocol::{
     identity::PlayerIdentity,
     message::{PlayerEntry, ServerEntry},
     moderation::{DEPARTURE_TIME, MAX_DEPARTURES, Rank},
+    presence::Presence,
     short_text::{Role, ShortText},
     time::Micros,
     versions::Release,
@@ -150,17 +151,22 @@ impl SessionRoster {
     }
 
     /// All players in the order in which they take over abandoned bodies, starting with the host.
+    /// The other absent players come last.
     pub fn simulators(&self) -> impl Iterator<Item = PlayerId> + '_ {
         let host = Some(self.host).filter(|host| self.players.contains_key(host));
-        let others = self.players.keys().copied();
-        host.into_iter()
-            .chain(others.filter(move |player| Some(*player) != host))
+        let others = move |is_absent| {
+            let others = self.players.values().filter(move |entry| {
+                Some(entry.player) != host && (entry.presence == Presence::Absent) == is_absent
+            });
+            others.map(|entry| entry.player)
+        };
+        host.into_iter().chain(others(false)).chain(others(true))
     }
 
     /// The first of the [simulators](Self::simulators) who is in a player's level.
     pub fn first_near(&self, player: PlayerId) -> Option<PlayerId> {
         self.simulators()
-            .find(|simulator| self.shares_level(player, *simulator))
+            .find(|simulator| !self.is_absent(*simulator) && self.shares_level(player, *simulator))
     }
 
     /// A player's last confirmed report.
@@ -185,6 +191,24 @@ impl SessionRoster {
         self.players
             .get_mut(&player)
             .is_some_and(|entry| std::mem::replace(&mut entry.is_muted, is_muted) != is_muted)
+    }
+
+    /// A player's presence in the log. One who is not in the session counts as present.
+    pub fn presence(&self, player: PlayerId) -> Presence {
+        let entry = self.players.get(&player);
+        entry.map_or(Presence::Present, |entry| entry.presence)
+    }
+
+    /// Whether a player's game is suspended or silent.
+    pub fn is_absent(&self, player: PlayerId) -> bool {
+        self.presence(player) == Presence::Absent
+    }
+
+    /// Returns whether that is a change.
+    pub fn set_presence(&mut self, player: PlayerId, presence: Presence) -> bool {
+        self.players
+            .get_mut(&player)
+            .is_some_and(|entry| std::mem::replace(&mut entry.presence, presence) != presence)
     }
 
     /// Returns whether the player's team has changed.

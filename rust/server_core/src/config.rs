@@ -9,6 +9,7 @@ use synced_protocol::{
     },
     live::MAX_UP_DATAGRAM_BYTES,
     message::{Game, ResumeToken},
+    presence::RESUME_GRACE,
     push::PushConfig,
     rate_limit::RateLimit,
     sketch::Epsilon,
@@ -18,11 +19,11 @@ use synced_protocol::{
 
 /// How long a client may take from connecting to its first frame.
 pub const HANDSHAKE_TIMEOUT: Micros = Micros::from_secs(5);
-/// How long a disconnected player stays in the world, unless configured otherwise.
-pub const RESUME_GRACE: Micros = Micros::from_secs(10);
-/// How long the host may be disconnected before another player gets the role. It is also the
-/// shortest time between two such changes.
-pub const HOST_ABSENCE_MAX: Micros = Micros::from_secs(1);
+/// How long a player may be without a connection before it counts as absent, which is longer than a
+/// failover. It is also the shortest time between two changes of the host.
+pub const RECONNECTION_TIME: Micros = Micros::from_secs(1);
+/// How long a player must be absent before a newcomer to a full public room takes its place.
+pub const DISPLACEMENT_AFTER: Micros = Micros::from_secs(30);
 /// The default maximum number of players.
 pub const PLAYERS_MAX: u32 = 128;
 /// The number of player slots that every network may use. Beyond this, a network must leave at

@@ -7,6 +7,7 @@ use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_events::{FeedEvent, Follower};
 use synced_protocol::{
     id::{GroupId, LogIndex, PlayerId, ServerId},
+    link::CloseReason,
     link::{ConnectionId, Event, Logic, Measurement, Output, TaskObserver},
     message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
@@ -561,6 +562,7 @@ impl Logic for Server {
                 | Measurement::Path { connection, .. }
                 | Measurement::Unsent { connection, .. },
             ) => io.port.room_of(*connection),
+            Event::Measured(Measurement::Slept) => return,
             Event::Measured(Measurement::Load { busy_percent }) => {
                 io.port.on_load(*busy_percent);
                 return io.cluster.set_overloaded(io.port.refuses_players());
@@ -582,7 +584,11 @@ impl Logic for Server {
                 rooms.on_datagram(room, connection, &bytes, &mut io)
             }
             (Some(room), Event::Closed { connection, reason }) => {
-                rooms.with_room(room, &mut io, |_, io| {
+                rooms.with_room(room, &mut io, |room, io| {
+                    // A carrier reports a silent player as unreachable.
+                    if matches!(reason, CloseReason::TimedOut | CloseReason::Unreachable(_)) {
+                        room.on_silent(connection, io);
+                    }
                     io.gateway.on_closed(connection, &reason)
                 });
             }

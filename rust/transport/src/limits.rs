@@ -208,7 +208,11 @@ pub const CARRIER_HALVES_MAX: usize = 64;
 pub const CARRIER_QUEUE_PACKETS_MAX: usize = 16_384;
 /// The maximum number of messages that a carrier accepts from one peer in one turn.
 pub const CARRIER_PEER_MESSAGES_MAX: usize = 2_048;
-/// The idle and stall timeout over a carrier, which is silent while either game loads a level.
+/// How long a peer of a carrier may be silent while this game runs.
+pub const CARRIER_SILENCE_MAX: Micros = Micros::from_secs(3);
+/// A longer pause between two turns of a carrier counts as this much silence.
+pub const CARRIER_TURN_MAX: Micros = Micros::from_millis(250);
+/// The idle and stall timeout over a carrier, which is also silent while this game loads a level.
 pub const CARRIER_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A carrier has stalled if half of the window is in use, and unacknowledged for this long.
 pub const CARRIER_STALL_MIN: Duration = Duration::from_millis(400);

@@ -3,7 +3,7 @@
 use std::{
     mem,
     sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use serde::{Deserialize, Serialize};
@@ -125,6 +125,8 @@ impl TransportStats {
 pub(crate) struct StatsSampler {
     before: quinn::ConnectionStats,
     path: PathMeter,
+    /// The number of consecutive samples before which no packet has arrived.
+    silent_samples: u32,
 }
 
 impl StatsSampler {
@@ -132,7 +134,13 @@ impl StatsSampler {
         Self {
             before: quinn::ConnectionStats::default(),
             path: PathMeter::new(now),
+            silent_samples: 0,
         }
+    }
+
+    /// How long nothing has arrived. A stall of this process counts as one interval.
+    pub(crate) fn silence(&self) -> Duration {
+        STATS_INTERVAL * self.silent_samples
     }
 
     /// Returns the path's statistics up to the last sample, once per [`PATH_STATS_INTERVAL`].
@@ -142,6 +150,12 @@ impl StatsSampler {
 
     pub(crate) fn sample(&mut self, connection: &quinn_proto::Connection, totals: &TransportStats) {
         let (now, before) = (connection.stats(), &self.before);
+        let is_silent = now.udp_rx.bytes == before.udp_rx.bytes;
+        self.silent_samples = if is_silent {
+            self.silent_samples + 1
+        } else {
+            0
+        };
         for (total, now, before) in [
             (&totals.bytes_sent, now.udp_tx.bytes, before.udp_tx.bytes),
             (

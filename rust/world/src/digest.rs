@@ -113,6 +113,7 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         entry.team.0.into(),
         entry.returns.into(),
         entry.is_muted.into(),
+        entry.presence as u64,
     ]);
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
     if let Some(whereabouts) = &entry.whereabouts {

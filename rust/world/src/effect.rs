@@ -123,6 +123,11 @@ pub enum Effect {
         /// The player who was muted or unmuted.
         player: PlayerId,
     },
+    /// A player has gone away, has become absent, or is back.
+    PresenceChanged {
+        /// The player whose presence has changed.
+        player: PlayerId,
+    },
     /// A remote procedure call must be delivered.
     Called {
         /// The node whose method must be called.
@@ -176,6 +181,7 @@ impl Effect {
             | Self::WhereaboutsChanged { .. }
             | Self::LevelChanged { .. }
             | Self::MutedChanged { .. }
+            | Self::PresenceChanged { .. }
             | Self::PlayerJoined { .. }
             | Self::PlayerReturned { .. }
             | Self::HostChanged { .. }

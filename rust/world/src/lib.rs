@@ -14,6 +14,7 @@
 //! A replica that has missed entries finds its differences from another with a [`WorldSketch`], and
 //! applies that replica's [corrections](World::corrections) with a [`PatchReader`].
 
+mod absence;
 mod addition;
 mod attachments;
 mod despawn;
@@ -41,6 +42,7 @@ mod tree;
 mod visits;
 mod world;
 
+pub use absence::Possession;
 pub use addition::resolve_additions;
 pub use effect::{ApplyOutcome, Effect};
 pub use intents::{Blocker, Intents, SHARED_COMMITS_MAX};

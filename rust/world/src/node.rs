@@ -9,7 +9,6 @@ use synced_protocol::{
     },
     memory,
     message::{NetworkHash, NodeEntry, Tombstone},
-    mutation::OnOwnerLeft,
     mutation::{
         Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Reshape, Spawn,
         Transfer,
@@ -171,11 +170,9 @@ impl Node {
     /// Whether the node's policy has it despawned when this player leaves.
     #[must_use]
     pub fn goes_with(&self, player: PlayerId) -> bool {
-        match self.policy.on_owner_left {
-            OnOwnerLeft::Release => false,
-            OnOwnerLeft::Despawn => self.owner == player,
-            OnOwnerLeft::DespawnWithMaker => self.id.spawner() == Some(player),
-        }
+        self.policy
+            .on_owner_left
+            .ends_with(player, self.id, self.owner)
     }
 
     /// What holds the node.

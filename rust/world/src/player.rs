@@ -5,6 +5,7 @@ use synced_protocol::{
     identity::PlayerIdentity,
     message::{Admission, JoinKeyHash, NetworkHash, PlayerEntry},
     moderation::{ClientMarks, KnownPlayer, Rank},
+    presence::Presence,
     short_text::Role,
     view::Team,
     whereabouts::{Round, Whereabouts},
@@ -23,6 +24,7 @@ pub struct Player {
     pub(crate) team: Team,
     pub(crate) returns: u8,
     pub(crate) is_muted: bool,
+    pub(crate) presence: Presence,
     pub(crate) whereabouts: Option<Box<Whereabouts>>,
     pub(crate) key_hash: JoinKeyHash,
     pub(crate) admission: Option<Admission>,
@@ -56,6 +58,7 @@ impl Player {
             team: entry.team,
             returns: entry.returns,
             is_muted: entry.is_muted,
+            presence: entry.presence,
             whereabouts: entry.whereabouts.clone(),
             key_hash,
             admission,
@@ -97,6 +100,7 @@ impl Player {
             team: self.team,
             returns: self.returns,
             is_muted: self.is_muted,
+            presence: self.presence,
             whereabouts: self.whereabouts.clone(),
         }
     }
@@ -152,6 +156,18 @@ impl Player {
     #[must_use]
     pub const fn is_muted(&self) -> bool {
         self.is_muted
+    }
+
+    /// Whether the player is at the game.
+    #[must_use]
+    pub const fn presence(&self) -> Presence {
+        self.presence
+    }
+
+    /// Whether the player's game is suspended or silent.
+    #[must_use]
+    pub fn is_absent(&self) -> bool {
+        self.presence == Presence::Absent
     }
 
     /// The player's level, or `None` until its game has reported it.

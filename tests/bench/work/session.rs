@@ -168,6 +168,7 @@ fn welcome() -> Welcome {
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
         epsilon: Epsilon::DEFAULT,
+        is_absent: false,
         leader: Leader::standalone(),
         room: None,
     }
@@ -184,6 +185,7 @@ fn player(player: PlayerId, name: &str) -> PlayerEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     }
 }

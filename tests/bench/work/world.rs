@@ -116,6 +116,7 @@ fn join(player: PlayerId) -> LogEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     LogEntry {

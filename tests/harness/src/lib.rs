@@ -62,6 +62,7 @@ pub mod monado;
 pub mod physics;
 pub mod player;
 pub mod ports;
+pub mod preload;
 pub mod process;
 pub mod quotes;
 pub mod relay;

@@ -29,6 +29,9 @@ pub fn literal_update(log_index: LogIndex, entry: LogEntry) -> Update {
         }
         Change::PlayerLeft { player } => (Cause::Entry, vec![ViewChange::PlayerLeft(player)]),
         Change::HostChanged { player } => (Cause::Entry, vec![ViewChange::Host(player)]),
+        Change::PresenceChanged { player, presence } => {
+            (Cause::Entry, vec![ViewChange::Presence(player, presence)])
+        }
         Change::FinalValues { .. }
         | Change::AuthorityChanged { .. }
         | Change::TokenUsed { .. }

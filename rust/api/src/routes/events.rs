@@ -61,6 +61,8 @@ struct StatePlayer {
     team: u8,
     roles: Vec<String>,
     muted: bool,
+    /// `present`, `away` or `absent`.
+    presence: String,
 }
 
 #[derive(ToSchema)]

@@ -55,6 +55,7 @@ impl DownstreamTest {
                 team: Default::default(),
                 returns: 0,
                 is_muted: false,
+                presence: Default::default(),
                 whereabouts: None,
             };
             test.commit(

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     limits::MAX_LIVE_VALUE_BYTES,
+    presence::Presence,
     services::UnreliableCall,
     time::Micros,
     update::ViewChange,
@@ -172,6 +173,7 @@ const fn kind_of(change: &ViewChange) -> Option<EntryKind> {
         | ViewChange::Level(..)
         | ViewChange::Host(_)
         | ViewChange::PlayerLeft(_)
+        | ViewChange::Presence(..)
         | ViewChange::Muted(..) => EntryKind::Player,
         ViewChange::Locate(..) => return None,
         _ => EntryKind::Tree,
@@ -232,6 +234,9 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
         ViewChange::Team(player, team) => format!("{} is in team {}", name(player), team.0),
         ViewChange::Host(player) => format!("{} is the host", name(player)),
         ViewChange::PlayerLeft(player) => format!("{} left", name(player)),
+        ViewChange::Presence(player, Presence::Present) => format!("{} is back", name(player)),
+        ViewChange::Presence(player, Presence::Away) => format!("{} is away", name(player)),
+        ViewChange::Presence(player, Presence::Absent) => format!("{} is absent", name(player)),
         ViewChange::Muted(player, true) => format!("{} was muted", name(player)),
         ViewChange::Muted(player, false) => format!("{} was unmuted", name(player)),
     };

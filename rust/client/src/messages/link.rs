@@ -23,6 +23,8 @@ pub(super) struct Link {
     /// The other player's returns, and the sum of both players' returns.
     returns: u8,
     epoch: u8,
+    /// Whether the other player is absent, so that nothing is sent to it.
+    is_paused: bool,
     sender: ReliableSender,
     receiver: ReliableReceiver,
     unreliable: UnreliableReceiver,
@@ -38,6 +40,7 @@ impl Link {
             player,
             returns,
             epoch: returns.wrapping_add(roster.returns(roster.own)?),
+            is_paused: roster.world.is_absent(player),
             sender: ReliableSender::default(),
             receiver: ReliableReceiver::default(),
             unreliable: UnreliableReceiver::default(),
@@ -50,8 +53,18 @@ impl Link {
         roster.returns(self.player) == Some(self.returns)
     }
 
+    /// Pauses or continues the link. Returns whether the other player has just come back.
+    pub(super) fn follow_presence(&mut self, now: Micros, roster: Roster<'_>) -> bool {
+        let is_absent = roster.world.is_absent(self.player);
+        let is_back = std::mem::replace(&mut self.is_paused, is_absent) && !is_absent;
+        if is_back {
+            self.sender.on_reconnected(now);
+        }
+        is_back
+    }
+
     pub(super) fn is_idle(&self) -> bool {
-        self.sender.is_idle()
+        self.is_paused || self.sender.is_idle()
     }
 
     /// The memory of the received chunks that are not part of a complete message, in bytes.
@@ -121,7 +134,9 @@ impl Link {
     }
 
     pub(super) fn run_timers(&mut self, now: Micros) {
-        self.sender.detect_losses(now);
+        if !self.is_paused {
+            self.sender.detect_losses(now);
+        }
         self.unreliable.expire(now);
     }
 
@@ -134,7 +149,7 @@ impl Link {
         roster: Roster<'_>,
         outbox: &mut Outbox,
     ) -> bool {
-        if !outbox.is_ready(now) {
+        if self.is_paused || !outbox.is_ready(now) {
             return false;
         }
         if let Some(chunk) = self.sender.next_chunk(now, self.epoch) {
@@ -162,6 +177,9 @@ impl Link {
     }
 
     pub(super) fn deadline(&self, outbox: &Outbox) -> Option<Micros> {
+        if self.is_paused {
+            return self.unreliable.deadline();
+        }
         let wanted = self
             .sender
             .can_send()

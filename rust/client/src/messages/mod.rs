@@ -157,9 +157,15 @@ impl Messenger {
         result
     }
 
-    /// Forgets the players who have left, or whose client was replaced.
-    pub(crate) fn on_players_changed(&mut self, roster: Roster<'_>) {
+    /// Forgets the players who have left, or whose client was replaced. Messages to an absent
+    /// player wait.
+    pub(crate) fn on_players_changed(&mut self, now: Micros, roster: Roster<'_>) {
         self.links.retain(|_, link| link.is_current(roster));
+        for link in self.links.values_mut() {
+            if link.follow_presence(now, roster) {
+                self.due = Some(now);
+            }
+        }
         self.inbox.forget_idle();
         self.memory_bytes = self.links.values().map(Link::memory_bytes).sum();
     }

@@ -184,9 +184,9 @@ impl Session {
             Effect::PropertySet { node, property } => {
                 self.upstream.superseded((node, property), hlc.physical());
             }
-            Effect::PlayerReturned { .. } | Effect::PlayerLeft { .. } => {
-                self.update_message_links()
-            }
+            Effect::PlayerReturned { .. }
+            | Effect::PresenceChanged { .. }
+            | Effect::PlayerLeft { .. } => self.update_message_links(),
             Effect::Reshaped { node } => self.upstream.forget(node),
             Effect::Despawned { node } => {
                 self.upstream.remove(node);

@@ -107,17 +107,23 @@ impl Session {
             // A player who is still in the session needs no token, so this player must have been
             // removed.
             Refusal::Token(_) if self.has_joined() => EndReason::Expired,
+            Refusal::Expired => EndReason::Expired,
             refusal => EndReason::Refused(refusal),
         };
         self.close_and_end(CloseCode::Done, reason);
     }
 
     pub(super) const fn is_leaving(&self) -> bool {
-        self.proposals.is_lingering() || self.messenger.is_lingering()
+        self.proposals.is_lingering()
+            || self.messenger.is_lingering()
+            || self.suspension.leaves_at().is_some()
     }
 
     /// Sends pending proposals and messages, then leaves the session.
     pub(super) fn leave(&mut self) {
+        if self.wakes_to_leave() {
+            return;
+        }
         if let Phase::Up { connection } = self.phase {
             self.send_proposals(connection);
             self.send_player_reports(connection);
@@ -184,11 +190,11 @@ impl Session {
 
     pub(super) fn connection(&self) -> Option<ConnectionId> {
         match &self.phase {
-            Phase::Connecting { connection }
+            Phase::Connecting { connection, .. }
             | Phase::HelloSent { connection, .. }
             | Phase::Up { connection } => Some(*connection),
             Phase::Joining(joining) => Some(joining.connection),
-            Phase::Waiting { .. } | Phase::Ended => None,
+            Phase::Waiting { .. } | Phase::Asleep | Phase::Ended => None,
         }
     }
 
@@ -263,6 +269,7 @@ impl Session {
     /// Schedules the next attempt and reports it to the game. Returns `None` if the retry policy
     /// allows no more attempts.
     pub(super) fn schedule_attempt(&mut self, reason: &CloseReason) -> Option<NextAttempt> {
+        self.limit_wait_for_host();
         let policy = self.config.retry;
         let allowed = if self.is_playing() {
             policy.reconnect
@@ -285,7 +292,9 @@ impl Session {
         self.has_joined() || self.config.retry.is_changing_room
     }
 
-    pub(super) fn has_joined(&self) -> bool {
+    /// Whether the join has been reported to the game.
+    #[must_use]
+    pub fn has_joined(&self) -> bool {
         self.identity.is_some_and(|identity| identity.joined)
     }
 

@@ -61,16 +61,24 @@ impl Session {
     fn take_route(&mut self, route: Route) {
         match route {
             Route::Existing(connection) if self.is_up(connection) => self.send_hello(connection),
-            Route::Existing(connection) => self.phase = Phase::Connecting { connection },
+            Route::Existing(connection) => self.await_connection(connection),
             Route::New(server, target) => {
                 let connection = self.open(server, target);
                 let deadline = self.now + self.answer_timeout();
                 if let Some(entry) = self.connections.get_mut(connection) {
                     entry.deadline = entry.deadline.map(|_| deadline);
                 }
-                self.phase = Phase::Connecting { connection };
+                self.await_connection(connection);
             }
         }
+    }
+
+    fn await_connection(&mut self, connection: ConnectionId) {
+        let redial_at = self.redial_time();
+        self.phase = Phase::Connecting {
+            connection,
+            redial_at,
+        };
     }
 
     /// Returns the response timeout for the server being tried. During a game the timeout starts

@@ -33,7 +33,7 @@ impl Session {
                     Err(_) => self.protocol_error(),
                 }
             }
-            Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Ended => {}
+            Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Asleep | Phase::Ended => {}
         }
     }
 
@@ -280,10 +280,6 @@ impl Session {
         self.observers.connected();
         self.update_parts = UpdateParts::default();
         self.backoff.connected(self.now);
-        if self.replica.as_ref().is_some_and(World::is_hosted) {
-            self.backoff
-                .give_up_after(self.config.retry.give_up_host_after);
-        }
         self.send_message(connection, &ClientMessage::Release(Release::OURS));
         self.emit_server_changed(welcome);
         let resumed = self.has_joined();
@@ -322,6 +318,7 @@ impl Session {
         self.emit(SessionEvent::Joined(Joined {
             player: welcome.player,
             resumed,
+            is_absent: welcome.is_absent,
             has_returned: self.identity.is_some_and(|identity| identity.has_returned),
             last_spawn_counter: welcome.last_spawn_counter,
             log_index: self.log_index(),

@@ -81,7 +81,7 @@ impl Session {
 
     pub(super) fn update_message_links(&mut self) {
         if let Some(roster) = roster(self.identity, self.replica.as_ref()) {
-            self.messenger.on_players_changed(roster);
+            self.messenger.on_players_changed(self.now, roster);
         }
     }
 

@@ -10,7 +10,8 @@
 //!
 //! A resumed session goes directly from `HelloSent` to `Up`. The session returns to `Waiting` when
 //! the connection is lost or the server stops accepting players. It ends when it is refused or has
-//! expired, when the player leaves, or when no attempts remain.
+//! expired, when the player leaves, or when no attempts remain. While the game is suspended, a
+//! session that has joined is `Asleep`, and then returns to `Waiting` too.
 //!
 //! In a cluster, every server accepts players. The client also keeps hot standby connections to
 //! other servers, which report when the current server may have failed. If the current server then
@@ -33,6 +34,7 @@ mod prediction;
 mod room;
 mod standby;
 mod standby_backoff;
+mod suspension;
 mod voice;
 mod world_copy;
 
@@ -66,13 +68,14 @@ use crate::{
     messages::Messenger,
     observers::ObserverReports,
     player_reports::PlayerReports,
-    presence::Presence,
+    presence::AwayReports,
     proposals::Proposals,
     repairs::Repairs,
     replica::UpdateParts,
     room_choice::RoomChoice,
     server_discovery::ServerDiscovery,
     stats::{Counters, SessionMeter, WorldStats},
+    suspension::Suspension,
     upstream::Upstream,
     voice::VoiceLane,
     world_transfer::{Transferred, WorldTransfer},
@@ -126,7 +129,8 @@ pub struct Session {
     messenger: Messenger,
     voice: VoiceLane,
     interests: Interests,
-    presence: Presence,
+    presence: AwayReports,
+    suspension: Suspension,
     player_reports: PlayerReports,
     maintenance: Option<Maintenance>,
     observers: ObserverReports,
@@ -153,7 +157,11 @@ enum Phase {
     /// Waiting for the next attempt.
     Waiting { until: Micros },
     /// The connection is being established.
-    Connecting { connection: ConnectionId },
+    Connecting {
+        connection: ConnectionId,
+        /// When the attempt is replaced by another.
+        redial_at: Option<Micros>,
+    },
     /// The connection is up, and the hello has been sent.
     HelloSent {
         connection: ConnectionId,
@@ -163,6 +171,8 @@ enum Phase {
     Joining(Box<Joining>),
     /// The world is complete, and commits follow.
     Up { connection: ConnectionId },
+    /// The game is suspended.
+    Asleep,
     /// The session has ended permanently.
     Ended,
 }
@@ -247,7 +257,8 @@ impl Session {
             messenger: Messenger::default(),
             voice: VoiceLane::default(),
             interests: Interests::default(),
-            presence: Presence::default(),
+            presence: AwayReports::default(),
+            suspension: Suspension::Running,
             player_reports: PlayerReports::default(),
             maintenance: None,
             losses: LossReport::default(),
@@ -293,7 +304,8 @@ impl Session {
             SessionCommand::Send(message) => self.queue_message(message),
             SessionCommand::AttachVoice(feed) => self.voice.attach(feed),
             SessionCommand::SetVoice(settings) => self.voice.set_settings(*settings),
-            SessionCommand::SetAway(is_away) => self.presence.set_away(is_away),
+            SessionCommand::SetAway(report) => self.presence.set(report),
+            SessionCommand::SetSuspended(is_suspended) => self.set_suspended(is_suspended),
             SessionCommand::ReportPlayer {
                 player,
                 reason,
@@ -370,6 +382,7 @@ impl Session {
         if self.is_leaving() {
             self.leave();
         }
+        self.follow_suspension();
         self.send_world_copy();
         self.player_reports.expire(self.now);
         self.report_loss();
@@ -386,6 +399,10 @@ impl Session {
             {
                 self.give_up(CloseCode::Done, EndReason::Closed(CloseReason::TimedOut));
             }
+            Phase::Connecting {
+                redial_at: Some(at),
+                ..
+            } if *at <= self.now => self.redial(),
             Phase::Joining(joining) if joining.deadline <= self.now => self.handshake_timed_out(),
             Phase::Up { connection } => {
                 let connection = *connection;
@@ -406,6 +423,9 @@ impl Session {
                 self.send_live(connection);
             }
             _ => {}
+        }
+        if matches!(self.phase, Phase::Asleep) {
+            return;
         }
         self.maintain_connections();
         if self.now >= self.stats_at && !self.is_finished() {
@@ -444,6 +464,7 @@ impl Logic for Session {
                 self.upstream.limit_rate(self.now, limit);
                 self.messenger.limit_rate(self.now, limit);
             }
+            Event::Measured(Measurement::Slept) => self.on_slept(),
             Event::Frame { .. } | Event::Datagram { .. } | Event::Woken | Event::Measured(_) => {}
         }
         self.tick();
@@ -464,14 +485,19 @@ impl Logic for Session {
             Phase::HelloSent { deadline, .. } => Some(*deadline),
             Phase::Joining(joining) => Some(joining.deadline),
             Phase::Up { .. } => self.up_deadline(),
-            Phase::Connecting { .. } => self.backoff.gives_up_at(),
-            Phase::Ended => return None,
+            Phase::Connecting { redial_at, .. } => redial_at
+                .iter()
+                .copied()
+                .chain(self.backoff.gives_up_at())
+                .min(),
+            Phase::Asleep | Phase::Ended => return None,
         };
         let others = [
             self.connections.poll_deadline(),
             self.standby_deadline(),
             self.report_loss_deadline(),
             self.suspected_until,
+            self.suspension.leaves_at(),
         ];
         let due = others.into_iter().chain([phase]).flatten();
         Some(due.fold(self.stats_at, Micros::min))

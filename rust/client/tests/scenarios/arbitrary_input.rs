@@ -59,6 +59,7 @@ fn messages() -> impl Strategy<Value = ServerMessage> {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     let change = (any::<bool>(), 0..5_u64, 0..8_u8).prop_map(move |(mine, seq, kind)| {

@@ -25,6 +25,7 @@ mod rooms;
 mod session_channel;
 mod session_end;
 mod sessions;
+mod sleep;
 mod standby;
 mod tracker_samples;
 mod world_diff;

@@ -211,6 +211,7 @@ fn thousands_of_streaming_players_take_no_more_memory_than_a_thousand() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         }));
     script.send(&ServerMessage::Snapshot(part));

@@ -251,7 +251,7 @@ fn a_room_change_outlasts_an_outage_as_long_as_a_session() {
     script.send_first(&ServerMessage::Refused(Refusal::Room(
         RoomRefusal::Unavailable,
     )));
-    script.advance(ms(55_000));
+    script.advance(ms(295_000));
     assert_eq!(script.game.ended, None);
     script.advance(ms(6_000));
     assert!(matches!(script.game.ended, Some(EndReason::Closed(_))));

@@ -108,6 +108,7 @@ impl RandomWorld {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         };
         self.apply(Change::PlayerJoined {

@@ -60,6 +60,9 @@ impl INode for SyncedDriver {
         if is_paused || what == NodeNotification::APPLICATION_RESUMED {
             hand_over::set_away(&context::session(), AwayReason::Paused, is_paused);
         }
+        if is_paused {
+            context::features().carriers.deliver_before_pause();
+        }
         let has_returned = matches!(
             what,
             NodeNotification::APPLICATION_RESUMED | NodeNotification::APPLICATION_FOCUS_IN

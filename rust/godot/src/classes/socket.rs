@@ -18,6 +18,7 @@ use crate::{
         attach::{self, Caller},
         propose,
     },
+    state::SessionQueries,
     state::SessionState,
 };
 
@@ -85,7 +86,8 @@ impl SyncedSocket {
         })
     }
 
-    /// Returns `true` if the socket is empty and accepts `thing`, which no other player owns.
+    /// Returns `true` if the socket is empty and accepts `thing`, which no other player owns. The
+    /// seat of an absent player counts as empty.
     #[func(gd_self)]
     fn can_insert(this: Gd<Self>, thing: Option<Gd<Node3D>>) -> bool {
         id_of(thing.as_ref()).is_some_and(|id| {
@@ -93,7 +95,7 @@ impl SyncedSocket {
                 let is_in_other_hand = state.attachments.shown(id).is_some_and(|held| {
                     held.mount.is_hand() && held.mount.player != state.connection.me()
                 });
-                !is_in_other_hand
+                (!is_in_other_hand || state.is_left_behind(id))
                     && attach::keeper(state, id).is_none()
                     && sockets::takes(state, &this.upcast(), id)
             })

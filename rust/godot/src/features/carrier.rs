@@ -12,9 +12,13 @@ use godot::{
     global::Error,
     prelude::*,
 };
+use synced_protocol::time::Micros;
 use synced_transport::{CARRIER_HOST_ID, Carrier, CarrierPath, CarrierRole, CarrierStatus, clock};
 
 use crate::{engine::hierarchy, state::Shared};
+
+/// How long a game that is being suspended keeps moving packets. Android allows half a second.
+const PAUSE_DELAY: Micros = Micros::from_millis(200);
 
 /// The carrier of the session, after those of ended sessions that still have packets to deliver.
 #[derive(Debug, Default, Clone)]
@@ -66,6 +70,15 @@ impl Carriers {
         });
     }
 
+    /// Delivers the announcement of a suspension. No frame follows that could do it.
+    pub(crate) fn deliver_before_pause(&self) {
+        let until = clock::now() + PAUSE_DELAY;
+        while !self.0.borrow().is_empty() && clock::now() < until {
+            self.exchange();
+            thread::sleep(Duration::from_millis(2));
+        }
+    }
+
     /// Delivers the last packets, and closes all peers. Only for use when the game exits, after the
     /// network threads have ended.
     pub(crate) fn finish(&self) {
@@ -102,6 +115,7 @@ impl CarrierPeer {
             return false;
         }
         self.receive();
+        self.carrier.lose_silent(clock::now());
         self.send();
         true
     }

@@ -12,6 +12,7 @@ use crate::{
     engine::handle::Handle,
     scene::{attachments::holders, report},
     send::attach::{self, Caller, Target},
+    state::SessionQueries,
     state::{Holder, HolderChange, SessionHandle, SessionState, Shared},
 };
 
@@ -150,7 +151,7 @@ pub(crate) fn takes(state: &SessionState, socket: &Gd<Node3D>, id: NodeId) -> bo
     };
     holders::root(state, id).is_some_and(|root| holders::is_socket_for(socket, &root))
         && attach::check(state, id, &target(socket)).is_ok_and(|mount| is_open(mount.holder))
-        && content(state, socket).is_none()
+        && content(state, socket).is_none_or(|content| state.yields_seat(content))
 }
 
 pub(crate) fn target(socket: &Gd<Node3D>) -> Target {

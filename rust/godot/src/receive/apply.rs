@@ -302,6 +302,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::PlayerReturned(..)
         | SessionEvent::HostChanged(..)
         | SessionEvent::MutedChanged { .. }
+        | SessionEvent::PresenceChanged(..)
         | SessionEvent::WhereaboutsChanged(..)
         | SessionEvent::LevelChanged(..)
         | SessionEvent::TeamChanged { .. }
@@ -364,6 +365,9 @@ fn apply_to_session(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::PlayerJoined(player) => lifecycle::player_joined(session, player),
         SessionEvent::PlayerReturned(player) => host_role::player_returned(session, player),
         SessionEvent::HostChanged(host) => host_role::changed(session, host),
+        SessionEvent::PresenceChanged(player, presence) => {
+            players::presence_changed(session, player, presence)
+        }
         SessionEvent::MutedChanged { player, is_muted } => {
             players::muted_changed(session, player, is_muted)
         }

@@ -29,7 +29,8 @@ pub(super) const fn end_code(reason: &EndReason) -> &'static str {
         EndReason::Refused(Refusal::Removed { minutes: 0, .. }) => "kicked",
         EndReason::Refused(Refusal::Removed { .. } | Refusal::Banned { .. }) => "banned",
         EndReason::Closed(reason) => close_code(reason),
-        EndReason::Expired => "expired",
+        EndReason::Expired | EndReason::Refused(Refusal::Expired) => "expired",
+        EndReason::Refused(Refusal::Displaced) => "displaced",
         EndReason::OutOfMemory => "out_of_memory",
         EndReason::Unplayable(_) => "bad_recording",
         EndReason::Refused(Refusal::Room(refusal)) => room_code(*refusal),
@@ -80,7 +81,8 @@ pub(super) const fn close_code(reason: &CloseReason) -> &'static str {
         CloseReason::ByPeer(CloseCode::Flooding | CloseCode::TooSlow | CloseCode::Malformed) => {
             "kicked"
         }
-        CloseReason::TimedOut => "timed_out",
+        CloseReason::ByUs(CloseCode::Suspended) => "suspended",
+        CloseReason::TimedOut | CloseReason::ByPeer(CloseCode::Suspended) => "timed_out",
         CloseReason::Unreachable(_) => "unreachable",
         CloseReason::Untrusted(_) => "untrusted",
         CloseReason::ByPeer(_) | CloseReason::ByUs(_) | CloseReason::Broken(_) => "failed",
@@ -90,9 +92,9 @@ pub(super) const fn close_code(reason: &CloseReason) -> &'static str {
 pub(super) fn describe(reason: &EndReason) -> String {
     match reason {
         EndReason::Left => "the player left".to_owned(),
-        EndReason::Refused(refusal @ (Refusal::Removed { .. } | Refusal::Banned { .. })) => {
-            refusal.to_string()
-        }
+        EndReason::Refused(
+            refusal @ (Refusal::Removed { .. } | Refusal::Banned { .. } | Refusal::Displaced),
+        ) => refusal.to_string(),
         EndReason::Refused(refusal) => format!("refused: {refusal}"),
         EndReason::Closed(reason) => reason.to_string(),
         EndReason::Unplayable(reason) => format!("cannot play the recording: {reason}"),
@@ -102,7 +104,7 @@ pub(super) fn describe(reason: &EndReason) -> String {
             SESSION_MEMORY_MAX >> 20
         ),
         EndReason::Expired => {
-            "the session could not be resumed: this player was disconnected for too long".to_owned()
+            "the session could not be resumed: this player was absent for too long".to_owned()
         }
     }
 }

@@ -11,7 +11,7 @@ use synced_protocol::{
 use synced_scene::LifeEvent;
 use synced_scene::SessionQueries;
 
-use super::nodes;
+use super::{nodes, players};
 use crate::{
     engine::placement,
     scene::confirm,
@@ -61,6 +61,7 @@ pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
         peer.forget(id);
         peer.greet(id);
     });
+    players::presence_changed(session, id, player.presence);
     session.with(|state| state.roster.add_player(player));
     if session.with(|state| state.roster.host() == id) {
         hand_over(session, Some(id));

@@ -5,7 +5,7 @@ use synced_client::event::{EndReason, Joined};
 use synced_protocol::{
     game_server::EXIT_DISMISSED,
     id::{ClientSeq, PlayerId, ServerId},
-    link::CloseReason,
+    link::{CloseCode, CloseReason},
     message::PlayerEntry,
     time::Micros,
     versions::Release,
@@ -16,12 +16,14 @@ use synced_transport::clock;
 
 use super::{
     fault::{close_code, describe, end_code},
-    host_role, messages,
+    host_role, messages, players,
+    rejoin::Sequel,
 };
 use crate::{
     engine::{error_log, game_server, hierarchy, room},
     scene::travel,
     scene::{advice, arrival, authored, binding, levels, player_data, report},
+    state::LostSession,
     state::{ChangeStage, Chore, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
 };
 
@@ -35,6 +37,7 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
             .filter(|_| state.connection.is_connecting())
             .collect()
     });
+    let silent_host = session.with(|state| players::silent_host(state));
     session.with(|state| {
         state.joined(joined);
         levels::follow_host(state, !joined.resumed);
@@ -53,6 +56,9 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     }
     if joined.resumed {
         session.emit("session_resumed", &[]);
+        if let Some(host) = silent_host {
+            session.emit("player_away_changed", vslice![i64::from(host.0), false]);
+        }
     } else {
         finish_join(session);
         // A call must find the data, and must keep its place among the other changes.
@@ -125,13 +131,24 @@ pub(super) fn changes_skipped(session: &SessionHandle) {
 }
 
 pub(super) fn reconnecting(session: &SessionHandle, attempt: u32, reason: &CloseReason) {
-    session.with(|state| state.connection.set_fault(close_code(reason)));
+    session.with(|state| {
+        state.connection.set_fault(close_code(reason));
+        // After such a silence, the server has given this player's roles to others.
+        let was_silent = *reason == CloseReason::TimedOut
+            && !(state.roster.is_hosted() || game_server::has_started());
+        if was_silent || *reason == CloseReason::ByUs(CloseCode::Suspended) {
+            state.connection.fall_asleep();
+        }
+    });
     if session.with(|state| state.connection.reconnecting()) {
         session.emit(
             "session_lost",
             vslice![close_code(reason), reason.to_string()],
         );
-    } else {
+        if let Some(host) = session.with(|state| players::silent_host(state)) {
+            session.emit("player_away_changed", vslice![i64::from(host.0), true]);
+        }
+    } else if attempt.is_power_of_two() && *reason != CloseReason::ByUs(CloseCode::Suspended) {
         godot_print!("SyncedSession: connection attempt {attempt} failed, retrying: {reason}");
     }
 }
@@ -200,66 +217,94 @@ pub(super) fn ended(session: &SessionHandle, reason: &EndReason) {
         state.collect_messages();
         state.peer().judge_end(reason)
     });
-    let reason = &reason;
+    let has_token_handler = session.is_handled("token_needed");
+    let sequel = match ending {
+        PeerEnding::Ignored => {
+            session.with(|state| Sequel::of(state, reason.clone(), has_token_handler))
+        }
+        // Godot's multiplayer has no notion of a peer that returns with another id.
+        PeerEnding::Reported | PeerEnding::Retried => Sequel::End(reason.clone()),
+    };
+    let reason = match &sequel {
+        Sequel::End(reason) => reason,
+        _ => &reason,
+    };
     let (code, message) = session.with(|state| explain_end(state, reason));
-    let (remains, has_lost_host) = session.with(|state| {
-        let has_lost_host = state.roster.is_hosted()
-            && !state.connection.is_replaying()
-            && matches!(reason, EndReason::Closed(_))
-            && !["kicked", "superseded"].contains(&end_code(reason));
-        let me = state.roster.players().get(&state.connection.me());
-        let ended = EndedSession {
-            room: state.connection.room().cloned(),
-            identity: me.and_then(|me| me.identity),
-        };
-        let remains = Remains::with(state, has_lost_host);
-        state.connection.set_ended(Some(ended));
-        state.connection.set_fault(code);
-        (remains, has_lost_host)
-    });
+    let (remains, has_lost_host) = session.with(|state| end_session(state, reason, code));
     // Taken before any signal, because a handler may already request another room.
     let answer = session.with(|state| {
-        let requests = &mut state.room_requests;
-        if let Some(change) = requests.change_mut() {
-            change.session_ended();
-        }
-        requests.take_entry()
+        sequel.begin(state, reason);
+        state.room_requests.take_entry()
     });
     remains.clear(session);
     authored::end(session, has_lost_host);
-    let is_game_server = game_server::has_started();
-    if is_game_server {
+    if game_server::has_started() {
         end_game_server(reason);
     }
-    match reason {
+    match sequel {
         _ if ending == PeerEnding::Retried => {}
-        EndReason::Left => session.emit("session_left", &[]),
-        _ => {
-            let is_unheard = !session.is_handled("session_failed") && !is_game_server;
-            if is_unheard && ending == PeerEnding::Reported {
-                let text = format!("the session has ended: {message}");
-                error_log::print(
-                    error_log::Severity::Notice,
-                    "SyncedMultiplayerPeer",
-                    &text,
-                    "",
-                );
-            } else if is_unheard {
-                let advice = report::sentence(advice::for_code(code).unwrap_or_default());
-                let text = format!(
-                    "the session failed: {message}{advice}. Connect session_failed to notify the \
-                     player"
-                );
-                error_log::warning("SyncedSession", &text);
-            }
-            session.emit("session_failed", vslice![code, message]);
+        Sequel::End(EndReason::Left) => session.emit("session_left", &[]),
+        Sequel::End(_) => report_failure(session, (code, message), ending),
+        Sequel::Rejoin(_) | Sequel::MoveOn => {
+            session.emit("session_lost", vslice![code, message]);
+            session.emit("session_left", &[]);
         }
+        Sequel::RenewToken => session.emit("token_needed", &[]),
     }
     session.with(|state| state.connection.set_ended(None));
     authored::advance(session, Micros::ZERO);
     if let Some(answer) = answer {
         answer.give("".to_variant());
     }
+}
+
+/// Ends the session without running a script. Also returns whether a hosting game was lost.
+fn end_session(
+    state: &mut SessionState,
+    reason: &EndReason,
+    code: &'static str,
+) -> (Remains, bool) {
+    let has_lost_host = state.roster.is_hosted()
+        && !state.connection.is_replaying()
+        && matches!(reason, EndReason::Closed(_))
+        && !["kicked", "superseded"].contains(&end_code(reason));
+    if state.connection.is_joined_explicitly()
+        && !state.connection.is_replaying()
+        && *reason != EndReason::Left
+    {
+        let current = hierarchy::scene_tree().and_then(|tree| tree.get_current_scene());
+        state.lost = LostSession::new(current.into_iter().chain(state.roots.level()));
+    }
+    let me = state.roster.players().get(&state.connection.me());
+    let ended = EndedSession {
+        room: state.connection.room().cloned(),
+        identity: me.and_then(|me| me.identity),
+    };
+    let remains = Remains::with(state, has_lost_host);
+    state.connection.set_ended(Some(ended));
+    state.connection.set_fault(code);
+    (remains, has_lost_host)
+}
+
+/// Emits `session_failed`, and prints the failure if no script handles it.
+fn report_failure(session: &SessionHandle, (code, message): (&str, String), ending: PeerEnding) {
+    let is_unheard = !session.is_handled("session_failed") && !game_server::has_started();
+    if is_unheard && ending == PeerEnding::Reported {
+        let text = format!("the session has ended: {message}");
+        error_log::print(
+            error_log::Severity::Notice,
+            "SyncedMultiplayerPeer",
+            &text,
+            "",
+        );
+    } else if is_unheard {
+        let advice = report::sentence(advice::for_code(code).unwrap_or_default());
+        let text = format!(
+            "the session failed: {message}{advice}. Connect session_failed to notify the player"
+        );
+        error_log::warning("SyncedSession", &text);
+    }
+    session.emit("session_failed", vslice![code, message]);
 }
 
 /// Returns the code and the message for the end of the running session.

@@ -13,6 +13,7 @@ mod players;
 pub(crate) mod playout;
 mod prefetch;
 mod rejections;
+mod rejoin;
 mod replay;
 pub(crate) mod reports;
 pub(crate) mod room_lists;

@@ -30,7 +30,7 @@ pub(crate) fn for_rights(state: &SessionState, id: NodeId, goal: Goal) -> String
         return "Check is_authority() first".to_owned();
     };
     let (me, policy, owner) = (state.myself(), node.spawn().policy, node.owner());
-    let is_free = [PlayerId::SERVER, me.player].contains(&owner);
+    let is_free = [PlayerId::SERVER, me.player].contains(&owner) || state.is_left_behind(id);
     // Even if the settings allow it, a request would tear the node out of the hand.
     let is_held = !is_free && node.attachment().is_some_and(|held| held.mount.is_hand());
     // A node that this player still owns is about to be released.
@@ -153,8 +153,9 @@ fn for_session(code: &str) -> Option<&'static str> {
         "unreachable" => "Check that the server runs, and that firewalls allow its port",
         "untrusted" => "Use the whole invite URL",
         "other_version" => "Run the same version of the game everywhere",
-        "full" | "banned" | "kicked" | "room_closed" => "Choose another room",
+        "full" | "banned" | "kicked" | "displaced" | "room_closed" => "Choose another room",
         "overloaded" | "timed_out" | "expired" | "server_stopping" | "failed" => "Join again later",
+        "suspended" => "Wait for session_resumed",
         "name_too_long" => "Shorten player_name",
         "superseded" => "Give each game its own identity option",
         "host_left" => "Call SyncedSession.leave() to reset the scene, or host() to continue it",

@@ -51,13 +51,17 @@ pub(crate) fn keeper(state: &SessionState, id: NodeId) -> Option<PlayerId> {
             .is_some_and(|held| held.has_room_for(me)),
         Transfer::ByOwner | Transfer::Role(_) => false,
     };
-    (![me, PlayerId::SERVER].contains(&owner) && !is_open).then_some(owner)
+    (![me, PlayerId::SERVER].contains(&owner) && !is_open && !state.is_left_behind(id))
+        .then_some(owner)
 }
 
 /// Explains that only other players' hands hold a node, if that is so.
 pub(crate) fn foreign_hold(state: &SessionState, id: NodeId) -> Option<String> {
     let held = state.attachments.shown(id)?;
-    (held.mount.is_hand() && held.hand_of(state.connection.me()).is_none()).then(|| {
+    (held.mount.is_hand()
+        && held.hand_of(state.connection.me()).is_none()
+        && !state.is_left_behind(id))
+    .then(|| {
         let advice = advice::for_rights(state, id, Goal::Change);
         format!("the node is in another player's hand. {advice}")
     })
@@ -76,7 +80,8 @@ pub(crate) fn to_hand(
         let may_join = state
             .scene
             .get(id)
-            .is_some_and(|node| node.config().policy.transfer != Transfer::Always);
+            .is_some_and(|node| node.config().policy.transfer != Transfer::Always)
+            && !state.is_left_behind(id);
         state
             .attachments
             .entry(id)
@@ -125,7 +130,9 @@ pub(crate) fn to_node(
         let replaced = state
             .attachments
             .content_of(&mount.holder)
-            .filter(|content| mount.kind == HolderKind::Socket && *content != id);
+            .filter(|content| mount.kind == HolderKind::Socket && *content != id)
+            // The log itself takes an absent player out of a seat.
+            .filter(|content| !state.yields_seat(*content));
         replaced.inspect(|content| state.attachments.entry(*content).take_off(true));
         let travels = holders::wearer(state, &mount.holder) == Some(mount.player);
         let is_borrowed = !travels && is_borrowed(state, id);

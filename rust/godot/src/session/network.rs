@@ -8,7 +8,10 @@ use std::{
 };
 
 use synced_client::{
-    LateReporter, RoomBrowser, config::SessionConfig, limits::SESSION_MEMORY_MAX, session::Session,
+    LateReporter, RoomBrowser,
+    config::{RetryPolicy, SessionConfig},
+    limits::SESSION_MEMORY_MAX,
+    session::Session,
     session_channel::session_channel,
 };
 use synced_protocol::{
@@ -245,6 +248,8 @@ fn embedded_server(
     config.push.local_delta_max_count = session.live.push.local_delta_max_count;
     config.push.global_data_update_interval = session.live.push.global_data_update_interval;
     session.host_token = Some(host_token);
+    // The options limit the wait for guests, and not this game's return to its own server.
+    session.retry = RetryPolicy::default();
     server_log::collect();
     let mut server = start_server(config, saved)?;
     server.set_rules(&session.game, options.mods);

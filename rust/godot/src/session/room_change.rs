@@ -208,6 +208,14 @@ pub(super) fn run(session: &SessionHandle, features: &Features) {
         Some(ChangeStage::Arriving(until)) if clock::now() >= until || session.with(shows_all) => {
             arrive(session, features)
         }
+        Some(ChangeStage::AwaitingToken(until)) if clock::now() >= until => {
+            fail(session, features);
+            let (code, message) = (
+                session.with(|state| state.connection.fault()),
+                "the game has not called set_token() after token_needed",
+            );
+            session.emit("session_failed", vslice![code, message]);
+        }
         Some(ChangeStage::Failed) => fail(session, features),
         _ => {}
     }

@@ -4,11 +4,14 @@ use godot::{classes::ProjectSettings, prelude::*};
 use synced_protocol::{
     limits::MAX_PLAYERS,
     room::{Password, RoomFilter, RoomOptions, RoomProperty},
+    time::Micros,
 };
 
 use super::options::Options;
 use crate::engine;
 
+/// The largest value of the option `reconnect_msec`.
+pub(crate) const RECONNECT_MSEC_MAX: u64 = 86_400_000;
 const SERVER_URL: &str = "synced_node/rooms/server_url";
 const FILTER_KEYS: [&str; 4] = ["name", "region", "properties", "has_space"];
 
@@ -41,6 +44,7 @@ pub(crate) fn server_url(options: &Options) -> Result<String, String> {
 /// Reads the settings of a new room. `name` applies if there is no option of that name.
 pub(crate) fn room(options: &Options, name: &str) -> Result<Box<RoomOptions>, String> {
     let replicas = options.integer("replicas", 0, 1..=5);
+    let grace_msec = options.integer("reconnect_msec", 0, 0..=RECONNECT_MSEC_MAX)?;
     let room = RoomOptions {
         name: options.text("name", name)?,
         is_public: options.boolean("public")?,
@@ -49,6 +53,9 @@ pub(crate) fn room(options: &Options, name: &str) -> Result<Box<RoomOptions>, St
         is_persistent: options.boolean("persistent")?,
         region: options.text("region", "")?,
         replicas: replicas.map_err(|_| "option \"replicas\" must be 1, 3 or 5")? as u8,
+        resume_grace: options
+            .has("reconnect_msec")
+            .then_some(Micros::from_millis(grace_msec)),
         properties: properties(options)?,
     };
     room.check().map_err(|fault| fault.to_string())?;

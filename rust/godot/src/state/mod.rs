@@ -21,6 +21,7 @@ pub(crate) use link::connection::{ConnectionState, EndedSession, SessionLink};
 pub(crate) use link::guest_paths::ObservedServer;
 pub(crate) use link::invitation::Invitation;
 pub(crate) use link::local_session::LocalSession;
+pub(crate) use link::loss::LostSession;
 pub(crate) use link::peer::{Peer, PeerEnding, RemoteEnd, Wish};
 pub(crate) use link::presence::AwayReason;
 pub(crate) use link::replay::{Replay, ReplayShared, ReplaySummary};

@@ -32,6 +32,7 @@ use super::{
     link::{
         connection::SessionConnection,
         local_session::LocalSession,
+        loss::LostSession,
         peer::{Peer, PeerState},
         room_requests::RoomRequests,
         world_saves::{DescribedScenes, WorldSave},
@@ -65,6 +66,7 @@ const INBOX_MAX: usize = 4_096;
 pub(crate) struct SessionState {
     pub connection: SessionConnection,
     pub room_requests: RoomRequests,
+    pub lost: LostSession,
     pub roster: SessionRoster,
     pub clock: SessionClock,
     peer: PeerState,
@@ -547,6 +549,16 @@ impl SessionState {
             && !game_server::has_started()
     }
 
+    /// Whether scripts may act as the host or as the authority of unowned nodes, if this player has
+    /// that role. They may not on an outdated scene: after a sleep, or on a session's remains.
+    pub(crate) fn may_lead(&self) -> bool {
+        if self.connection.is_offline() {
+            !self.lost.remains() && !self.authored.is_restoring()
+        } else {
+            !self.connection.is_waking()
+        }
+    }
+
     /// Starts the session that decides what scripts do while the game is offline.
     pub(crate) fn begin_implicit(&mut self, local: LocalSession) {
         // The spawned nodes of a session that has just ended keep their ids until they are freed.
@@ -561,6 +573,9 @@ impl SessionState {
     /// Updates the state after the server has accepted this player or resumed the session.
     pub(crate) fn joined(&mut self, joined: &Joined) {
         self.connection.joined(joined);
+        if !self.connection.is_implicit() {
+            self.lost = LostSession::default();
+        }
         if joined.has_returned && !joined.resumed {
             let own = self
                 .replicated

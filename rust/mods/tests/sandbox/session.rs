@@ -30,6 +30,7 @@ pub(crate) fn world() -> World {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     let key_hash = JoinKeyHash([1; 16]);

@@ -38,6 +38,8 @@ struct Case {
     /// The same contact as the other player has seen it.
     second: Option<(PlayerId, ContactClaim)>,
     stage: Stage,
+    /// The referee when this game last looked.
+    referee: Option<PlayerId>,
     opened_at: Micros,
     /// The referee waits no longer for a view or for a trajectory.
     deadline: Micros,
@@ -233,6 +235,7 @@ impl Cases {
                 reporter,
                 second: None,
                 stage: Stage::Reported,
+                referee: None,
                 opened_at: now,
                 deadline,
             },
@@ -324,6 +327,26 @@ impl Cases {
                 })
             })
             .collect()
+    }
+
+    /// Returns this player's undecided reports whose referee has changed, for example because the
+    /// previous one has gone away. The new one has not received them.
+    pub(super) fn take_referred(&mut self, scene: &impl Jurisdiction) -> Vec<ContactClaim> {
+        let open = self.0.iter_mut().filter(|case| case.is_open());
+        open.filter_map(|case| {
+            let referee = referee::of(scene, &case.claim)?;
+            case.referee
+                .replace(referee)
+                .filter(|before| *before != referee)?;
+            let second = case
+                .second
+                .iter()
+                .map(|(reporter, claim)| (*reporter, claim));
+            let mut reports = second.chain([(case.reporter, &case.claim)]);
+            let (_, own) = reports.find(|(reporter, _)| *reporter == scene.me())?;
+            Some(own.clone())
+        })
+        .collect()
     }
 
     /// Decides the cases of which this player is the referee, and returns the contacts that count.

@@ -43,6 +43,10 @@ impl Arbiter {
             this.outbox
                 .add_for(scene, &claim, &ContactMessage::Miss(claim.clone(), at));
         }
+        for claim in this.cases.take_referred(scene) {
+            this.outbox
+                .add_for(scene, &claim, &ContactMessage::Claim(claim.clone()));
+        }
         for verdict in this.cases.decide(&this.tracks, scene, now) {
             let arguments = Vec::from_iter(
                 control::encode(&verdict).map(|bytes| Value::PackedByteArray(bytes.into())),

@@ -358,3 +358,15 @@ fn a_report_cannot_name_another_players_body() {
     assert!(arbiter.protects(head, ATTACKER));
     assert!(!arbiter.protects(head, VICTIM));
 }
+
+#[test]
+fn an_open_report_follows_the_referee_once() {
+    let mut room = Room::new(["Arena"; 5]);
+    room.me = ATTACKER;
+    let (mut cases, claim) = (Arbiter::default().cases, contact(ATTACKER, Held, VICTIM));
+    cases.report(&claim, ATTACKER, CONTACT_AT);
+    assert_eq!(cases.take_referred(&room), []);
+    room.players.remove(0);
+    assert_eq!(cases.take_referred(&room), [claim]);
+    assert_eq!(cases.take_referred(&room), []);
+}

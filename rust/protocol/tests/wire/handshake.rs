@@ -133,6 +133,7 @@ fn a_welcome_matches_golden_bytes() {
         room: None,
         last_between_rooms: Some(ClientSeq(9)),
         has_all_in_range: true,
+        is_absent: true,
     };
     assert_frame(
         &ServerMessage::Welcome(welcome),
@@ -150,7 +151,8 @@ fn a_welcome_matches_golden_bytes() {
          00                                      # room: default
          01 09                                   # last between rooms
          01                                      # has all in range
-         1e                                      # epsilon",
+         1e                                      # epsilon
+         01                                      # is absent",
     );
 }
 
@@ -250,5 +252,7 @@ fn each_refusal_matches_golden_bytes() {
         minutes: 30,
     };
     assert_frame(&refused(removed), "01 06  03 62 79 65  1e");
-    assert_no_tag::<ServerMessage>("01 0a");
+    assert_frame(&refused(Refusal::Expired), "01 0a");
+    assert_frame(&refused(Refusal::Displaced), "01 0b");
+    assert_no_tag::<ServerMessage>("01 0c");
 }

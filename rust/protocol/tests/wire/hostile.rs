@@ -147,6 +147,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         }],
         nodes: vec![NodeEntry {

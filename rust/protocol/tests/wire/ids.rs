@@ -48,7 +48,8 @@ fn each_close_code_matches_its_golden_value() {
         (6, CloseCode::HandshakeTimeout),
         (7, CloseCode::Superseded),
         (8, CloseCode::HostLeft),
-        (9, CloseCode::Other(9)),
+        (9, CloseCode::Suspended),
+        (10, CloseCode::Other(10)),
         (u32::MAX, CloseCode::Other(u32::MAX)),
     ];
     for (number, code) in codes {

@@ -10,6 +10,7 @@ use synced_protocol::{
         NodeEntry, PlayerEntry, ServerMessage, SnapshotPart,
     },
     mutation::{Guard, Lane, Mutation, PropertySpec, Transaction},
+    presence::{AwayReport, Presence},
     short_text::Role,
     simulation::Simulator,
     time::Micros,
@@ -105,7 +106,8 @@ fn a_leave_is_one_byte() {
 
 #[test]
 fn an_away_message_matches_golden_bytes() {
-    assert_frame(&ClientMessage::Away(true), "06 01");
+    assert_frame(&ClientMessage::Away(AwayReport::new(true)), "06 01 01");
+    assert_frame(&ClientMessage::Suspend, "0e");
 }
 
 #[test]
@@ -139,6 +141,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         }],
         nodes: vec![NodeEntry {
@@ -179,7 +182,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          01                        # host
          01  01  03 416e6e  01  01 # players: player, name, hosts, host rights
          01 1d1d1d1d 1d1d1d1d 1d1d1d1d 1d1d1d1d # identity
-         01 03 766970  00 00 00 00 # roles, team, returns, muted, whereabouts
+         01 03 766970  00 00 00 00 00 # roles, team, returns, muted, presence, whereabouts
          01                        # nodes
          {without_property}
          01  01 61  01  01 00      # properties: path, lane, a value of one byte
@@ -224,6 +227,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
@@ -232,7 +236,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(joined),
-        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00 00
+        "06  01  fb 2c01  02 426f  00 00 00  00 00 00 00 00 00
          4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00",
     );
     let left = Change::PlayerLeft {
@@ -275,6 +279,7 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         },
         key_hash: JoinKeyHash([0x4d; 16]),
@@ -284,7 +289,8 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
     };
     assert_frame(
         &commit(returned),
-        "06  05  07  02 426f  00 01 00  00 00 00 00 00  4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
+        "06  05  07  02 426f  00 01 00  00 00 00 00 00 00
+         4d4d4d4d 4d4d4d4d 4d4d4d4d 4d4d4d4d  00  00
          fc 00000100  fc 00000001 # token used, last seq",
     );
     assert_frame(
@@ -306,5 +312,10 @@ fn each_change_in_a_log_entry_matches_golden_bytes() {
         &commit(Change::AuthorityChanged { level, player }),
         "06 09 00 07",
     );
-    assert_no_tag::<LogEntry>("06 0a");
+    let presence = Presence::Absent;
+    assert_frame(
+        &commit(Change::PresenceChanged { player, presence }),
+        "06 0a 07 02",
+    );
+    assert_no_tag::<LogEntry>("06 0b");
 }

@@ -262,6 +262,6 @@ fn releases_match_golden_bytes() {
     let message = synced_protocol::message::ClientMessage::Release(release);
     assert_eq!(
         synced_protocol::control::encode(&message).unwrap(),
-        hex("0e 01 02 fb2c01")
+        hex("0f 01 02 fb2c01")
     );
 }

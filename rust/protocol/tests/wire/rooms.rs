@@ -15,6 +15,7 @@ use synced_protocol::{
         InvalidOption, Password, RoomCode, RoomFilter, RoomInfo, RoomOptions, RoomProperty,
         RoomRefusal, RoomRequest, RoomValue,
     },
+    time::Micros,
 };
 
 use crate::golden::{assert_frame, assert_no_tag};
@@ -30,6 +31,7 @@ const OPTIONS: &str = "
     00          # is persistent
     02 6575     # region
     03          # replicas
+    01 09       # resume grace
     04          # properties: key, type, value
     01 6b  00 01
     01 6b  01 03
@@ -77,6 +79,7 @@ fn options() -> Box<RoomOptions> {
         is_persistent: false,
         region: "eu".to_owned(),
         replicas: 3,
+        resume_grace: Some(Micros(9)),
         properties: values.map(property).to_vec(),
     })
 }

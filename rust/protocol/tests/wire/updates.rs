@@ -7,6 +7,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
     message::{ClientMessage, NodeEntry, PlayerEntry, ServerMessage},
     mutation::{Addition, Mutation, OnOwnerLeft, ParentRef, Receivers},
+    presence::Presence,
     short_text::Role,
     simulation::Simulator,
     update::{Cause, Update, ViewChange},
@@ -107,6 +108,7 @@ fn each_view_change_matches_golden_bytes() {
         team: Team(2),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     let changes: [(_, &[&str]); _] = [
@@ -172,7 +174,7 @@ fn each_view_change_matches_golden_bytes() {
         ),
         (
             ViewChange::Player(Box::new(player)),
-            &["0c 07 02426f 00 01 00 00 02 00 00 00"],
+            &["0c 07 02426f 00 01 00 00 02 00 00 00 00"],
         ),
         (ViewChange::Team(PLAYER, Team(2)), &["0d 07 02"]),
         (ViewChange::Muted(PLAYER, true), &["12 07 01"]),
@@ -198,6 +200,7 @@ fn each_view_change_matches_golden_bytes() {
             ViewChange::Attachment(NODE, Some(attachment())),
             &["15 03 01 ", ATTACHMENT],
         ),
+        (ViewChange::Presence(PLAYER, Presence::Away), &["16 07 01"]),
         (ViewChange::Host(PLAYER), &["0e 07"]),
         (ViewChange::PlayerLeft(PLAYER), &["0f 07"]),
         (

@@ -88,7 +88,11 @@ pub(super) fn supply<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
         return;
     }
     if !game.replicated().contains(id) || game.is_despawning(id) {
-        game.lives_mut().remove(id);
+        // The despawn may be rejected, and the next round restores the node in any case.
+        match game.lives_mut().take_home(id) {
+            home @ Some(_) => game.lives_mut().set(id, Life::Gone(home)),
+            None => game.lives_mut().remove(id),
+        };
         return;
     }
     game.lives_mut().set(id, Life::Missing(Needs::Place));

@@ -193,6 +193,7 @@ pub(super) fn describe(room: &RoomRecord) -> Option<Room> {
         persistent: info.is_persistent,
         data_room: settings.data_room,
         players_max: info.players_max,
+        resume_grace_ms: settings.resume_grace.map(|grace| (grace.0 / 1_000) as u32),
         region: info.region.clone(),
         replicas: settings.replicas,
         properties: info.properties.iter().map(property).collect(),
@@ -249,6 +250,9 @@ pub(super) fn create(
         is_public: new.public.unwrap_or_default(),
         password: Password(new.password.unwrap_or_default()),
         players_max: new.players_max.unwrap_or_default(),
+        resume_grace: new
+            .resume_grace_ms
+            .map(|grace| Micros::from_millis(grace.into())),
         is_persistent: new.persistent.unwrap_or_default(),
         region: new.region.unwrap_or_default(),
         replicas: new.replicas.unwrap_or_default(),

@@ -71,6 +71,7 @@ fn settings() -> RoomSettings {
         properties: Vec::new(),
     };
     RoomSettings {
+        resume_grace: Some(Micros(9)),
         info,
         game: game(),
         is_named: true,
@@ -98,6 +99,7 @@ fn status() -> RoomStatus {
         index: LogIndex(17),
         players: 18,
         usage: RoomUsage {
+            vacancies: 1,
             sites: 19,
             saved,
             bytes: 20,

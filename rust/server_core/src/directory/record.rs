@@ -48,6 +48,8 @@ pub(crate) struct RoomSettings {
     /// The keyed hash of the password.
     pub(crate) password: Option<[u8; 32]>,
     pub(crate) replicas: u8,
+    /// How long the place of an absent player is kept, if not for the server's default time.
+    pub(crate) resume_grace: Option<Micros>,
     /// Identifies the request that created the room.
     pub(crate) request: JoinKeyHash,
     /// `None` for an operator, and for a player on a server's own machine.
@@ -73,6 +75,8 @@ pub(crate) struct RoomStatus {
 pub(crate) struct RoomUsage {
     /// The number of sites from which the players of a public room come.
     pub(crate) sites: u32,
+    /// The number of absent players in a public room whose places a newcomer may take.
+    pub(crate) vacancies: u32,
     /// Who held how much of a persistent room when it was last empty.
     pub(crate) saved: Vec<(Payer, Holding)>,
     /// The [size](listed_bytes) of a persistent room when it was last empty.
@@ -153,7 +157,7 @@ impl RoomRecord {
     pub(crate) fn info(&self) -> Option<RoomInfo> {
         let info = self.settings.as_ref()?.info.clone();
         Some(RoomInfo {
-            players: self.status.players,
+            players: self.taken_places(),
             ..info
         })
     }
@@ -244,10 +248,17 @@ impl RoomRecord {
             && self.members().all(|member| self.target.contains(&member))
     }
 
+    /// The number of players, without those whose places a newcomer may take.
+    pub(super) const fn taken_places(&self) -> u32 {
+        self.status
+            .players
+            .saturating_sub(self.status.usage.vacancies)
+    }
+
     /// Returns the number of players at a session time, with those that quick match has just sent.
     pub(super) fn expected_players(&self, now: Micros) -> u32 {
         let (reserved, at) = self.reserved;
-        self.status.players.max(if now < at + RESERVATION_TIME {
+        self.taken_places().max(if now < at + RESERVATION_TIME {
             reserved
         } else {
             0

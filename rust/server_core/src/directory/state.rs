@@ -227,10 +227,10 @@ impl DirectoryState {
     pub(crate) fn list(&self, reach: &GameReach, filter: &RoomFilter) -> Vec<RoomInfo> {
         let mut rooms: Vec<_> = self
             .public(reach, filter)
-            .filter(|(room, info)| !filter.has_space || room.status.players < info.players_max)
+            .filter(|(room, info)| !filter.has_space || room.taken_places() < info.players_max)
             .map(|(room, _)| room)
             .collect();
-        rooms.sort_by_key(|room| Reverse(room.status.players));
+        rooms.sort_by_key(|room| Reverse(room.taken_places()));
         rooms
             .into_iter()
             .take(MAX_LISTED_ROOMS)

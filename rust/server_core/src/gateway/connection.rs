@@ -200,9 +200,10 @@ impl Connection {
         frame_bytes: usize,
     ) -> Result<Option<ClientEvent>, CloseCode> {
         match message {
-            ClientMessage::Away(is_away) => {
+            ClientMessage::Suspend => Ok(Some(ClientEvent::Suspend(id))),
+            ClientMessage::Away(report) => {
                 self.limits.charge_query(now)?;
-                Ok(Some(ClientEvent::Away(player, is_away)))
+                Ok(Some(ClientEvent::Away(player, report)))
             }
             ClientMessage::Release(release) => {
                 self.limits.charge_subscription(now)?;

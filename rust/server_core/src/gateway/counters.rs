@@ -52,6 +52,7 @@ impl Counters {
             CloseCode::Done
             | CloseCode::ServerStopping
             | CloseCode::HostLeft
+            | CloseCode::Suspended
             | CloseCode::Other(_) => {}
         }
     }

@@ -9,6 +9,7 @@ use synced_protocol::{
     messaging::Packets,
     mutation::{Rejection, Transaction},
     player_report::PlayerReport,
+    presence::AwayReport,
     push::{Ack, ValueCheck, ValuesDatagram},
     room::RoomCode,
     sketch::{Occasion, SketchCells},
@@ -67,7 +68,9 @@ pub(crate) enum ClientEvent {
     /// The player leaves the session.
     Leave(ConnectionId),
     /// The player reports whether it is away.
-    Away(PlayerId, bool),
+    Away(PlayerId, AwayReport),
+    /// The player's game is being suspended.
+    Suspend(ConnectionId),
     /// The observers of the player have moved.
     Observed(ConnectionId),
     /// The player wants the live data of a node again.

@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     message::{Game, JoinKeyHash},
+    presence::RESUME_GRACE_MAX,
     room::{InvalidOption, Password, RoomFilter, RoomInfo, RoomOptions, RoomRequest},
 };
 
@@ -110,6 +111,9 @@ pub(crate) fn open_request(
             is_operators: false,
             password,
             replicas,
+            resume_grace: options
+                .resume_grace
+                .map(|grace| grace.min(RESUME_GRACE_MAX)),
             request: key,
             creator: None,
             data_room: None,

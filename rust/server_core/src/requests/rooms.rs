@@ -71,6 +71,10 @@ pub struct Room {
     pub players: u32,
     /// The number of players at which the room is full.
     pub players_max: u32,
+    /// How long the place of an absent player is kept, in milliseconds, if the room has its own
+    /// setting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resume_grace_ms: Option<u32>,
     /// The region whose servers should hold the room, or an empty string.
     pub region: String,
     /// The number of servers that should hold the room, at most those of the cluster.
@@ -168,6 +172,10 @@ pub struct NewRoom {
     pub password: Option<String>,
     /// Defaults to the server's `players_max`.
     pub players_max: Option<u32>,
+    /// How long the place of an absent player is kept, in milliseconds, up to an hour. Defaults to
+    /// the server's `resume_grace_ms`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resume_grace_ms: Option<u32>,
     /// Without this, the room closes when it has been empty for `rooms.close_after_ms`.
     pub persistent: Option<bool>,
     /// The region whose servers should hold the room.

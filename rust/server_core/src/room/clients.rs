@@ -13,7 +13,6 @@ use synced_protocol::{
     push::{Ack, ValueCheck, ValuesDatagram},
     replica::LeaderRequest,
     sketch::Occasion,
-    time::Micros,
     voice::Speech,
 };
 use synced_world::Player;
@@ -55,9 +54,13 @@ impl Room {
                 let update = self.link.leader_update(io);
                 io.gateway.send_leader_update(id, update);
             }
-            ClientEvent::Away(player, is_away) => {
-                let request = self.players.set_away(player, is_away);
+            ClientEvent::Away(player, report) => {
+                let request = self.players.set_away(player, report);
                 self.ask_leader(request, io);
+            }
+            ClientEvent::Suspend(id) => {
+                self.on_silent(id, io);
+                io.gateway.close(id, CloseCode::Suspended);
             }
             ClientEvent::Subscribed(id, node) => self.live.on_shown(id, node),
             ClientEvent::Sketch(id, cells) => self.join_snapshots.on_cells(id, &cells, io),
@@ -79,6 +82,13 @@ impl Room {
                 self.leave(id, io);
                 io.gateway.close(id, CloseCode::Done);
             }
+        }
+    }
+
+    /// Records that a client's game has stopped running. The end of its connection follows.
+    pub(crate) fn on_silent(&mut self, id: ConnectionId, io: &RoomIo<'_>) {
+        if let Some(player) = io.gateway.state(id).and_then(ConnectionState::player) {
+            self.players.on_silent(player, id);
         }
     }
 
@@ -165,6 +175,7 @@ impl Room {
 
     /// The player's own server sends the refusal. The leader removes a disconnected player.
     pub(crate) fn kick(&mut self, player: PlayerId, refusal: &Refusal, io: &mut RoomIo<'_>) {
+        self.players.on_removed(player, refusal.clone());
         let Some(id) = self.players.connection_of(player) else {
             return self.as_leader(io, |leader, context| {
                 leader.remove_if_disconnected(player, context)
@@ -271,8 +282,7 @@ impl Room {
             PlayerEvent::Detached(player) => {
                 self.proposals.close(player);
                 self.hand_over_live_values(player, io);
-                let ago = Micros::ZERO;
-                self.ask_leader(LeaderRequest::Detached { player, ago }, io);
+                self.ask_leader(self.players.detach_request(io.now, player), io);
             }
             PlayerEvent::Leaving(player) => {
                 self.hand_over_live_values(player, io);

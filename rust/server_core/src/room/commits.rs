@@ -88,11 +88,7 @@ impl Room {
 
     fn start_leading(&mut self, io: &mut RoomIo<'_>) {
         self.log.forget_uncommitted();
-        self.leader = Some(LeaderState::new(
-            &self.world,
-            io.now,
-            io.config.resume_grace,
-        ));
+        self.leader = Some(LeaderState::new(&self.world, io.now, io.resume_grace()));
         if self.world.intents().has_locks() {
             self.log.speculate(&self.world, io);
         }
@@ -239,6 +235,7 @@ impl Room {
             Change::Transaction { player, .. }
             | Change::FinalValues { player, .. }
             | Change::TokenUsed { player, .. }
+            | Change::PresenceChanged { player, .. }
             | Change::PlayerLeft { player } => present(*player),
             Change::PlayerJoined {
                 player, network, ..
@@ -426,10 +423,12 @@ impl Room {
             Change::FinalValues { .. }
             | Change::HostChanged { .. }
             | Change::AuthorityChanged { .. }
+            | Change::PresenceChanged { .. }
             | Change::BetweenRooms(_) => {}
         }
         self.publish(commit, edits, io);
         if let Some((player, refusal)) = kicked {
+            self.players.on_removed(player, refusal.clone());
             if let Some(id) = self.players.connection_of(player) {
                 self.leave(id, io);
                 io.gateway.expel(io.now, id, player, refusal);

@@ -88,6 +88,18 @@ impl<'a> RoomIo<'a> {
         self.info()
             .map_or(self.config.players_max, |info| info.players_max)
     }
+
+    /// How long the room keeps the place of an absent player.
+    pub(crate) fn resume_grace(&self) -> Micros {
+        let own = self.settings.and_then(|settings| settings.resume_grace);
+        own.unwrap_or(self.config.resume_grace)
+    }
+
+    /// Whether strangers come to the room: it is listed, or a dedicated server's default room.
+    pub(crate) fn is_public(&self) -> bool {
+        self.info()
+            .map_or(self.config.host_token.is_none(), |info| info.is_public)
+    }
 }
 
 /// Passes an item to those who watch the room, if anyone does.

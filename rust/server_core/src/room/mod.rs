@@ -250,6 +250,11 @@ impl Room {
         self.rules.set_game_rules(now, rules);
     }
 
+    /// The number of absent players whose places a newcomer may take. Only the leader knows it.
+    pub(crate) fn vacancies(&self) -> usize {
+        self.leader.as_ref().map_or(0, LeaderState::vacancies)
+    }
+
     pub(crate) fn add_stats(&self, stats: &mut ServerStats) {
         self.players.add_stats(stats);
         self.proposals.add_stats(stats);

@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
+    message::Refusal,
     replica::{LeaderReply, LeaderRequest, ReplicaError},
 };
 
@@ -217,6 +218,9 @@ impl Room {
                 self.send_early_rejections(player, io);
             }
             LeaderReply::Decided { player, seq } => self.send_decided(player, seq, io),
+            LeaderReply::Displaced { player } => {
+                self.players.on_removed(player, Refusal::Displaced)
+            }
             LeaderReply::Moved { player } => {
                 if let Some(id) = self.players.connection_of(player) {
                     self.link.redirect_player(id, io);

@@ -11,6 +11,7 @@ use synced_protocol::{
     memory::VALUE_BYTES,
     message::NetworkHash,
     mutation::{Mutation, Origin, Rejection, Transaction},
+    network::Resource,
     time::Micros,
     view::Sight,
 };
@@ -32,6 +33,8 @@ use crate::{
 
 /// The memory of an id in the world's indexes, in bytes. It is all that a tombstone costs.
 const ID_BYTES: usize = 32;
+/// The memory of a player's place, in bytes: its entry, its report, its session and its record.
+const PLACE_BYTES: usize = 8 * 1024;
 /// A room is counted early once its snapshots have retained this many bytes more.
 const RETAINED_STEP_BYTES: u64 = 4 << 20;
 /// The number of sites whose part of a saved room the directory lists.
@@ -95,6 +98,11 @@ impl Tally {
         }
         let departures = Holding::of_memory(world.moderation().memory_bytes());
         ledger.hold(now, room, creator, rest.plus(departures));
+        // A connection's limits do not bound the places of absent players.
+        for (_, player) in world.players().filter(|(_, player)| player.is_absent()) {
+            let payer = Requester::site_of(player.network());
+            ledger.hold(now, room, payer, Holding::of_memory(PLACE_BYTES));
+        }
         if !io.cluster.is_in_memory() {
             // Raft keeps a snapshot, and a log of the same size.
             ledger.hold(now, room, None, Holding::of_memory(2 * world.bytes()));
@@ -165,6 +173,14 @@ const fn holding(amount: Amount) -> Holding {
 
 const fn records(amount: Amount) -> Holding {
     Holding::of_records(holding(amount).memory)
+}
+
+/// Reserves the place of a new player from a network, until the next count.
+pub(super) fn reserve_place(network: NetworkHash, io: &mut RoomIo<'_>) -> Result<(), Resource> {
+    let (payer, place) = (Requester::site_of(network), Holding::of_memory(PLACE_BYTES));
+    io.gateway
+        .ledger()
+        .reserve(io.now, io.cluster.id(), payer, place)
 }
 
 /// Like [`reserve_part`], for the part of a data room. A record that does not grow needs nothing.

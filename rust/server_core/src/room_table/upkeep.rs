@@ -54,6 +54,8 @@ pub(super) enum Residence {
 struct Occupancy {
     /// The players in the world.
     players: usize,
+    /// The places in a public room that a newcomer may take from absent players.
+    vacancies: usize,
     has_local_players: bool,
     has_game_server: bool,
     has_connections: bool,
@@ -156,6 +158,7 @@ impl Upkeep {
     pub(super) fn is_due(&mut self, room: &Room, io: &RoomIo<'_>) -> bool {
         let occupancy = Occupancy {
             players: room.world().player_count(),
+            vacancies: if io.is_public() { room.vacancies() } else { 0 },
             has_local_players: io.gateway.player_count() > usize::from(room.serves_game_server()),
             has_game_server: room.world().game_server().is_some(),
             has_connections: io.gateway.connections().len() > 0,
@@ -389,14 +392,15 @@ impl Upkeep {
         } else {
             0
         };
-        let sites = if io.info().is_some_and(|info| info.is_public) {
-            count_sites(world)
+        let (sites, vacancies) = if io.info().is_some_and(|info| info.is_public) {
+            (count_sites(world), self.occupancy.vacancies as u32)
         } else {
-            0
+            (0, 0)
         };
         let usage = if players == 0 && io.info().is_some_and(|info| info.is_persistent) {
             RoomUsage {
                 sites,
+                vacancies,
                 saved: saved_holdings(world, io),
                 bytes: listed_bytes(world),
                 oldest_use: oldest_use(world, io),
@@ -404,6 +408,7 @@ impl Upkeep {
         } else {
             RoomUsage {
                 sites,
+                vacancies,
                 ..record.status.usage.clone()
             }
         };
@@ -493,11 +498,11 @@ impl Upkeep {
     }
 }
 
-/// Each player on the server's own machine counts as a site.
+/// Each player on the server's own machine counts as a site. Absent players attract nobody.
 fn count_sites(world: &World) -> u32 {
     let players = world
         .players()
-        .filter(|(id, _)| world.game_server() != Some(*id));
+        .filter(|(id, player)| world.game_server() != Some(*id) && !player.is_absent());
     let mut sites: Vec<_> = players.map(|(_, player)| player.network().site()).collect();
     sites.sort_unstable();
     sites.dedup_by(|one, other| one == other && *one != NetworkHash::UNKNOWN);

@@ -4,6 +4,7 @@ use synced_client::command::SessionCommand;
 use synced_protocol::{
     id::{NodeId, PlayerId, ServerId},
     mutation::{Mutation, Rejection, Spawn},
+    presence::AwayReport,
     time::Micros,
     value::Value,
 };
@@ -42,7 +43,7 @@ fn assert_host(net: &Net, player: usize) {
 
 fn set_away(net: &mut Net, player: usize, is_away: bool) {
     net.act_as_client(player, |player, now| {
-        player.command(now, SessionCommand::SetAway(is_away))
+        player.command(now, SessionCommand::SetAway(AwayReport::new(is_away)))
     });
     net.run(SOON);
 }
@@ -80,9 +81,7 @@ fn a_disconnected_host_loses_the_role_and_its_last_live_values_are_kept() {
         Rejection::NotOwner { .. }
     ));
     net.disconnect(ann);
-    net.run(SECOND - SOON);
-    assert_host(&net, ann);
-    net.run(SOON + SOON);
+    net.run(SECOND);
     assert_host(&net, ben);
     let live = net
         .client(ben)

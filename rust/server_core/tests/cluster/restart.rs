@@ -44,8 +44,10 @@ fn after_a_full_outage_players_resume_or_are_removed_after_the_grace_period() {
     net.reconnect(bob);
     net.run(Micros::from_millis(700));
     assert_eq!(net.received(bob).ended, Some(EndReason::Expired));
-    assert_ne!(net.client(bob).id(), bob_is, "ids are not reused");
     net.suspend(bob);
+    let cid = net.join("Cid");
+    assert!(net.client(cid).id() > bob_is, "ids are not reused");
+    net.run(Micros::from_millis(100));
     net.assert_same_world();
 }
 

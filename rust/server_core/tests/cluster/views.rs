@@ -8,6 +8,7 @@ use synced_protocol::{
         Guard, Lane, Mutation, Origin, PropertyShape, PropertySpec, Receivers, Rejection, Reshape,
         Spawn, Transaction,
     },
+    presence::AwayReport,
     time::Micros,
     value::Value,
     view::{Location, Observers, Sight, Team, Visibility, VisibilityChange},
@@ -491,7 +492,11 @@ fn teams_and_the_host_role_move_the_view() {
     );
     let swap = [put(&net, bob, 2), put(&net, eve, 1)];
     act(&mut net, host, swap);
-    command(&mut net, host, SessionCommand::SetAway(true));
+    command(
+        &mut net,
+        host,
+        SessionCommand::SetAway(AwayReport::new(true)),
+    );
     net.run(Micros::from_secs(2));
     assert_eq!(
         [host, ann, bob, eve].map(|player| sees(&net, player, map)),

@@ -192,7 +192,7 @@ proptest! {
         for act in acts {
             run.act(act);
         }
-        run.session.advance(Micros::from_secs(60));
+        run.session.advance(config().resume_grace + Micros::from_secs(60));
         run.session.assert_same_world(&run.present);
         let players = run.session.server.world().players().len();
         prop_assert_eq!(players, run.present.len());

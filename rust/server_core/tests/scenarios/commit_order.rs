@@ -143,7 +143,7 @@ fn a_player_lost_before_the_join_commits_is_removed_after_the_grace_period() {
     session.commit(1);
     assert_eq!(session.stats().players, 1);
     session.advance(config().resume_grace);
-    session.commit(1);
+    session.commit(2);
     assert_eq!(session.stats().players, 0);
 }
 
@@ -154,8 +154,8 @@ fn a_client_that_sends_before_its_welcome_is_disconnected() {
     session.send(ann, &ClientMessage::Watch { room: None });
     assert_eq!(session.closed(ann), Some(CloseCode::Malformed));
     session.commit(1);
-    session.advance(Micros::from_secs(60));
-    session.commit(1);
+    session.advance(config().resume_grace);
+    session.commit(2);
     assert_eq!(session.stats().players, 0);
 }
 

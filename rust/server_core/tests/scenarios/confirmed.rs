@@ -5,6 +5,7 @@ use synced_protocol::update::Cause;
 use synced_protocol::{
     id::LogIndex,
     link::{CloseCode, Event, Logic},
+    message::Refusal,
     message::{ClientMessage, Hello, Resume},
     mutation::{Access, Mutation, Policy, Rejection, Spawn},
     time::Micros,
@@ -76,7 +77,7 @@ fn a_leave_message_takes_effect_at_once() {
     assert_eq!(session.closed(bob), Some(CloseCode::Done));
     assert!(session.world_of(ann).player(session.player(bob)).is_none());
     let stranger = session.reconnect(bob);
-    assert_ne!(session.player(stranger), session.player(bob));
+    assert_eq!(session.client(stranger).refused, Some(Refusal::Expired));
 }
 
 #[test]

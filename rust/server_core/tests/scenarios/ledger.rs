@@ -13,6 +13,7 @@ use synced_protocol::{
     message::{ClientMessage, DeviceKey, Hello, Refusal, Resume, ResumeToken},
     mutation::{Access, Mutation, Rejection, Spawn},
     network::Resource,
+    presence::RESUME_GRACE_MAX,
     room::{Password, RoomOptions, RoomRefusal, RoomRequest},
     time::Micros,
     value::Value,
@@ -540,4 +541,28 @@ fn a_made_up_resume_token_does_not_get_past_the_lobby() {
     // The room would name its own version.
     let refusal = &session.client(mal).refused;
     assert!(matches!(refusal, Some(Refusal::Game { server, .. }) if *server == newest));
+}
+
+#[test]
+fn the_places_of_absent_players_use_up_the_memory_of_their_address() {
+    let mut config = config();
+    config.limits.memory_bytes_max = 64 << 20;
+    config.resume_grace = RESUME_GRACE_MAX;
+    let mut session = TestSession::with(config);
+    let refusal = (0..1_000).find_map(|number| {
+        session.advance(Micros::from_secs(3));
+        let options = RoomOptions {
+            name: (number / 8).to_string(),
+            ..RoomOptions::default()
+        };
+        let id = session.greet(STRANGER, |hello| {
+            hello.room = RoomRequest::JoinOrCreate(Box::new(options))
+        });
+        let refusal = session.client(id).refused.clone();
+        session.send(id, &ClientMessage::Suspend);
+        refusal.filter(|refusal| matches!(refusal, Refusal::Room(RoomRefusal::Exhausted(_))))
+    });
+    let exhausted = RoomRefusal::Exhausted(Resource::AddressMemory);
+    assert_eq!(refusal, Some(Refusal::Room(exhausted)));
+    session.enter(NEIGHBOR, create());
 }

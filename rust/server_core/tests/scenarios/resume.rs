@@ -4,6 +4,7 @@ use crate::common::{TestSession, config, messages::*, setups::*};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     link::{CloseCode, ConnectionId},
+    message::Refusal,
     message::{ClientMessage, Hello, Resume, ResumeToken},
     mutation::Rejection,
     time::Micros,
@@ -107,8 +108,8 @@ fn a_disconnected_player_leaves_after_the_grace_period() {
         PlayerId::SERVER
     );
     let stranger = session.reconnect(bob);
-    assert_ne!(session.player(stranger), player);
-    session.assert_same_world(&[ann, stranger]);
+    assert_eq!(session.client(stranger).refused, Some(Refusal::Expired));
+    session.assert_same_world(&[ann]);
 }
 
 #[test]

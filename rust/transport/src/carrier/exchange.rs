@@ -10,7 +10,8 @@ use super::{
     path::{Arrival, CARRIER_HOST_ID, CarrierPath, CarrierStatus},
 };
 use crate::limits::{
-    CARRIER_LINGER_MAX, CARRIER_PEER_MESSAGES_MAX, CARRIER_QUEUE_PACKETS_MAX, CONNECTIONS_MAX,
+    CARRIER_LINGER_MAX, CARRIER_PEER_MESSAGES_MAX, CARRIER_QUEUE_PACKETS_MAX, CARRIER_SILENCE_MAX,
+    CARRIER_TURN_MAX, CONNECTIONS_MAX,
 };
 
 /// What a game is on its carrier.
@@ -37,6 +38,7 @@ pub struct Carrier {
     peers: BTreeMap<i32, Peer>,
     arena: Arena,
     last_number: u16,
+    last_turn_at: Option<Micros>,
     endpoint_ended_at: Option<Micros>,
 }
 
@@ -44,6 +46,8 @@ pub struct Carrier {
 struct Peer {
     reassembly: Reassembly,
     messages_in_turn: usize,
+    /// How long this game has run since the peer's last message.
+    silence: Micros,
 }
 
 impl Carrier {
@@ -62,6 +66,7 @@ impl Carrier {
             peers: BTreeMap::new(),
             arena: Arena::default(),
             last_number: 0,
+            last_turn_at: None,
             endpoint_ended_at: None,
         };
         (carrier, CarrierPath::new(arrived, departing, watched))
@@ -91,6 +96,7 @@ impl Carrier {
         }
         let peer = self.peers.entry(from).or_default();
         peer.messages_in_turn += 1;
+        peer.silence = Micros::ZERO;
         if peer.messages_in_turn <= CARRIER_PEER_MESSAGES_MAX
             && self.arrivals.capacity() > CONNECTIONS_MAX
             && let Some((port, bytes)) = peer.reassembly.add(message, &mut self.arena)
@@ -108,6 +114,21 @@ impl Carrier {
         if self.peers.remove(&peer).is_some() {
             let _ = self.arrivals.try_send(Arrival::Lost(peer));
         }
+    }
+
+    /// Ends the connections of the peers that have fallen silent. QUIC cannot tell, because it also
+    /// hears nothing while this game loads a level. Call it in each turn, after receiving.
+    pub fn lose_silent(&mut self, now: Micros) {
+        let last = self.last_turn_at.replace(now).unwrap_or(now);
+        let elapsed = now.since(last).min(CARRIER_TURN_MAX);
+        self.peers.retain(|id, peer| {
+            peer.silence = peer.silence + elapsed;
+            let is_heard = peer.silence < CARRIER_SILENCE_MAX;
+            if !is_heard {
+                let _ = self.arrivals.try_send(Arrival::Lost(*id));
+            }
+            is_heard
+        });
     }
 
     /// Ends a turn, and passes each waiting message to `send` with the id of its receiver. `send`

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     limits::{
         CARRIER_HALVES_MAX, CARRIER_LINGER_MAX, CARRIER_MESSAGE_BYTES_MAX,
-        CARRIER_PEER_MESSAGES_MAX, CARRIER_QUEUE_PACKETS_MAX, CONNECTIONS_MAX,
+        CARRIER_PEER_MESSAGES_MAX, CARRIER_QUEUE_PACKETS_MAX, CARRIER_SILENCE_MAX, CONNECTIONS_MAX,
     },
     socket::udp::{Socket, transmit},
 };
@@ -160,4 +160,20 @@ proptest! {
         }
         prop_assert!(read(&socket).iter().all(|(_, packet)| !packet.is_empty()));
     }
+}
+
+#[test]
+fn a_silent_peer_is_lost_but_not_while_this_game_stands_still() {
+    let (mut carrier, socket) = host();
+    carrier.receive(2, &MESSAGE);
+    let resumed_at = Micros::from_secs(60);
+    for now in [Micros::ZERO, resumed_at] {
+        carrier.lose_silent(now);
+    }
+    assert_eq!((read(&socket).len(), socket.take_lost()), (1, None));
+    for elapsed in (0..CARRIER_SILENCE_MAX.0).step_by(10_000) {
+        carrier.lose_silent(resumed_at + Micros(elapsed));
+    }
+    read(&socket);
+    assert!(socket.take_lost().is_some());
 }

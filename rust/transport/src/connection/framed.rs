@@ -598,6 +598,16 @@ impl<I: Copy> FramedConnection<I> {
     ) -> Option<ConnectionEvent<I>> {
         let id = self.id?;
         self.sampler.sample(&self.quic, totals);
+        // QUIC restarts its idle timer with the first packet that it sends (RFC 9000 section 10.1),
+        // so a quiet room could take twice as long to notice a crash.
+        if matches!(self.phase, Phase::Open)
+            && self.policy.is_public
+            && self.quic.side().is_server()
+            && self.sampler.silence() >= self.policy.idle_timeout
+        {
+            self.close_quic(now, CloseCode::Suspended, String::new());
+            self.end(ConnectionEnd::Lost(ConnectionError::TimedOut));
+        }
         let stats = self.sampler.poll_path(now)?;
         (self.quic.side().is_server() && !self.is_muted)
             .then_some(ConnectionEvent::Served(id, ServedEvent::Path(stats)))

@@ -9,6 +9,7 @@ use std::{
 
 use synced_protocol::{
     internal_error,
+    link::Measurement,
     link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
     time::Micros,
 };
@@ -20,6 +21,7 @@ use tokio::{
 use super::{
     connect::{Connector, EstablishedConnection},
     event,
+    sleep::SleepDetector,
 };
 use crate::{
     carrier::socket::CarrierSocket,
@@ -49,7 +51,10 @@ pub(crate) struct ClientConnections {
 /// A client's sockets. They are never locked while the logic runs, so that another thread can keep
 /// their connections alive meanwhile.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ClientSockets(Arc<Mutex<Vec<ClientSocket>>>);
+pub(crate) struct ClientSockets {
+    sockets: Arc<Mutex<Vec<ClientSocket>>>,
+    sleep: Arc<Mutex<SleepDetector>>,
+}
 
 /// A socket with its only connection.
 #[derive(Debug)]
@@ -65,6 +70,7 @@ struct ClientSocket {
 impl ClientSockets {
     /// Acknowledges packets and sends those that are due, without the logic.
     pub(crate) fn keep_alive(&self, cx: &Context<'_>) {
+        drop(self.note_turn(clock::now()));
         for socket in self.lock().iter_mut() {
             socket.manager.keep_alive(cx);
         }
@@ -77,7 +83,18 @@ impl ClientSockets {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<ClientSocket>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.sockets.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn note_turn(&self, now: Micros) -> MutexGuard<'_, SleepDetector> {
+        let unix_now = if clock::is_simulated() {
+            now
+        } else {
+            clock::unix_now()
+        };
+        let mut sleep = self.sleep.lock().unwrap_or_else(PoisonError::into_inner);
+        sleep.on_turn(now, unix_now);
+        sleep
     }
 }
 
@@ -198,6 +215,9 @@ impl ClientConnections {
 
 impl<L: Logic> ConnectionGroup<L> for ClientConnections {
     fn receive(&mut self, cx: &mut Context<'_>, now: Micros, logic: &mut L) {
+        if self.sockets.note_turn(now).take() {
+            self.events.push(Event::Measured(Measurement::Slept));
+        }
         self.poll_attempts(cx);
         for socket in self.sockets.lock().iter_mut() {
             socket.receive(cx, now, &mut self.events);

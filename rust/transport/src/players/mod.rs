@@ -6,3 +6,4 @@ pub(crate) mod connect;
 mod event;
 pub(crate) mod quic_config;
 pub(crate) mod server;
+mod sleep;

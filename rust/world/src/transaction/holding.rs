@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 use super::TransactionExecutor;
-use crate::{attachments, effect::Effect, node::Node, permissions::not_owner};
+use crate::{attachments, effect::Effect, node::Node, permissions::not_owner, player::Player};
 
 impl TransactionExecutor<'_> {
     pub(super) fn authorize_attach(
@@ -27,9 +27,9 @@ impl TransactionExecutor<'_> {
         if !proposer.has_access(policy.write, policy, proposer.player) {
             proposer.may_write(target)?;
         }
-        let joins = wanted.applied_to(target.attachment(), beside).mount.player != proposer.player;
+        let joins = self.applied(wanted, target, beside).mount.player != proposer.player;
         if !joins || policy.transfer != Transfer::WhenFree {
-            proposer.may_transfer(target, proposer.player)?;
+            self.authorize_transfer(target, proposer.player)?;
         }
         // A node in transit is in nobody else's reach, and only a hand takes it to a level.
         if attachments::is_in_transit(self.tree, node)
@@ -122,6 +122,14 @@ impl TransactionExecutor<'_> {
         }
     }
 
+    /// Returns the result of a request. A hand takes over from an absent one instead of joining it,
+    /// because the proposer may not have known of the absence.
+    fn applied(&self, wanted: &Attachment, node: &Node, beside: PlayerId) -> Attachment {
+        let is_absent = self.players.get(&beside).is_some_and(Player::is_absent);
+        let beside = if is_absent { PlayerId::SERVER } else { beside };
+        wanted.applied_to(node.attachment(), beside)
+    }
+
     pub(super) fn attach(
         &mut self,
         node: NodeId,
@@ -131,17 +139,18 @@ impl TransactionExecutor<'_> {
         let mount = &wanted.mount;
         attachments::check_support(self.tree, node, mount.holder.anchor)?;
         if mount.kind == HolderKind::Socket
-            && self
-                .tree
-                .content_of(&mount.holder)
-                .is_some_and(|content| content != node)
+            && let Some(content) = self.tree.content_of(&mount.holder)
+            && content != node
         {
-            return Err(Rejection::SocketFull(node));
+            if !self.yields_seat(content) {
+                return Err(Rejection::SocketFull(node));
+            }
+            attachments::set(self.tree, content, None, self.effects)?;
         }
         if mount.coupling == Coupling::Towed {
             self.check_sole_tow(node, mount)?;
         }
-        let attachment = wanted.applied_to(self.tree.get(node)?.attachment(), beside);
+        let attachment = self.applied(wanted, self.tree.get(node)?, beside);
         if attachment.mount.player == mount.player {
             self.transfer(node, mount.player)?;
         }

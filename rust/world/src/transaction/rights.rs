@@ -15,8 +15,8 @@ use synced_protocol::{
 
 use super::TransactionExecutor;
 use crate::{
-    intents::Intents, moderation::Moderation, node::Node, permissions::Proposer, spawn::check_id,
-    spawn_counts::Account,
+    absence::Possession, intents::Intents, moderation::Moderation, node::Node,
+    permissions::Proposer, player::Player, spawn::check_id, spawn_counts::Account,
 };
 
 impl TransactionExecutor<'_> {
@@ -50,7 +50,7 @@ impl TransactionExecutor<'_> {
                 ref properties,
             } => self.authorize_write(self.get(node)?, properties),
             Mutation::TransferOwnership { node, to } => {
-                proposer.may_transfer(self.get_current(node)?, to)
+                self.authorize_transfer(self.get_current(node)?, to)
             }
             Mutation::Attach {
                 node,
@@ -100,6 +100,38 @@ impl TransactionExecutor<'_> {
             // The leader replaces these steps before a transaction enters the log.
             Mutation::InRoom(_) | Mutation::Add(_) => Err(Rejection::TooLarge(Limit::Steps)),
         }
+    }
+
+    /// Checks a change of the owner. What an absent player has left behind counts as unowned.
+    pub(super) fn authorize_transfer(&self, node: &Node, to: PlayerId) -> Result<(), Rejection> {
+        let proposer = self.proposer;
+        proposer.may_transfer(node, to).or_else(|rejection| {
+            let may_take = to == proposer.player
+                && self.has_absent_owner(node)
+                && proposer.may_take(node.id(), node.policy(), PlayerId::SERVER)
+                && Possession::of(node).is_left_behind(|id| self.possession(id));
+            may_take.then_some(()).ok_or(rejection)
+        })
+    }
+
+    /// Whether the content of a socket is an absent player, who must give up that seat.
+    pub(super) fn yields_seat(&self, content: NodeId) -> bool {
+        self.tree.node(content).is_some_and(|node| {
+            self.has_absent_owner(node) && Possession::of(node).is_seated(|id| self.possession(id))
+        })
+    }
+
+    /// An absence gives an intent no rights, because it can end at any time.
+    fn has_absent_owner(&self, node: &Node) -> bool {
+        !self.proposer.is_deferred
+            && self
+                .players
+                .get(&node.owner())
+                .is_some_and(Player::is_absent)
+    }
+
+    fn possession(&self, id: NodeId) -> Option<Possession<'_>> {
+        self.tree.node(id).map(Possession::of)
     }
 
     pub(super) fn may_simulate(&self, node: NodeId) -> bool {

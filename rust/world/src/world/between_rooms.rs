@@ -88,6 +88,7 @@ impl World {
             team: Team::NONE,
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         };
         let visitor = Player {

@@ -15,6 +15,7 @@ use crate::{
     level_finder::LevelFinder,
     node::Node,
     permissions::Proposer,
+    player::Player,
     round_end::RoundEnd,
     world::World,
 };
@@ -355,8 +356,10 @@ impl World {
             .chain(leaders())
             .find(|player| self.may_lead(*player, level));
         let referee = authority.or_else(|| {
-            let mut players = candidates(|entry| entry.referee).chain(self.players.keys().copied());
-            players.find(|player| !level.is_nested() && self.round_of(*player, level).is_some())
+            let players = candidates(|entry| entry.referee).chain(self.players.keys().copied());
+            players
+                .filter(|player| !level.is_nested() && self.round_of(*player, level).is_some())
+                .min_by_key(|player| self.player(*player).map(Player::presence))
         });
         LevelEntry {
             round: self.current_round(level),

@@ -6,6 +6,7 @@ mod host_role;
 mod levels;
 mod moderation;
 mod patch;
+mod presence;
 mod restore;
 mod results;
 mod returning;
@@ -385,6 +386,9 @@ impl World {
                 .inspect(|_| self.review_levels(effects)),
             Change::AuthorityChanged { level, player } => {
                 Ok(self.change_authority(*level, *player, effects))
+            }
+            Change::PresenceChanged { player, presence } => {
+                self.change_presence(*player, *presence, effects)
             }
             Change::PlayerLeft { player } => match self.blocker_of_departure(*player) {
                 Some(blocker) => Err(Rejection::Locked(blocker.node)),

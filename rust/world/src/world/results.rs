@@ -125,6 +125,9 @@ impl World {
             Effect::MutedChanged { player } => {
                 ViewChange::Muted(player, self.player(player)?.is_muted())
             }
+            Effect::PresenceChanged { player } => {
+                ViewChange::Presence(player, self.player(player)?.presence())
+            }
             Effect::WhereaboutsChanged { player } => {
                 ViewChange::Whereabouts(player, self.player(player)?.whereabouts.clone()?)
             }

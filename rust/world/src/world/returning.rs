@@ -54,6 +54,7 @@ impl World {
         self.players_digest = others.wrapping_add(known.hash(id));
         effects.push(Effect::PlayerReturned { player: id });
         self.review_levels(effects);
+        self.end_holds(id, effects);
         // The new client does not know how the bodies move, so another player continues them.
         self.stop_simulating(id, |_, _| true, effects)?;
         Ok(ApplyOutcome::Applied)

@@ -219,6 +219,10 @@ impl World {
                 self.update_player(player, |known| known.is_muted = is_muted)?;
                 effects.push(Effect::MutedChanged { player });
             }
+            ViewChange::Presence(player, presence) => {
+                self.update_player(player, |known| known.presence = presence)?;
+                effects.push(Effect::PresenceChanged { player });
+            }
             ViewChange::Whereabouts(player, ref to) => {
                 self.update_player(player, |known| known.whereabouts = Some(to.clone()))?;
                 effects.push(Effect::WhereaboutsChanged { player });

@@ -22,14 +22,19 @@ const THING: Policy = Policy {
 };
 
 /// A session with unowned things that the host has made.
-fn with_things<const N: usize>() -> (Session, [NodeId; N]) {
+pub(crate) fn with_things<const N: usize>() -> (Session, [NodeId; N]) {
     let mut session = Session::with_players();
     let things = std::array::from_fn(|index| make(&mut session, HOST, index as u32 + 1, THING));
     session.must(HOST, steps(things.map(|thing| give(thing, SERVER))));
     (session, things)
 }
 
-fn make(session: &mut Session, player: PlayerId, counter: u32, policy: Policy) -> NodeId {
+pub(crate) fn make(
+    session: &mut Session,
+    player: PlayerId,
+    counter: u32,
+    policy: Policy,
+) -> NodeId {
     session.must(player, Mutation::Spawn(instance(player, counter, policy)));
     NodeId::spawned(player, counter)
 }
@@ -38,7 +43,7 @@ pub(crate) fn grab(node: NodeId, player: PlayerId) -> Mutation {
     attach(node, NodeId::ROOT, Hand, player)
 }
 
-fn share(node: NodeId, hand: NodeId, player: PlayerId, beside: PlayerId) -> Mutation {
+pub(crate) fn share(node: NodeId, hand: NodeId, player: PlayerId, beside: PlayerId) -> Mutation {
     let attachment = Attachment {
         is_shared: true,
         ..Attachment::new(Mount::new(under(hand), Hand, player))

@@ -239,7 +239,7 @@ proptest! {
 fn random_histories_cover_enough_cases() {
     let mut runner = TestRunner::deterministic();
     let (mut applied, mut rejected, mut hung, mut rested) = (0, 0, 0, 0);
-    for _ in 0..100 {
+    for _ in 0..200 {
         let mut session = Session::default();
         let history = history::history().new_tree(&mut runner).unwrap();
         for change in history.current() {

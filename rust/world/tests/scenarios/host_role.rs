@@ -29,6 +29,7 @@ fn with_host_rights() -> Session {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         };
         let joined = Change::PlayerJoined {

@@ -278,6 +278,7 @@ fn a_players_name_is_limited() {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         },
         key_hash: JoinKeyHash::default(),

@@ -8,6 +8,7 @@
 
 mod common;
 
+mod absence;
 mod attachments;
 mod authority;
 mod body_values;

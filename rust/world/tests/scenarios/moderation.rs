@@ -38,6 +38,7 @@ fn join(session: &mut Session, person: usize, role: &str) -> PlayerId {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     let network = NetworkHash(u64::from_le_bytes([person.min(10) as u8; 8]));

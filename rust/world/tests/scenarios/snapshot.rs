@@ -60,6 +60,7 @@ fn player(player: PlayerId) -> PlayerEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     }
 }

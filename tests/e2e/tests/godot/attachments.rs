@@ -10,8 +10,13 @@ pub(crate) fn play(script: &str) -> Outcome {
     play_in(&empty_project(script)?, "tests/godot/attachments", script)
 }
 
-/// Copies the files of `source` into a project, and runs one of them as a test of three players.
 pub(crate) fn play_in(project: &Path, source: &str, script: &str) -> Outcome {
+    play_with(project, source, script, &[])
+}
+
+/// Copies the files of `source` into a project, and runs one of them as a test of three players,
+/// with further `options` of the runner.
+pub(crate) fn play_with(project: &Path, source: &str, script: &str, options: &[String]) -> Outcome {
     let source = folder::repository().join(source);
     for file in fs::read_dir(source)
         .map_err(Failure::of("the project"))?
@@ -20,19 +25,15 @@ pub(crate) fn play_in(project: &Path, source: &str, script: &str) -> Outcome {
         fs::copy(file.path(), project.join(file.file_name())).map_err(Failure::of(script))?;
     }
     let test = format!("res://{script}.gd");
-    run(
-        project,
-        &[
-            "--players=3",
-            "--fps=72",
-            "--round-trip=80",
-            "--loss=1",
-            "--timeout=150",
-            &test,
-        ],
-        0,
-        "1 of 1 tests passed",
-    )
+    let mut arguments = vec![
+        "--players=3",
+        "--fps=72",
+        "--round-trip=80",
+        "--loss=1",
+        "--timeout=150",
+    ];
+    arguments.extend(options.iter().chain([&test]).map(String::as_str));
+    run(project, &arguments, 0, "1 of 1 tests passed")
 }
 
 #[test]

@@ -78,7 +78,7 @@ fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome
                 .to_le_bytes()
         });
         bad.extend(sum);
-        ben.run("SyncedSession.clear_cache()")?;
+        ben.run("SyncedSession.debug.clear_cache()")?;
         ben.until(&format!("DirAccess.get_files_at({folder:?}).is_empty()"))?;
         fs::write(path, &bad).map_err(Failure::of("the cache"))?;
         assert_eq!(visit(&mut ben, &join("hall"), "new")?[1], 0);

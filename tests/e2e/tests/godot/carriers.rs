@@ -54,13 +54,14 @@ fn play_through_faults(kind: CarrierKind) -> Outcome {
 
     ann.run(&format!("OS.delay_msec({})", 2 * IDLE_TIMEOUT.as_millis()))?;
     pass_label(&mut ben, &mut cat, "'after the stall'")?;
-    assert_eq!(ben.get::<String>("str(journal.all('session_lost'))")?, "[]");
+    // A guest cannot tell a blocked game from a silent one.
+    assert_eq!(ben.get::<u32>("journal.count('session_resumed')")?, 1);
 
     ben.run("carrier.close()")?;
-    ben.until("journal.count('session_lost') == 1")?;
+    ben.until("journal.count('session_lost') == 2")?;
     kind.redial(&mut ben, port)?;
     pass_label(&mut ben, &mut cat, "'back again'")?;
-    assert_eq!(ben.get::<u32>("journal.count('session_resumed')")?, 1);
+    assert_eq!(ben.get::<u32>("journal.count('session_resumed')")?, 2);
 
     // No frame runs after this, so the last packets leave while the game exits.
     cat.quit()?;
@@ -68,6 +69,33 @@ fn play_through_faults(kind: CarrierKind) -> Outcome {
     fails_with(&mut ben, "host_left")?;
     ben.until(IS_CLOSED)?;
     ben.quit()
+}
+
+#[test]
+fn a_guest_waits_for_a_hosting_game_that_sleeps() -> Outcome {
+    let [mut ann, mut ben] = open("carrier-sleep", ["ann", "ben"])?;
+    let port = ENet.listen(&mut ann)?;
+    let url = host(&mut ann, CARRIED)?;
+    ENet.dial(&mut ben, port)?;
+    join(&mut ben, &url, CARRIED)?;
+    ann.run(SPAWN_HAND)?;
+    ben.run(SPAWN_HAND)?;
+    let notify = |what| format!("player.get_tree().root.propagate_notification(Node.{what})");
+    // No frame follows the announcement, and the sleep outlasts the wait for a silent host.
+    ann.run(&format!(
+        "{}; OS.execute('sh', ['-c', 'kill -STOP %d; sleep 17; kill -CONT %d' % \
+         [OS.get_process_id(), OS.get_process_id()]]); {}",
+        notify("NOTIFICATION_APPLICATION_PAUSED"),
+        notify("NOTIFICATION_APPLICATION_RESUMED"),
+    ))?;
+    ben.until("journal.count('session_resumed') == 1 and not SyncedSession.is_away(1)")?;
+    pass_label(&mut ben, &mut ann, "'awake'")?;
+    ben.freeze()?;
+    ann.until("SyncedSession.is_absent(2)")?;
+    ben.unfreeze()?;
+    pass_label(&mut ben, &mut ann, "'awake too'")?;
+    ben.quit()?;
+    ann.quit()
 }
 
 #[test]

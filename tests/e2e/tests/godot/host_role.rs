@@ -24,9 +24,10 @@ fn the_role_and_its_authority_move_when_the_host_is_away_or_killed() -> Outcome 
     ben.until("thing(\"Rules\").label == \"ann\" and thing(\"Cup1\").position.x == 1")?;
 
     ann.run("world.get_tree().root.propagate_notification(Node.NOTIFICATION_APPLICATION_PAUSED)")?;
-    ann.until(&format!("{state} == [false, false, [[1], [2]]]"))?;
+    ann.until(&format!("{state} == [false, false, [[1]]]"))?;
     ben.until(&format!("{state} == [true, true, [[1], [2]]]"))?;
     ann.run("world.get_tree().root.propagate_notification(Node.NOTIFICATION_APPLICATION_RESUMED)")?;
+    ann.until(&format!("{state} == [false, false, [[1], [2]]]"))?;
     ben.run("thing(\"Rules\").label = \"ben\"; synced(\"Rules\").call_synced(\"ring\")")?;
     ann.until("thing(\"Rules\").label == \"ben\" and thing(\"Rules\").rung.size() == 1")?;
 

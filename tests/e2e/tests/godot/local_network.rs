@@ -396,3 +396,29 @@ player.set_meta(&"search", thread.wait_to_finish())"#,
     is_told("refuses")?;
     ann.quit_expecting(&["Couldn't add port mapping"])
 }
+
+#[test]
+fn a_guest_wakes_with_another_address_in_the_same_place() -> Outcome {
+    let (lan, folder) = (Lan::new(ROUTER)?, folder::fresh("lan-sleep")?);
+    let [mut ann, mut ben] = players(&lan, &folder, ["ann", "ben"], "things")?;
+    ann.run("SyncedSession.host({address = '0.0.0.0'})")?;
+    ann.until("SyncedSession.is_joined()")?;
+    ben.run(&format!(
+        "SyncedSession.connect_to_server('{}')",
+        lan.address(1)
+    ))?;
+    ann.until("SyncedSession.get_players().size() == 2")?;
+    ben.until("SyncedSession.is_joined()")?;
+    ben.freeze()?;
+    // The test's own connection to the player keeps the old address, which the host no longer sees.
+    let [a, b, c, _] = lan.address(2).octets();
+    let (new, host) = (Ipv4Addr::new(a, b, c, 77), lan.address(1));
+    lan.configure(2, "ip", &format!("address add {new}/24 dev eth0"))?;
+    lan.configure(2, "ip", &format!("route add {host} dev eth0 src {new}"))?;
+    lan.configure(1, "ip", &format!("route add blackhole {}", lan.address(2)))?;
+    ann.until("SyncedSession.is_absent(2)")?;
+    ben.unfreeze()?;
+    ben.until("journal.count('session_resumed') == 1 and me == 2")?;
+    ann.until("not SyncedSession.is_absent(2)")?;
+    [ben, ann].into_iter().try_for_each(Player::quit)
+}

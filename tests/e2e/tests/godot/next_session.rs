@@ -54,7 +54,7 @@ fn only_a_guest_who_hosts_continues_the_world_of_a_host_who_has_quit() -> Outcom
     let session = GameSession::begin_hosted("next-host")?;
     let [mut ann, mut ben, mut cleo, mut dan] =
         session.join_all(["ann", "ben", "cleo", "dan"], "things")?;
-    let guide = CodeBlock::find("addons/synced_node/docs/rooms.md", "host_left")?;
+    let guide = CodeBlock::find("addons/synced_node/docs/away.md", "host_left")?;
     let guide = Value::from(format!("extends Node\n{}", guide.code));
     dan.run(&format!("player.add_child(scripted(Node.new(), {guide}))"))?;
     ann.run("thing('Board').label = 'secret'")?;

@@ -62,6 +62,10 @@ fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome 
         ("tests/menu_test.gd", &menu_test),
         ("tests/icon_test.gd", &test),
         (
+            "tests/crash_test.gd",
+            &CodeBlock::find(PAGE, "crash(true)")?.code,
+        ),
+        (
             "tests/wrong_test.gd",
             &test
                 .replace("== Vector2(40, 50)", "== Vector2(1, 1)")
@@ -69,8 +73,13 @@ fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome 
         ),
     ];
     write_project(&project, &files)?;
-    for test in ["res://tests/icon_test.gd", "res://tests/menu_test.gd"] {
-        run(&project, &[test], 0, "1 of 1 tests passed")?;
+    for test in ["icon", "menu", "crash"] {
+        run(
+            &project,
+            &[&format!("res://tests/{test}_test.gd")],
+            0,
+            "1 of 1 tests passed",
+        )?;
     }
     run(
         &project,
@@ -200,12 +209,15 @@ pub(crate) fn empty_project(name: &str) -> Outcome<PathBuf> {
     Ok(project)
 }
 
-/// An empty project whose scripts can name `SyncedAvatar`, as they could after an import.
+/// An empty project that can use the avatar and the lobby, as it could after an import.
 pub(crate) fn avatar_project(name: &str) -> Outcome<PathBuf> {
     let project = empty_project(name)?;
     let classes = r#"list=[{"class": &"SyncedAvatar", "base": &"SyncedSpawner", "icon": "",
         "language": &"GDScript", "is_abstract": false, "is_tool": true,
-        "path": "res://addons/synced_node/avatar/synced_avatar.gd"}]"#;
+        "path": "res://addons/synced_node/avatar/synced_avatar.gd"},
+        {"class": &"SyncedPortMapping", "base": &"Node", "icon": "",
+        "language": &"GDScript", "is_abstract": false, "is_tool": false,
+        "path": "res://addons/synced_node/port_mapping/port_mapping.gd"}]"#;
     write(&project, ".godot/global_script_class_cache.cfg", classes)?;
     Ok(project)
 }
@@ -233,9 +245,15 @@ fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) ->
     run(project, &arguments, 1, reason)
 }
 
+/// Runs the runner. The players start through the project's file `launcher`, if there is one.
 pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
         .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
+    let own_launcher = Some(project.join("launcher")).filter(|path| path.exists());
+    let timeout_s = arguments
+        .iter()
+        .filter_map(|argument| argument.strip_prefix("--timeout=")?.parse().ok());
+    let time_max = TIME_MAX + Duration::from_secs(timeout_s.max().unwrap_or(0));
     let mut command = Command::new(&launcher);
     command
         .args([
@@ -246,11 +264,11 @@ pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str)
         ])
         .args(arguments)
         .current_dir(project)
-        .env("GODOT", &launcher)
+        .env("GODOT", own_launcher.map_or(launcher, Into::into))
         .env("XDG_DATA_HOME", project.join("../data"));
     let log = project.join(format!("../exit-{code}.log"));
     let mut runner = Process::spawn("the runner", &mut command, &log)?;
-    let status = runner.wait(TIME_MAX)?;
+    let status = runner.wait(time_max)?;
     if status.code() == Some(code) && runner.output().contains(expected) {
         return Ok(());
     }

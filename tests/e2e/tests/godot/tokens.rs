@@ -193,6 +193,29 @@ fn a_renewed_token_opens_another_room() -> Outcome {
 }
 
 #[test]
+fn a_game_that_has_lost_its_place_returns_with_a_new_token() -> Outcome {
+    let server = GuardedServer::start("tokens-return")?;
+    let [mut ann, mut ben] = server.players()?;
+    let token = signed(&server.folder, "synced token player --player ben")?;
+    let code: String = ann.get(&format!(
+        "await SyncedSession.create_room({{server_url = {:?}, token = {:?}, reconnect_msec = 0}})",
+        server.url, server.token
+    ))?;
+    ben.run(&format!(
+        "await SyncedSession.join_room({code:?}, {{server_url = {:?}, token = {token:?}}})\n\
+         SyncedSession.set_token('outdated')\n\
+         SyncedSession.token_needed.connect(SyncedSession.set_token.bind({token:?}), \
+         CONNECT_DEFERRED)",
+        server.url
+    ))?;
+    ben.freeze()?;
+    ann.until("journal.all('player_left') == [[2]]")?;
+    ben.unfreeze()?;
+    ben.until("SyncedSession.get_player_id() == 3 and journal.count('session_failed') == 0")?;
+    server.end([ann, ben])
+}
+
+#[test]
 fn only_players_with_the_required_role_can_write_a_node() -> Outcome {
     let server = GuardedServer::start("roles")?;
     let mut players = server.players()?;

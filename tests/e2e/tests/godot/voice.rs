@@ -100,6 +100,30 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
 }
 
 #[test]
+fn a_player_speaks_and_hears_after_a_sleep() -> Outcome {
+    let session = GameSession::begin_dedicated("voice-sleep")?;
+    let sound = SoundServer::start(session.folder())?;
+    sound.plug_in("microphone")?;
+    let mut ann = sound.open_player(session.godot(), "ann")?;
+    let mut ben = sound.open_player(session.godot(), "ben")?;
+    session.connect(&mut ann)?;
+    session.connect(&mut ben)?;
+    ann.run("world.enable_input(); world.add_voice()")?;
+    let _speech = sound.speak(SPEECH)?;
+    ben.until(HEARS_ANN)?;
+    ann.freeze()?;
+    ben.until("SyncedSession.is_absent(1) and not world.voice(1).is_speaking()")?;
+    ann.unfreeze()?;
+    ben.until(HEARS_ANN)?;
+    ben.freeze()?;
+    ann.until("SyncedSession.is_absent(2)")?;
+    ben.unfreeze()?;
+    ben.until("journal.count('session_resumed') == 1 and not world.voice(1).is_speaking()")?;
+    ben.until(HEARS_ANN)?;
+    session.end([ben, ann])
+}
+
+#[test]
 fn a_voice_is_binaural_unless_the_listener_selects_panning() -> Outcome {
     let session = GameSession::begin("voice-binaural")?;
     let sound = SoundServer::start(session.folder())?;

@@ -44,6 +44,12 @@ fn the_check_measures_hands_frames_and_speech() -> Outcome {
     ann.until_within(TIME_MAX, &format!("\"Move both hands\" in {text}"))?;
     ann.until_within(TIME_MAX, &format!("\"Step 3\" in {text}"))?;
     runtime.set(RuntimeFault::NoTime)?;
+    ann.until_within(TIME_MAX, &format!("\"Step 4\" in {text}"))?;
+    ann.run(
+        "player.get_tree().root.propagate_notification(Node.NOTIFICATION_APPLICATION_PAUSED)\n\
+         OS.delay_msec(1000)\n\
+         player.get_tree().root.propagate_notification(Node.NOTIFICATION_APPLICATION_RESUMED)",
+    )?;
     ann.until_within(TIME_MAX, &format!("{ENDING:?} in {text}"))?;
     let shown: String = ann.get(text)?;
     ann.quit()?;
@@ -53,6 +59,7 @@ fn the_check_measures_hands_frames_and_speech() -> Outcome {
     // A busy machine turns a measurement's PASS into a WARN.
     assert!(report.contains("PASS  Headset"), "{report}");
     assert!(report.contains("PASS  Microphone"), "{report}");
+    assert!(report.contains(" ms from an announced sleep"), "{report}");
     for absent in [
         "FAIL",
         "SKIP",

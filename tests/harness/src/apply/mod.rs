@@ -162,7 +162,12 @@ fn onlooker(session: &GameSession, load: &ApplyLoad) -> Outcome<Player> {
     ))?;
     godot.run("open(\"crowd\")")?;
     session.connect(&mut godot)?;
-    godot.until_within(GATHER_TIME_MAX, "is_settled()")?;
+    // Within a small budget, no proposal is pending between two declarations.
+    let is_declared = format!(
+        "SyncedSession.debug.get_stats().client.world.nodes >= {} and is_settled()",
+        load.updates
+    );
+    godot.until_within(GATHER_TIME_MAX, &is_declared)?;
     Ok(godot)
 }
 

@@ -11,6 +11,7 @@ use synced_protocol::{
     limits::{MAX_NAME_BYTES, MAX_NODE_BYTES},
     message::ClientMessage,
     mutation::{Access, Lane, Mutation, Origin, Policy, Spawn},
+    presence::AwayReport,
     room::RoomCode,
     room_part::{Action, Comparison, Operation, RoomPart, SceneTransfer},
     short_text::Role,
@@ -115,7 +116,9 @@ pub(super) async fn duplicate_an_item(attacker: &Attacker) -> Outcome<Ending> {
         transfer(sword, there),
     ]))
     .await?;
-    host.raw().send(&ClientMessage::Away(true)).await?;
+    host.raw()
+        .send(&ClientMessage::Away(AwayReport::new(true)))
+        .await?;
     let arrived = format!("Sword_{}_1", PlayerId::VISITOR.0);
     // A lookup at home waits for the outcome, which the other room learns a moment later.
     let ending = host

@@ -11,6 +11,7 @@ use synced_protocol::{
     id::{ReplicaId, ServerId},
     link::Logic,
     message::{ClientMessage, DeviceKey, JoinKey, SignedToken},
+    presence::AwayReport,
     replica,
     room::{Password, RoomCode, RoomRequest},
     time::Micros,
@@ -261,7 +262,9 @@ impl<'a> Play<'a> {
             (Conduct::Hostile, _) => self.act(seat, |requests, now| match die {
                 0..2 => vec![Move::Propose(requests.tight_transfer())],
                 4 => vec![Move::Command(SessionCommand::Leave)],
-                5..10 => vec![Move::Command(SessionCommand::SetAway(die < 7))],
+                5..10 => vec![Move::Command(SessionCommand::SetAway(AwayReport::new(
+                    die < 7,
+                )))],
                 10..25 => vec![Move::Command(requests.live_value(now))],
                 25..30 => requests.filling().into_iter().map(Move::Propose).collect(),
                 30..35 => vec![Move::Propose(requests.kick().into())],

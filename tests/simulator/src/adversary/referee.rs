@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
+    attachment::Mount,
     attachment::{Attachment, Coupling, HolderKind},
     id::{LogIndex, PlayerId},
     identity::PlayerIdentity,
@@ -70,10 +71,12 @@ struct Period {
 
 /// The player to whom an entry is attributed.
 #[derive(Debug, Clone, Copy)]
-struct Actor {
+struct Actor<'a> {
     player: PlayerId,
     is_dealer: bool,
     has_host_rights: bool,
+    /// The players whose things count as unowned.
+    absent: &'a [PlayerId],
 }
 
 impl Referee {
@@ -108,7 +111,9 @@ impl Referee {
         );
         check_attachments(world)?;
         self.period.work += hostile_work(&entry.change, world) as u64;
-        let Some((actor, exported)) = attribute(&before, &entry.change) else {
+        let players = before.players().map(|(id, _)| id);
+        let absent = Vec::from_iter(players.filter(|id| before.is_absent(*id)));
+        let Some((actor, exported)) = attribute(&before, &entry.change, &absent) else {
             return Ok(());
         };
         check_mutes(
@@ -173,7 +178,7 @@ impl Referee {
     fn check_kicks(
         &mut self,
         room: RoomCode,
-        actor: Actor,
+        actor: Actor<'_>,
         world: &World,
         entry: &LogEntry,
     ) -> Result<(), Violation> {
@@ -309,7 +314,7 @@ fn successor<'a>(
     own.or_else(|| scenes.find_map(|scene| world.node(old.id().as_part_of(scene))))
 }
 
-impl Actor {
+impl Actor<'_> {
     fn check_restart(self, old: &Node, new: Option<&Node>) -> Result<(), Violation> {
         let is_protected = number(old, COINS).is_some()
             || old.origin() != Origin::Part && old.policy().required_roles().next().is_some();
@@ -386,7 +391,18 @@ impl Actor {
                     rules_of(before, above).is_some_and(|rules| !rules.policy.visibility.is_public)
                 })
         };
-        for mount in has.iter().filter(|mount| !had.contains(mount)) {
+        // Contents follow a holder that has become a spawned scene, with another id.
+        let has_followed = |mount: &Mount| {
+            before.node(mount.holder.anchor).is_none()
+                && mount.holder.anchor.spawner() == Some(PlayerId::SERVER)
+                && had
+                    .iter()
+                    .any(|old| (old.player, old.kind) == (mount.player, mount.kind))
+        };
+        for mount in has
+            .iter()
+            .filter(|mount| !had.contains(mount) && !has_followed(mount))
+        {
             let joins = mount.is_hand()
                 && old.attachment().is_some_and(|held| held.is_shared)
                 && has.len() == 2;
@@ -489,9 +505,12 @@ impl Actor {
 
     /// Each node of the game can be taken while it is free, by whoever may then write it.
     fn may_own(self, node: &Node) -> bool {
+        let is_in_hand = node.attachment().is_some_and(|held| held.mount.is_hand());
+        let is_left_behind = self.absent.contains(&node.owner())
+            && (is_in_hand || node.policy().on_owner_left != OnOwnerLeft::Despawn);
         node.owner() == self.player
             || node.policy().transfer == Transfer::Always
-            || node.owner() == PlayerId::SERVER && self.has(node.policy().write)
+            || (node.owner() == PlayerId::SERVER || is_left_behind) && self.has(node.policy().write)
     }
 
     fn may_write(self, node: &Node) -> bool {
@@ -554,7 +573,7 @@ pub(super) fn check_audience<'a>(
 /// Checks that only a higher rank mutes, and that only a dealer undoes the mute of a dealer.
 fn check_mutes(
     silenced: &mut BTreeSet<Option<PlayerIdentity>>,
-    actor: Actor,
+    actor: Actor<'_>,
     before: &World,
     after: &World,
 ) -> Result<(), Violation> {
@@ -616,7 +635,11 @@ fn hostile_work(change: &Change, world: &World) -> usize {
 }
 
 /// Returns who causes a change, and the serial numbers of the items that it sends to other rooms.
-fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
+fn attribute<'a>(
+    world: &World,
+    change: &Change,
+    absent: &'a [PlayerId],
+) -> Option<(Actor<'a>, Vec<i64>)> {
     let (rights, parts) = match change {
         Change::Transaction { player, .. }
         | Change::FinalValues { player, .. }
@@ -634,6 +657,7 @@ fn attribute(world: &World, change: &Change) -> Option<(Actor, Vec<i64>)> {
         player: rights.player,
         is_dealer: has_role(&rights.roles, DEALER),
         has_host_rights: rights.acts_as_server,
+        absent,
     };
     let nodes = parts
         .iter()

@@ -8,6 +8,7 @@ use synced_protocol::{
     id::{NodeId, PropertyId},
     limits::{MAX_NAME_BYTES, MAX_NODE_BYTES},
     mutation::{Access, Lane, Mutation, Policy, Spawn, Transaction},
+    presence::AwayReport,
     time::Micros,
     value::Value,
 };
@@ -58,7 +59,7 @@ pub(super) fn upkeep(world: &World) -> Option<Transaction> {
 /// Returns a live value, which counts if the player is the host, or a change of the away status.
 pub(super) fn disturbance(now: Micros, random: &mut Random) -> SessionCommand {
     if random.chance(0.5) {
-        return SessionCommand::SetAway(random.chance(0.5));
+        return SessionCommand::SetAway(AwayReport::new(random.chance(0.5)));
     }
     let value = Value::PackedByteArray(vec![random.next_u64() as u8; LIVE_BYTES]);
     SessionCommand::SetLive {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use synced_protocol::{
+    attachment::HolderKind,
     id::{NodeId, PlayerId, PropertyId},
     message::Change,
     mutation::{Mutation, OnOwnerLeft, Rejection, Spawn},
@@ -113,7 +114,7 @@ impl LevelReferee {
         &self.events
     }
 
-    /// Checks that no hand is robbed, and that contents follow their holder through transit.
+    /// Checks that only absent hands are robbed, and that contents follow a holder in transit.
     fn check_things(
         &mut self,
         player: PlayerId,
@@ -135,8 +136,11 @@ impl LevelReferee {
             let (mount, has_moved) = (&held.mount, old.parent() != new.parent());
             if mount.is_hand() {
                 let is_kept = new.attachment().is_some_and(|now| now.mount == *mount);
+                let is_there = world
+                    .player(mount.player)
+                    .is_some_and(|holder| !holder.is_absent() || mount.kind == HolderKind::Holster);
                 ensure!(
-                    is_kept || mount.player == player || world.player(mount.player).is_none(),
+                    is_kept || mount.player == player || !is_there,
                     Authorization,
                     "{step:?} of {player} has robbed {mount:?}"
                 );
@@ -270,7 +274,10 @@ impl LevelReferee {
             Some(before)
                 if stays(before.referee)
                     && round_of(world, before.referee, level) <= Some(entry.round)
-                    && !matches!(change, Change::AuthorityChanged { .. }) =>
+                    && !matches!(
+                        change,
+                        Change::AuthorityChanged { .. } | Change::PresenceChanged { .. }
+                    ) =>
             {
                 ensure!(
                     before.referee == entry.referee,

@@ -78,6 +78,8 @@ pub enum FaultKind {
     PlayerDisconnect,
     /// A player crashes, and another one joins.
     PlayerCrash,
+    /// A player's game is suspended for the duration. It announces that in half of the cases.
+    PlayerSleep,
 }
 
 /// A task of the operator, with the accident that calls for it.
@@ -140,6 +142,7 @@ impl FaultKind {
             Self::Procedure(_) => "calls for a procedure",
             Self::PlayerDisconnect => "player disconnects",
             Self::PlayerCrash => "player crashes",
+            Self::PlayerSleep => "player sleeps",
         }
     }
 }
@@ -232,6 +235,7 @@ enum FaultName {
     Operator,
     PlayerDisconnect,
     PlayerCrash,
+    PlayerSleep,
 }
 
 impl FaultName {
@@ -318,6 +322,7 @@ impl FaultEntry {
             }
             FaultName::PlayerDisconnect => FaultKind::PlayerDisconnect,
             FaultName::PlayerCrash => FaultKind::PlayerCrash,
+            FaultName::PlayerSleep => FaultKind::PlayerSleep,
         })
     }
 

@@ -94,7 +94,7 @@ pub struct PlayersPlan {
     pub levels: bool,
     /// The number of further nodes in one of those levels.
     pub crates: u16,
-    /// Whether the first player's game runs the server. Until it leaves, empty levels end.
+    /// Whether the first player's game runs the server. Empty levels then end.
     pub hosted: bool,
 }
 

@@ -25,6 +25,11 @@ pub(super) enum SimulatorEvent {
         host: HostId,
         generation: u32,
     },
+    /// A player's game runs again after a sleep.
+    Wake {
+        host: HostId,
+        generation: u32,
+    },
     /// The nemesis injects the fault with this index in the plan.
     StartFault(usize),
     Recover(Recovery),

@@ -223,6 +223,9 @@ impl Simulation {
             SimulatorEvent::StartFault(fault) => {
                 nemesis::inject(env, cluster, players, operator, fault)?
             }
+            SimulatorEvent::Wake { host, generation } => {
+                players.end_sleep(env, host, generation)?
+            }
             SimulatorEvent::Recover(recovery) => {
                 nemesis::recover(env, cluster, operator, recovery)?
             }

@@ -139,6 +139,10 @@ pub(super) fn inject(
                 }
             }
         }
+        FaultKind::PlayerSleep => {
+            let (host, is_announced) = (any_player(env), env.random.faults.chance(0.5));
+            players.sleep(env, host, is_announced, until.min(env.config.time))?;
+        }
         FaultKind::PlayerCrash => {
             let host = any_player(env);
             players.crash(env, host);

@@ -87,9 +87,12 @@ impl Players {
             return Ok(());
         }
         let (local, op) = (slot.clock.read(now), Op(self.last_op + 1));
+        let is_due_to_leave =
+            (slot.leaves_at..=env.config.time).contains(&now) && !is_hosting(env, slot.number);
         match slot.logic.as_mut().filter(|logic| !logic.is_finished()) {
             None => self.start(env, host),
-            Some(logic) if now >= slot.leaves_at && now <= env.config.time => logic.leave(local),
+            Some(logic) if logic.is_asleep() => {}
+            Some(logic) if is_due_to_leave => logic.leave(local),
             Some(_) if env.rooms.is_done() => {}
             Some(logic) => {
                 if let Some(customer) = logic.customer_mut() {
@@ -121,10 +124,54 @@ impl Players {
 
     /// Crashes a player. Another player joins at once.
     pub(super) fn crash(&mut self, env: &mut Environment, host: HostId) {
+        if is_hosting(env, self.slots[slot_index(host)].number) {
+            return;
+        }
         env.transport.crash(&mut env.scheduler, host);
         let generation = self.clear(env, host).generation;
         env.scheduler
             .after(Micros::ZERO, SimulatorEvent::Act { host, generation });
+    }
+
+    /// Suspends a player's game until `until`. Without an announcement, its packets just stop.
+    pub(super) fn sleep(
+        &mut self,
+        env: &mut Environment,
+        host: HostId,
+        is_announced: bool,
+        until: Micros,
+    ) -> Result<(), Violation> {
+        let slot = &mut self.slots[slot_index(host)];
+        let Some(logic) = slot.logic.as_mut().filter(|logic| logic.may_sleep()) else {
+            return Ok(());
+        };
+        logic.sleep(slot.clock.read(env.now()), is_announced);
+        let generation = slot.generation;
+        env.scheduler
+            .at(until, SimulatorEvent::Wake { host, generation });
+        if !is_announced {
+            env.transport.crash(&mut env.scheduler, host);
+            env.transport.reset(host);
+        }
+        self.deliver(env, host, Event::Woken)
+    }
+
+    pub(super) fn end_sleep(
+        &mut self,
+        env: &mut Environment,
+        host: HostId,
+        generation: u32,
+    ) -> Result<(), Violation> {
+        let slot = &mut self.slots[slot_index(host)];
+        let Some(logic) = slot
+            .logic
+            .as_mut()
+            .filter(|_| slot.generation == generation)
+        else {
+            return Ok(());
+        };
+        logic.wake(slot.clock.read(env.now()));
+        self.deliver(env, host, Event::Woken)
     }
 
     /// Passes an event to a player, carries out the outputs, and checks what the player observed.
@@ -236,4 +283,9 @@ impl Players {
         env.observations.forget(slot.number);
         slot
     }
+}
+
+/// Whether a player's game runs the server. It neither crashes nor leaves, which would end the run.
+const fn is_hosting(env: &Environment, number: u64) -> bool {
+    env.config.plan.players.hosted && number == 1
 }

@@ -10,7 +10,7 @@ use synced_client::{
 };
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
-    link::{Event, Logic, Output},
+    link::{Event, Logic, Measurement, Output},
     mutation::{Mutation, Transaction},
     time::Micros,
     value::Value,
@@ -35,6 +35,15 @@ const PENDING_MAX: usize = 16;
 /// Probability of setting a live value instead of proposing.
 const LIVE_PROBABILITY: f64 = 0.1;
 
+/// How a game is suspended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Sleep {
+    /// The game has stopped, and its session still runs to tell the server.
+    Announced,
+    /// Nothing runs.
+    Silent,
+}
+
 /// A player.
 #[derive(Debug)]
 pub struct Player {
@@ -53,6 +62,7 @@ pub struct Player {
     pending: BTreeMap<ClientSeq, (Op, Box<Transaction>)>,
     observations: VecDeque<Observation>,
     is_leaving: bool,
+    sleep: Option<Sleep>,
     multi_node: bool,
     bug: Option<InjectedBug>,
 }
@@ -82,6 +92,7 @@ impl Player {
             pending: BTreeMap::new(),
             observations: VecDeque::new(),
             is_leaving: false,
+            sleep: None,
             multi_node,
             bug,
         }
@@ -139,6 +150,44 @@ impl Player {
     pub fn leave(&mut self, now: Micros) {
         self.is_leaving = true;
         self.session.command(now, SessionCommand::Leave);
+    }
+
+    /// Whether the player is in the session, and awake.
+    #[must_use]
+    pub fn may_sleep(&self) -> bool {
+        self.session.has_joined() && !(self.is_leaving || self.is_asleep() || self.is_finished())
+    }
+
+    /// Whether the game is suspended.
+    #[must_use]
+    pub const fn is_asleep(&self) -> bool {
+        self.sleep.is_some()
+    }
+
+    /// Suspends the game.
+    pub fn sleep(&mut self, now: Micros, is_announced: bool) {
+        if is_announced {
+            self.session
+                .command(now, SessionCommand::SetSuspended(true));
+        }
+        self.sleep = Some(if is_announced {
+            Sleep::Announced
+        } else {
+            Sleep::Silent
+        });
+    }
+
+    /// Lets the game run again.
+    pub fn wake(&mut self, now: Micros) {
+        match self.sleep.take() {
+            Some(Sleep::Announced) => self
+                .session
+                .command(now, SessionCommand::SetSuspended(false)),
+            Some(Sleep::Silent) => self
+                .session
+                .handle(now, Event::Measured(Measurement::Slept)),
+            None => {}
+        }
     }
 
     /// Returns the oldest observation that has not been polled.
@@ -298,13 +347,18 @@ impl Player {
 
 impl Logic for Player {
     fn handle(&mut self, now: Micros, event: Event) {
+        if self.sleep == Some(Sleep::Silent) {
+            return;
+        }
         self.now = now;
         if let Some(witness) = &mut self.witness {
             witness.on_input(&event);
         }
         self.session.handle(now, event);
         self.handle_events();
-        self.run_game();
+        if !self.is_asleep() {
+            self.run_game();
+        }
     }
 
     fn poll_output(&mut self) -> Option<Output> {
@@ -316,8 +370,15 @@ impl Logic for Player {
     }
 
     fn poll_deadline(&self) -> Option<Micros> {
-        let game = self.game.as_ref().filter(|_| !self.is_finished());
-        let deadlines = [self.session.poll_deadline(), game.map(TreeGame::next_frame)];
+        let game = self
+            .game
+            .as_ref()
+            .filter(|_| !self.is_finished() && !self.is_asleep());
+        let session = self
+            .session
+            .poll_deadline()
+            .filter(|_| self.sleep != Some(Sleep::Silent));
+        let deadlines = [session, game.map(TreeGame::next_frame)];
         deadlines.into_iter().flatten().min()
     }
 

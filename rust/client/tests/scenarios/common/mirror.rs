@@ -275,6 +275,7 @@ impl Mirror {
             SessionEvent::PlayerJoined(player) | SessionEvent::PlayerReturned(player) => {
                 self.players.insert(player.player, player.name);
             }
+            SessionEvent::PresenceChanged(player, _) => assert!(self.players.contains_key(&player)),
             SessionEvent::PlayerLeft(player) => {
                 assert!(self.players.remove(&player).is_some());
             }

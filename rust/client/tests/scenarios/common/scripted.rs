@@ -214,6 +214,7 @@ pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
         last_spawn_counter: 0,
         global_data_update_interval: Micros::from_secs(1),
         epsilon: Epsilon::DEFAULT,
+        is_absent: false,
         leader: Leader::standalone(),
         room: None,
         last_between_rooms: None,
@@ -240,6 +241,7 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     SnapshotPart {

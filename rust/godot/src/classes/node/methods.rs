@@ -127,7 +127,7 @@ impl SyncedNode {
     /// Returns `true` if this player is the node's authority in the sense of `@rpc("authority")`:
     /// its confirmed owner, or else the authority of its level, which is the host while the host is
     /// there (see [signal SyncedSession.level_authority_changed]).
-    /// Returns `true` without a session.
+    /// Without a session, it follows [method SyncedSession.is_host].
     #[func]
     fn is_authority(&self) -> bool {
         let is_unowned = |state: &mut SessionState| {
@@ -145,12 +145,26 @@ impl SyncedNode {
                     .is_mine(state.stand_in(level, node.config().policy))
             });
             match self.known_owner(state) {
+                _ if !state.may_lead() => false,
                 Some(owner) => governs && owner == PlayerId::SERVER,
                 None if self.id.is_some_and(|id| deferred::is_deferred(state, id)) => governs,
                 None => state.is_alone() && !self.is_despawned,
             }
         };
-        self.is_owner() || context::session().with(is_unowned)
+        // Another player may have taken the node during this one's absence.
+        let is_in_doubt = |state: &mut SessionState| {
+            let find = |id| state.replicated.possession(id);
+            state.connection.is_waking()
+                && self
+                    .id
+                    .and_then(find)
+                    .is_some_and(|node| node.is_left_behind(find))
+        };
+        if self.is_owner() {
+            !context::session().with(is_in_doubt)
+        } else {
+            context::session().with(is_unowned)
+        }
     }
 
     /// Returns the id of the player who owns the node, or `0` if it has no owner.

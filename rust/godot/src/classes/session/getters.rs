@@ -30,7 +30,8 @@ impl SyncedSession {
     ///
     /// The codes are `host_left`, `server_stopping`, `timed_out`, `unreachable`, `untrusted`,
     /// `other_version` (of the game or the addon), `full`, `overloaded`, `name_too_long`, `expired`
-    /// (this player was disconnected for too long), `superseded` (by another connection of this
+    /// (this player was absent for too long), `displaced` (by a newcomer, during an absence),
+    /// `suspended` (the game has slept), `superseded` (by another connection of this
     /// player), `kicked` (by an operator, by [method SyncedSessionModeration.kick_player], or for
     /// sending too much or reading too slowly), `banned` (for a time), `out_of_memory` and
     /// `failed`. A server that requires signed tokens can also refuse a player with
@@ -67,7 +68,7 @@ impl SyncedSession {
 
     /// Returns this player's id in the session, `1` without a session, and `0` while connecting.
     #[func]
-    fn get_player_id(&self) -> i64 {
+    pub(super) fn get_player_id(&self) -> i64 {
         let state = self.state.borrow();
         if state.is_alone() {
             return ONLY_PLAYER;

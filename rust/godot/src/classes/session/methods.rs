@@ -5,7 +5,12 @@ use std::net::IpAddr;
 use godot::classes::FileAccess;
 use godot::{global::Error, prelude::*};
 use synced_protocol::mutation::Mutation;
-use synced_protocol::{id::NodeId, room::RoomRequest, time::Micros};
+use synced_protocol::{
+    id::NodeId,
+    presence::{RESUME_GRACE, RESUME_GRACE_MAX},
+    room::RoomRequest,
+    time::Micros,
+};
 use synced_scene::LifeEvent;
 use synced_transport::CarrierRole;
 
@@ -26,6 +31,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
+    state::LostSession,
     state::{ChangeStage, FramePart, OptimisticChange, Proposal, Stopwatch, Urgency},
     tracker,
 };
@@ -44,8 +50,6 @@ const HOST_OPTIONS: [&str; 12] = [
     "world_file",
     "epsilon",
 ];
-/// How long a hosting game keeps a disconnected player in the session.
-const RECONNECT_MSEC: u64 = 10_000;
 
 #[godot_api(secondary)]
 impl SyncedSession {
@@ -61,8 +65,9 @@ impl SyncedSession {
     /// tokens; `fingerprint` or `ca_file`: the certificate to trust;
     /// `timeout_msec` (`5000`); `retry` (`false`): whether to keep trying, with increasing delays,
     /// while the server is unreachable; `reconnect_msec`: how long to try to reconnect after losing
-    /// the connection (`60000`, or `1500` if a player hosts the session, because a host is not
-    /// restarted); `mods`: the mods that the server runs, as in [method host], so that their
+    /// the connection (`300000`, or `12000` after the three seconds that reveal a silent hosting
+    /// game);
+    /// `mods`: the mods that the server runs, as in [method host], so that their
     /// rejections and changes are predicted in the next frame instead of after a round trip.
     ///
     /// Without a fingerprint or `ca_file`, a server on this machine is trusted, and a server on a
@@ -107,7 +112,7 @@ impl SyncedSession {
     ///
     /// Options: `player_name`; `port` (`4870`, or `0` for any free port); `address` (`"127.0.0.1"`
     /// for this machine only, `"0.0.0.0"` for all interfaces); `players_max` (`64`);
-    /// `reconnect_msec` (`10000`): how long a disconnected player stays in the session and keeps
+    /// `reconnect_msec` (`300000`): how long an absent player stays in the session and keeps
     /// their nodes (guests must also keep trying for that long: see [method connect_to_server]);
     /// `mods`: the game's rules, as paths of files compiled by `synced mod build`, such
     /// as `["res://rules.elf"]`; `scene_rules`: the path of the exported scene rules, which mods
@@ -261,12 +266,14 @@ impl SyncedSession {
     /// Later requests are not sent, and another session can start only after [signal session_left].
     ///
     /// Without a session, removes the spawned nodes and clears all ownership, and does not emit
-    /// [signal session_left]. After the loss of a hosting game, it also resets the scene.
+    /// [signal session_left]. After the loss of a session, it also resets the scene, and makes
+    /// this game its own host again (see [method is_host]).
     #[func(gd_self)]
     pub(in crate::classes) fn leave(_this: Gd<Self>) {
         let session = context::session();
         let was_orphaned = session.with(|state| {
             state.room_requests.take_invitation();
+            state.lost = LostSession::default();
             state.authored.abandon()
         });
         player_data::send(&session, Urgency::Now);
@@ -358,8 +365,8 @@ pub(super) fn host_options(options: &Options) -> Result<HostOptions, String> {
         has_carrier: options.has("carrier"),
         resume_grace: Micros::from_millis(options.integer(
             "reconnect_msec",
-            RECONNECT_MSEC,
-            0..=3_600_000,
+            RESUME_GRACE.0 / 1_000,
+            0..=RESUME_GRACE_MAX.0 / 1_000,
         )?),
         players_max: options.integer("players_max", 64, 1..=network::HOSTED_PLAYERS_MAX)? as u32,
         player_bandwidth: options.integer(

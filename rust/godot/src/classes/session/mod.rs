@@ -135,7 +135,7 @@ pub(crate) struct SyncedSession {
     /// cache holds the rooms that this player has visited, so that a return downloads
     /// only what has changed. The least recently used rooms are deleted first. With `0`, the cache
     /// is neither read nor written. Takes effect at the next [method connect_to_server] or [method
-    /// join_room]. See also [method clear_cache].
+    /// join_room]. See also [method SyncedSessionDebug.clear_cache].
     #[var]
     #[init(val = 64)]
     cache_size_mb: i64,
@@ -207,14 +207,22 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn session_failed(code: GString, message: GString);
 
-    /// Emitted when the connection is lost. The session tries to resume it. The arguments are as
-    /// for [signal session_failed].
+    /// Emitted when the connection is lost, or the game has slept. The session tries to resume it.
+    /// The arguments are as for [signal session_failed].
+    ///
+    /// If this player's place is gone by then, the signal is emitted again with `expired` or
+    /// `displaced`. The game then joins as a new player, with the signals of [method change_room].
     #[signal]
     pub(crate) fn session_lost(code: GString, message: GString);
 
     /// Emitted when the session is resumed after [signal session_lost].
     #[signal]
     pub(crate) fn session_resumed();
+
+    /// Emitted when the game joins again by itself, and the server refuses its token. Pass a new
+    /// one to [method set_token] within a minute. Without a handler, the session fails.
+    #[signal]
+    fn token_needed();
 
     /// Emitted when this player reconnects after missing more changes than the server buffers
     /// (16,384 changes or 8 MB). Nodes, owners and properties are up to date, but the calls made in
@@ -274,8 +282,13 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn player_returned(player_id: i64);
 
-    /// Emitted when another player becomes the host, because the previous host has left, has been
-    /// disconnected for a second, or is away. Also emitted right after [signal session_joined], so
+    /// Emitted for every player when a player goes away or is back. It is emitted with `true` again
+    /// when a player who is away becomes absent, and the reverse. See [method is_away].
+    #[signal]
+    fn player_away_changed(player_id: i64, away: bool);
+
+    /// Emitted when another player becomes the host, because the previous host has left, or is away
+    /// or absent. Also emitted right after [signal session_joined], so
     /// that one handler can start and stop the host's work. See [method is_host].
     ///
     /// The role goes to the connected player with the lowest id who is not away. It does not return

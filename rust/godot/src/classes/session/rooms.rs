@@ -54,8 +54,9 @@ impl SyncedSession {
     /// server's maximum); `persistent` (`false`): whether the room is saved when it is empty,
     /// instead of being closed; `region` (that of the server that takes the request); `replicas`
     /// (`1`, `3` or `5`): the number of servers that hold the room; `properties`: up to 16 bools,
-    /// ints, floats or strings by name, with 512 bytes in total; `server_url`: overrides the
-    /// project setting; and the options of [method connect_to_server].
+    /// ints, floats or strings by name, with 512 bytes in total; `reconnect_msec` (the server's
+    /// five minutes): how long the room keeps an absent player's place, up to an hour;
+    /// `server_url`: overrides the project setting; and the options of [method connect_to_server].
     ///
     /// The result follows [signal session_joined]. If the room cannot be entered, the result is an
     /// empty string that follows [signal session_failed], and [method get_error_code] gives the
@@ -252,8 +253,9 @@ impl SyncedSession {
         }
     }
 
-    /// Returns `true` from a call of [method change_room] until its result. Use it to tell a room
-    /// change from the end of play in a handler of [signal session_left].
+    /// Returns `true` from a call of [method change_room] until its result, and while the game
+    /// joins again after it has lost its place. Use it to tell those from the end of play in a
+    /// handler of [signal session_left].
     #[func]
     fn is_changing_room(&self) -> bool {
         self.state.borrow().room_requests.change().is_some()

@@ -24,6 +24,7 @@ use crate::{
         network::{self, StartFault},
         options::Options,
         room_cache,
+        room_options::RECONNECT_MSEC_MAX,
         settings::{StreamProperties, StreamSettings, initial_delay, standby_connections},
         tuning,
     },
@@ -271,7 +272,7 @@ impl SyncedSession {
             observers: self.state.with(|state| state.view.begin_session()),
             ..SessionConfig::new(self.game(), name)
         };
-        let span = options.integer("reconnect_msec", 0, 0..=86_400_000)?;
+        let span = options.integer("reconnect_msec", 0, 0..=RECONNECT_MSEC_MAX)?;
         if options.has("reconnect_msec") {
             config.retry.give_up_after = Some(Micros::from_millis(span));
             config.retry.give_up_host_after = Micros::from_millis(span);

@@ -1,15 +1,14 @@
-//! `SyncedSession`: observers, teams and the cache.
+//! `SyncedSession`: observers and teams.
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::limits::MAX_OBSERVERS;
 
-use super::{SyncedSession, players::read_player, start::cache_dir};
+use super::{SyncedSession, players::read_player};
 use crate::{
     classes::context,
     engine::error_log,
     scene::report,
     send::{propose, visibility},
-    session::room_cache,
 };
 
 #[godot_api(secondary)]
@@ -52,13 +51,6 @@ impl SyncedSession {
         read_player(&self.state.borrow(), player_id, |player| {
             player.team.0.into()
         })
-    }
-
-    /// Deletes all rooms from the cache on this device, in the background. A running session stores
-    /// its room again, so call this after [signal session_left]. See [member cache_size_mb].
-    #[func]
-    fn clear_cache(&self) {
-        room_cache::clear(cache_dir());
     }
 }
 

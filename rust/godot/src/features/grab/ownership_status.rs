@@ -2,7 +2,10 @@
 
 use synced_protocol::{id::PlayerId, mutation::Transfer};
 
-use crate::state::{NodeHandle, SessionState};
+use crate::{
+    state::SessionQueries,
+    state::{NodeHandle, SessionState},
+};
 
 /// A node's ownership, as seen by this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +43,7 @@ impl OwnershipStatus {
             } else {
                 Self::Mine
             }
-        } else if ownership.owner() == PlayerId::SERVER {
+        } else if ownership.owner() == PlayerId::SERVER || state.is_left_behind(id) {
             Self::Free
         } else {
             Self::Theirs(ownership.owner())

@@ -37,7 +37,7 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
     };
     let (node, present) = (&*pickable.node, pickable.holder());
     let is_for_tools = |holder: &Holder| match holder.mount.kind {
-        HolderKind::Hand => !holder.is_own,
+        HolderKind::Hand | HolderKind::Holster => !holder.is_own,
         HolderKind::Socket => holder.frame().is_some_and(snap_zones::is_zone),
         HolderKind::Rack => holder.frame().is_some(),
         HolderKind::Node => false,
@@ -55,7 +55,9 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
         let is_right = wanted
             .as_ref()
             .is_some_and(|wanted| match wanted.mount.kind {
-                HolderKind::Hand => Companion::REMOTE_HAND.get(node).as_ref() == Some(&present),
+                HolderKind::Hand | HolderKind::Holster => {
+                    Companion::REMOTE_HAND.get(node).as_ref() == Some(&present)
+                }
                 HolderKind::Socket | HolderKind::Node => wanted.frame() == Some(&present),
                 HolderKind::Rack => wanted.frame() == snap_zones::path_of(&present).as_ref(),
             });
@@ -68,7 +70,7 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
         return;
     };
     let holder = match wanted.mount.kind {
-        HolderKind::Hand => {
+        HolderKind::Hand | HolderKind::Holster => {
             Companion::REMOTE_HAND.add_to(&node.clone().upcast());
             Companion::REMOTE_HAND.get(node)
         }

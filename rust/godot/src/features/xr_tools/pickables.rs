@@ -3,6 +3,7 @@
 use godot::{classes::Engine, prelude::*};
 use synced_physics::BodyEvent;
 use synced_protocol::{
+    attachment::HolderKind,
     attachment::{Attachment, Coupling, MAX_REACH_M, Mount},
     id::{NodeId, PlayerId},
     input::Pose,
@@ -106,6 +107,11 @@ fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, h
             .filter(|(_, offset)| offset.position.length() < MAX_REACH_M)
             .unwrap_or((NodeId::ROOT, Pose::default()));
         Mount {
+            kind: if is_worn {
+                HolderKind::Holster
+            } else {
+                HolderKind::Hand
+            },
             coupling: Coupling::Loose,
             ..holders::in_hand(state, id, hand, offset)
         }

@@ -101,7 +101,7 @@ pub(super) fn resolve(
         .try_cast::<Node3D>()
         .ok()?;
     let is_valid = match mount.kind {
-        HolderKind::Hand => mount.holder.path.is_empty(),
+        HolderKind::Hand | HolderKind::Holster => mount.holder.path.is_empty(),
         _ if reference(state, &holder)? != mount.holder => false,
         HolderKind::Socket => holder.is_class("SyncedSocket") || is_socket_for(&holder, root),
         HolderKind::Rack => is_rack(&holder),

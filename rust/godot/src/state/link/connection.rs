@@ -12,12 +12,13 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     identity::PlayerIdentity,
     link::CloseReason,
+    presence::AwayReport,
     room::RoomInfo,
 };
 
 use super::{
     local_session::LocalSession,
-    presence::{AwayReason, Presence},
+    presence::{AwayReason, AwayReasons},
     replay::Replay,
     route::{Route, SeenTimes},
     threads::NetworkThreads,
@@ -79,7 +80,9 @@ pub(crate) struct SessionConnection {
     /// `None` in the default room.
     room: Option<Box<RoomInfo>>,
     has_returned: bool,
-    presence: Presence,
+    presence: AwayReasons,
+    /// Whether this game has slept, and does not know yet which roles it has lost meanwhile.
+    is_waking: bool,
     /// Whether Godot's multiplayer needs this game to have the host role, or to pass it on.
     wants_host_role: Option<bool>,
     /// The current scene when `session_joined` was last emitted.
@@ -280,6 +283,28 @@ impl SessionConnection {
         if self.presence.set(reason, applies) {
             self.report_presence();
         }
+        if reason == AwayReason::Paused && applies {
+            self.fall_asleep();
+        }
+    }
+
+    /// Records that the game is suspended, or has been. A hosting game keeps its roles.
+    pub(crate) fn fall_asleep(&mut self) {
+        self.is_waking |= self.is_joined() && self.threads().is_some() && !self.is_hosting();
+    }
+
+    /// Records that the log has ended this player's absence.
+    pub(crate) fn end_absence(&mut self) {
+        self.is_waking &= !self.is_up() || self.presence.is_suspended();
+    }
+
+    /// Whether the server does not answer, although this game has not slept.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.state == ConnectionState::Reconnecting && !self.is_waking
+    }
+
+    pub(crate) const fn is_waking(&self) -> bool {
+        self.is_waking
     }
 
     /// While this is set, it decides whether the host role is handed over, instead of being away.
@@ -304,9 +329,14 @@ impl SessionConnection {
     }
 
     fn report_presence(&mut self) {
-        let is_away = self.declines_host_role();
+        let report = AwayReport {
+            is_away: self.is_away(),
+            declines_roles: self.declines_host_role(),
+        };
+        let is_suspended = self.presence.is_suspended() && self.threads().is_some();
         if let Some(channel) = self.channel() {
-            channel.set_away(is_away);
+            channel.set_away(report);
+            channel.set_suspended(is_suspended);
             channel.flush();
         }
     }
@@ -371,7 +401,7 @@ impl SessionConnection {
         self.fault = "";
         self.link = Some(link);
         self.state = ConnectionState::Connecting;
-        if self.declines_host_role() {
+        if self.is_away() || self.declines_host_role() {
             self.report_presence();
         }
     }
@@ -398,6 +428,7 @@ impl SessionConnection {
             self.former = None;
         }
         self.me = joined.player;
+        self.is_waking &= joined.is_absent;
         self.has_returned = joined.has_returned;
         self.last_spawn_counter = self.last_spawn_counter.max(joined.last_spawn_counter);
     }
@@ -447,6 +478,7 @@ impl SessionConnection {
         }
         self.sessions_ended += 1;
         self.is_leaving = false;
+        self.is_waking = false;
         self.is_closing = false;
         self.notified_scene = None;
         self.room = None;

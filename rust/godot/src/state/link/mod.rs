@@ -4,6 +4,7 @@ pub(super) mod connection;
 pub(super) mod guest_paths;
 pub(super) mod invitation;
 pub(super) mod local_session;
+pub(super) mod loss;
 pub(super) mod peer;
 pub(super) mod presence;
 pub(super) mod replay;

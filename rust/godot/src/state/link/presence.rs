@@ -13,23 +13,27 @@ pub(crate) enum AwayReason {
 
 /// The reasons that currently apply. They outlast a session.
 #[derive(Debug, Default)]
-pub(crate) struct Presence {
+pub(crate) struct AwayReasons {
     reasons: u8,
 }
 
-impl Presence {
+impl AwayReasons {
     pub(crate) const fn is_away(&self) -> bool {
         self.reasons != 0
     }
 
-    /// Returns whether this has changed [`Self::is_away`].
+    pub(crate) const fn is_suspended(&self) -> bool {
+        self.reasons & 1 << AwayReason::Paused as u8 != 0
+    }
+
+    /// Returns whether this has changed the reasons.
     pub(crate) const fn set(&mut self, reason: AwayReason, applies: bool) -> bool {
-        let (was_away, bit) = (self.is_away(), 1 << reason as u8);
+        let (before, bit) = (self.reasons, 1 << reason as u8);
         self.reasons = if applies {
             self.reasons | bit
         } else {
             self.reasons & !bit
         };
-        was_away != self.is_away()
+        before != self.reasons
     }
 }

@@ -1,4 +1,4 @@
-//! The progress of `SyncedSession.change_room()`.
+//! The progress of `SyncedSession.change_room()`, or of a return to the same room.
 
 use synced_protocol::{
     id::{ClientSeq, NodeId},
@@ -16,6 +16,8 @@ pub(crate) enum ChangeStage {
     Proposed(ClientSeq),
     Committed,
     Leaving,
+    /// The game has until this time to renew its token for a return to the same room.
+    AwaitingToken(Micros),
     Left,
     Joining,
     /// The player has joined, and waits until this time for the ownership of the nodes. The game
@@ -47,6 +49,14 @@ pub(crate) struct RoomChange {
     arrived: Vec<NodeId>,
     /// What to try if the transaction fails.
     fallback: Option<Itinerary>,
+    /// `None` unless the player returns to the room in which it has lost its place.
+    rejoin: Option<Rejoin>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Rejoin {
+    was_displaced: bool,
+    has_asked_for_token: bool,
 }
 
 impl RoomChange {
@@ -62,6 +72,45 @@ impl RoomChange {
             were_owned,
             arrived: Vec::new(),
             fallback,
+            rejoin: None,
+        }
+    }
+
+    /// Returns the change of a player whose session has ended without its consent.
+    pub(crate) const fn rejoin(route: Route, was_displaced: bool) -> Self {
+        Self {
+            stage: ChangeStage::Left,
+            route,
+            were_owned: Vec::new(),
+            arrived: Vec::new(),
+            fallback: None,
+            rejoin: Some(Rejoin {
+                was_displaced,
+                has_asked_for_token: false,
+            }),
+        }
+    }
+
+    pub(crate) fn was_displaced(&self) -> bool {
+        self.rejoin.is_some_and(|rejoin| rejoin.was_displaced)
+    }
+
+    /// The game is asked only once, so that a wrong token causes no endless series of attempts.
+    pub(crate) fn may_renew_token(&self) -> bool {
+        self.stage == ChangeStage::Joining
+            && self
+                .rejoin
+                .is_some_and(|rejoin| !rejoin.has_asked_for_token)
+    }
+
+    pub(crate) const fn move_on(&mut self) {
+        self.stage = ChangeStage::Left;
+    }
+
+    pub(crate) const fn await_token(&mut self, until: Micros) {
+        self.stage = ChangeStage::AwaitingToken(until);
+        if let Some(rejoin) = &mut self.rejoin {
+            rejoin.has_asked_for_token = true;
         }
     }
 
@@ -79,6 +128,9 @@ impl RoomChange {
 
     pub(crate) fn set_token(&mut self, token: SignedToken) {
         self.route.config.token = token;
+        if matches!(self.stage, ChangeStage::AwaitingToken(_)) {
+            self.stage = ChangeStage::Left;
+        }
     }
 
     pub(crate) fn arrived(&self) -> &[NodeId] {

@@ -103,6 +103,12 @@ impl AuthoredScene {
         matches!(self.chores.back(), Some(Chore::Begin | Chore::Record(_)))
     }
 
+    /// Whether the scene still shows parts of a session that has ended, and is about to be reset.
+    pub(crate) fn is_restoring(&self) -> bool {
+        self.stage == AuthoredStage::Due
+            || matches!(self.chores.back(), Some(Chore::RestoreValues(_)))
+    }
+
     pub(crate) fn begin(&mut self, initial: &[NodeId]) {
         self.is_continued = self.stage == AuthoredStage::Orphaned;
         self.stage = AuthoredStage::InSession;

@@ -3,6 +3,7 @@
 use synced_protocol::{
     id::PlayerId,
     message::{Admission, PlayerEntry},
+    presence::Presence,
     short_text::Role,
 };
 
@@ -29,6 +30,7 @@ impl Applicant {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Presence::Present,
             whereabouts: None,
         }
     }

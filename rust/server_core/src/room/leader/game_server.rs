@@ -8,7 +8,7 @@ use synced_protocol::{
 
 use super::{LeaderState, applicant::Applicant, registry::Client, seat::GameServerSeat};
 use crate::{
-    config::{GAME_SERVER_WAIT_MAX, GameServerMode, HOST_ABSENCE_MAX},
+    config::{GAME_SERVER_WAIT_MAX, GameServerMode, RECONNECTION_TIME},
     room::context::LeaderContext,
     timers::earliest,
 };
@@ -84,7 +84,7 @@ impl LeaderState {
         let patience = if client.is_reserved() {
             Micros::ZERO
         } else {
-            HOST_ABSENCE_MAX
+            RECONNECTION_TIME
         };
         self.seat.missing_at =
             (!is_connected).then(|| self.seat.missing_at.unwrap_or(now + patience));

@@ -11,13 +11,13 @@ use synced_protocol::{
 };
 use synced_world::{LevelFinder, Node, Player};
 
-use super::{host_role::HostRole, registry::PlayerRegistry};
+use super::presence::Presences;
 use crate::{
-    config::HOST_ABSENCE_MAX,
+    config::RECONNECTION_TIME,
     room::context::{LeaderContext, append, commit_final_values},
 };
 
-/// Replaces a guest who is the authority of a level, but is away or disconnected.
+/// Replaces a guest who is the authority of a level, but is away or absent.
 #[derive(Debug, Default)]
 pub(super) struct AbsentAuthorities {
     /// When each of them is replaced, if another player is available by then.
@@ -31,33 +31,33 @@ impl AbsentAuthorities {
 
     pub(super) fn review(
         &mut self,
-        host_role: &HostRole,
-        registry: &PlayerRegistry,
+        host: PlayerId,
+        presences: &Presences,
         context: &mut LeaderContext<'_, '_>,
     ) {
         let (world, now) = (context.world, context.io.now);
-        let is_absent = |player: &PlayerId| {
-            *player != world.host()
-                && registry.contains(*player)
-                && !host_role.is_available(*player, registry)
-        };
-        self.due_at.retain(|player, _| is_absent(player));
+        let gives_up = |player: &PlayerId| *player != host && presences.gives_up_roles(*player);
+        self.due_at.retain(|player, _| gives_up(player));
         for player in world
             .levels()
             .map(|(_, level)| level.authority)
-            .filter(is_absent)
+            .filter(gives_up)
         {
-            self.due_at.entry(player).or_insert(now + HOST_ABSENCE_MAX);
+            // A short look at a menu is not worth the hand-over.
+            let delay = if presences.is_absent(player) {
+                Micros::ZERO
+            } else {
+                RECONNECTION_TIME
+            };
+            self.due_at.entry(player).or_insert(now + delay);
         }
         for (&from, due_at) in self.due_at.iter_mut().filter(|(_, at)| **at <= now) {
-            *due_at = now + HOST_ABSENCE_MAX;
+            *due_at = now + RECONNECTION_TIME;
             let successor = |level| {
-                let mut available = registry
-                    .connected()
-                    .filter(|player| host_role.is_available(*player, registry));
+                let mut candidates = presences.candidates();
                 Some((
                     level,
-                    available.find(|player| world.may_lead(*player, level))?,
+                    candidates.find(|player| world.may_lead(*player, level))?,
                 ))
             };
             let led = world.levels().filter(|(_, level)| level.authority == from);

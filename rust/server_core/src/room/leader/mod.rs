@@ -5,7 +5,9 @@ mod between_rooms;
 mod game_server;
 mod host_role;
 mod levels;
+mod places;
 mod player_data;
+mod presence;
 mod registry;
 mod seat;
 mod touches;
@@ -31,6 +33,7 @@ use self::{
     applicant::Applicant,
     host_role::HostRole,
     levels::AbsentAuthorities,
+    presence::Presences,
     registry::{Client, PlayerRegistry},
     seat::GameServerSeat,
     touches::RecentTouches,
@@ -49,14 +52,12 @@ use crate::{
     timers::{Timers, earliest},
 };
 
-/// The time that other servers get to report their players to a new leader.
-const REPORT_TIME_MAX: Micros = Micros::from_secs(1);
-
 /// The state that exists only during one term of leadership. The next leader rebuilds it from the
 /// world and from the requests that the other servers resend.
 #[derive(Debug)]
 pub(super) struct LeaderState {
     registry: PlayerRegistry,
+    presences: Presences,
     host_role: HostRole,
     authorities: AbsentAuthorities,
     seat: GameServerSeat,
@@ -93,6 +94,7 @@ impl LeaderState {
         }
         Self {
             registry: PlayerRegistry::from_world(world, leaves_at),
+            presences: Presences::new(world, now),
             host_role: HostRole::new(world, now),
             authorities: AbsentAuthorities::default(),
             seat: GameServerSeat::new(world, now),
@@ -115,6 +117,7 @@ impl LeaderState {
     pub(super) fn deadline(&self) -> Option<Micros> {
         earliest([
             self.grace_timers.deadline(),
+            self.presences.deadline(),
             self.host_role.deadline(),
             self.authorities.deadline(),
             self.seat.deadline(),
@@ -180,7 +183,7 @@ impl LeaderState {
     /// Starts the grace period of all players of a server.
     pub(super) fn on_server_lost(&mut self, server: ServerId, context: &mut LeaderContext<'_, '_>) {
         for player in self.registry.players_at(server) {
-            self.detach(player, server, Micros::ZERO, context.io);
+            self.detach((player, server), Micros::ZERO, false, context.io);
         }
         self.review_host(context);
     }
@@ -286,10 +289,12 @@ impl LeaderState {
                     append(Change::TokenUsed { player, number }, context);
                 }
             }
-            LeaderRequest::Detached { player, ago } => self.detach(player, from, ago, context.io),
-            LeaderRequest::Away { player, is_away } => self
-                .host_role
-                .set_away(player, is_away && self.registry.contains(player)),
+            LeaderRequest::Detached {
+                player,
+                ago,
+                is_absent,
+            } => self.detach((player, from), ago, is_absent, context.io),
+            LeaderRequest::Away { player, report } => self.presences.on_report(player, report),
         }
         self.review_host(context);
     }
@@ -358,10 +363,16 @@ impl LeaderState {
         context: &mut LeaderContext<'_, '_>,
     ) {
         let key_hash = client.key_hash;
-        let seats_left = self.seats_left(client.identity, context).checked_sub(1);
+        let free = self.seats_left(client.identity, context);
+        let is_full = free == 0 && !client.is_game_server();
+        let displaced = is_full.then(|| self.longest_absent(context)).flatten();
+        let seats_left = (free + usize::from(displaced.is_some())).checked_sub(1);
         let has_seat = client.is_game_server()
             || seats_left
                 .is_some_and(|left| self.is_fair(client.network, client.identity, left, context));
+        if let Some(player) = displaced.filter(|_| has_seat) {
+            self.displace(player, context);
+        }
         let added = has_seat.then(|| self.registry.add(applicant.client, from));
         let Some(player) = added.flatten() else {
             let full = LeaderReply::Full {
@@ -381,6 +392,9 @@ impl LeaderState {
         }
         self.sequences.insert(player, ProposalSequence::default());
         self.host_role.on_joined(player, client.hosts);
+        if !client.is_game_server() {
+            self.presences.on_joined(player);
+        }
         let change = Change::PlayerJoined {
             key_hash,
             network: client.network,
@@ -405,7 +419,9 @@ impl LeaderState {
         let (appended, received) = (numbering.last_seq, numbering.last_seq);
         self.sequences
             .insert(player, ProposalSequence { appended, received });
-        self.host_role.set_away(player, false);
+        if !client.is_game_server() {
+            self.presences.on_joined(player);
+        }
         commit_final_values(player, |_| true, context);
         let change = Change::PlayerReturned {
             key_hash: client.key_hash,
@@ -419,7 +435,8 @@ impl LeaderState {
 
     fn review_host(&mut self, context: &mut LeaderContext<'_, '_>) {
         self.review_game_server(context);
-        if let Some((from, player)) = self.host_role.review(context.io.now, &self.registry) {
+        self.review_presence(context);
+        if let Some((from, player)) = self.host_role.review(context.io.now, &self.presences) {
             tracing::info!(player = player.0, before = from.0, "host changed");
             // The previous host continues to send the values of its own nodes.
             commit_final_values(from, |node| node.owner() != from, context);
@@ -427,7 +444,7 @@ impl LeaderState {
             append(Change::HostChanged { player }, context);
         }
         self.authorities
-            .review(&self.host_role, &self.registry, context);
+            .review(self.host_role.host(), &self.presences, context);
     }
 
     fn propose(
@@ -594,20 +611,6 @@ impl LeaderState {
                 && is_fair_site_share(in_site + 1, seats_left, NETWORK_PLAYERS_MIN)
     }
 
-    fn attach(&mut self, player: PlayerId, server: ServerId, io: &mut RoomIo<'_>) {
-        if let Some(previous) = self.registry.attach(player, server) {
-            self.reply(previous, LeaderReply::Moved { player }, io);
-        }
-    }
-
-    fn detach(&mut self, player: PlayerId, server: ServerId, ago: Micros, io: &RoomIo<'_>) {
-        // Another server may be about to report the player as connected.
-        let leaves_at = io.now + io.config.resume_grace.since(ago).max(REPORT_TIME_MAX);
-        if self.registry.detach(player, server, leaves_at) {
-            self.grace_timers.set(leaves_at, player);
-        }
-    }
-
     /// Removes a player permanently, after committing the last live values of its nodes.
     fn remove(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
         if self.keeps_game_server(player, context) {
@@ -621,9 +624,12 @@ impl LeaderState {
         }
         tracing::info!(player = player.0, "player left");
         self.sequences.remove(&player);
+        self.presences.on_left(player);
         commit_final_values(player, |node| !node.goes_with(player), context);
         let was_host = self.host_role.host() == player;
-        let better_host = self.host_role.on_left(player, &self.registry);
+        let better_host = self
+            .host_role
+            .on_left(player, &self.registry, &self.presences);
         if was_host {
             levels::before_host_change(self.host_role.host(), context);
         }

@@ -112,10 +112,6 @@ impl PlayerRegistry {
         Some((player, self.players.get(&player)?.client))
     }
 
-    pub(crate) fn contains(&self, player: PlayerId) -> bool {
-        self.players.contains_key(&player)
-    }
-
     pub(crate) fn token_used(&self, player: PlayerId) -> u32 {
         self.players
             .get(&player)
@@ -125,13 +121,6 @@ impl PlayerRegistry {
     /// Whether a token belongs to a client that another client has replaced.
     pub(crate) fn is_superseded(&self, player: PlayerId, token_used: u32) -> bool {
         token_used < token_base(self.token_used(player))
-    }
-
-    /// The connected players, ordered by id.
-    pub(crate) fn connected(&self) -> impl Iterator<Item = PlayerId> + '_ {
-        self.players
-            .iter()
-            .filter_map(|(player, known)| known.server.map(|_| *player))
     }
 
     /// Returns the player whom the world makes the host when the host leaves, and whether that

@@ -498,7 +498,8 @@ impl LiveLane {
         node: NodeId,
         violation: InputViolation,
     ) {
-        if self.log_throttle.check(now, player).is_some() {
+        // Honest samples grow old while a hosting game sleeps.
+        if violation != InputViolation::Age && self.log_throttle.check(now, player).is_some() {
             tracing::warn!(
                 player = player.0,
                 node = node.0,

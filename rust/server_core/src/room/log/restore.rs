@@ -246,6 +246,7 @@ mod tests {
                 team: Default::default(),
                 returns: 0,
                 is_muted: false,
+                presence: Default::default(),
                 whereabouts: None,
             };
             let entry = LogEntry {

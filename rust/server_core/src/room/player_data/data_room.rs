@@ -61,6 +61,7 @@ pub(super) fn create(identity: PlayerIdentity, io: &mut RoomIo<'_>) {
         reach: GameReach::new(io.game(), io.config.games()),
         down: Vec::new(),
         settings: RoomSettings {
+            resume_grace: None,
             info,
             game: io.game().clone(),
             is_named: false,

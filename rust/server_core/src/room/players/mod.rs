@@ -19,6 +19,7 @@ use synced_protocol::{
         TokenFault, Welcome,
     },
     moderation::ClientMarks,
+    presence::AwayReport,
     replica::LeaderRequest,
     room::{RoomInfo, RoomRefusal},
     time::Micros,
@@ -31,7 +32,7 @@ use self::{
     resume_tokens::hash_join_key,
     sessions::{Departure, JoinRequest, Sessions},
 };
-use super::{io::RoomIo, kicks, leader_link::LeaderLink, maintenance, start::Start};
+use super::{io::RoomIo, kicks, leader_link::LeaderLink, maintenance, start::Start, tally};
 use crate::{
     bans::BanTarget,
     config::{CATCH_UP_MAX, RETRY_WHEN_BEHIND},
@@ -94,6 +95,8 @@ pub(super) struct Players {
     redirects: RecentRedirects,
     /// The players who joined most recently, including those who have left.
     recent: VecDeque<(PlayerId, Player)>,
+    /// What removed players are told if they try to resume, the latest last.
+    removals: VecDeque<(PlayerId, Refusal)>,
     /// The game server, which the world no longer knows when its departure is handled.
     game_server: Option<PlayerId>,
     joined: u64,
@@ -109,6 +112,7 @@ impl Players {
             waiting: VecDeque::new(),
             redirects: RecentRedirects::default(),
             recent: VecDeque::new(),
+            removals: VecDeque::new(),
             game_server: None,
             joined: 0,
             resumed: 0,
@@ -228,11 +232,13 @@ impl Players {
             key_hash: Some(hash_join_key(hello.key)),
             ..ClientMarks::default()
         };
-        if let Some(refusal) = kicks::refusal(&known.map_or(session, Player::marks), world, io) {
+        if let Some(refusal) = kicks::refusal(&known.map_or(session, Player::marks), world, io)
+            .or_else(|| self.check_departure(hello, world).err())
+        {
             io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
-        let grant = self.verify_token(id, hello, known, world, io)?;
+        let grant = Self::verify_token(id, hello, known, io)?;
         let session_time = io.cluster.session_time(io.now);
         let admission = known.and_then(Player::admission);
         let account = grant
@@ -299,24 +305,19 @@ impl Players {
 
     /// Returns `None` if the client was refused, or if its hello will be retried.
     fn verify_token(
-        &self,
         id: ConnectionId,
         hello: &Hello,
         known: Option<&Player>,
-        world: &World,
         io: &mut RoomIo<'_>,
     ) -> Option<Grant> {
         let session_time = io.cluster.session_time(io.now);
         let admission = known.and_then(Player::admission);
         let expiry = if admission.is_some_and(|admission| session_time > admission.resumes_until) {
             Some("the time for resuming the session has passed")
-        } else if known.is_some() && admission.is_none() {
-            // A server that requires no tokens ignores the reason.
-            Some("the player joined before the server required tokens")
         } else {
-            // The account may have rejoined as a new player, which this stale client must not
-            // replace.
-            (known.is_none() && self.has_left(hello, world)).then_some("the player has left")
+            // A server that requires no tokens ignores the reason.
+            (known.is_some() && admission.is_none())
+                .then_some("the player joined before the server required tokens")
         };
         if known.is_some() && expiry.is_none() {
             return Some(Grant::default());
@@ -340,13 +341,19 @@ impl Players {
         }
     }
 
-    fn has_left(&self, hello: &Hello, world: &World) -> bool {
+    /// Checks that a client does not try to resume as a player who has left.
+    fn check_departure(&self, hello: &Hello, world: &World) -> Result<(), Refusal> {
         let token = hello
             .resume
             .and_then(|resume| self.sessions.read_token(resume.token));
-        token.is_some_and(|token| {
-            token.player <= world.last_player() && world.player(token.player).is_none()
-        })
+        let Some(player) = token.map(|token| token.player) else {
+            return Ok(());
+        };
+        match self.removals.iter().find(|(id, _)| *id == player) {
+            _ if player > world.last_player() || world.player(player).is_some() => Ok(()),
+            Some((_, refusal)) => Err(refusal.clone()),
+            None => Err(Refusal::Expired),
+        }
     }
 
     /// Returns another server that should serve a client. A client is redirected only once.
@@ -391,10 +398,7 @@ impl Players {
                 io.gateway.address(id)?.1,
             )
         };
-        let taken = self
-            .sessions
-            .count()
-            .saturating_sub(world.game_server().is_some().into());
+        let is_full = self.is_full(world, io);
         let returning = identity.and_then(|_| {
             world
                 .players()
@@ -408,7 +412,7 @@ impl Players {
             if let Some(previous) = previous.connection.filter(|previous| *previous != id) {
                 io.gateway.close(previous, CloseCode::Superseded);
             }
-        } else if taken >= players_max as usize && !is_game_server && returning.is_none() {
+        } else if is_full && !is_game_server && returning.is_none() {
             io.gateway
                 .refuse(io.now, id, Refusal::Full { players_max }, "");
             return None;
@@ -421,6 +425,14 @@ impl Players {
 && !is_expected(identity, world, io)
         {
             io.gateway.refuse(io.now, id, Refusal::Overloaded, "");
+            return None;
+        }
+        if returning.is_none()
+            && !hosts
+            && let Err(resource) = tally::reserve_place(network, io)
+        {
+            let refusal = Refusal::Room(RoomRefusal::Exhausted(resource));
+            io.gateway.refuse(io.now, id, refusal, "");
             return None;
         }
         // The join is charged in advance, or any number could begin before the first is committed.
@@ -440,6 +452,15 @@ impl Players {
             seen: hello.seen,
         };
         Some(self.await_join(id, key_hash, request, grant.subject, io))
+    }
+
+    /// Whether the room is certain to have no place. Only the leader knows since when a player is
+    /// absent.
+    fn is_full(&self, world: &World, io: &RoomIo<'_>) -> bool {
+        let absent = world.players().filter(|(_, player)| player.is_absent());
+        let uncounted =
+            usize::from(world.game_server().is_some()) + absent.filter(|_| io.is_public()).count();
+        self.sessions.count().saturating_sub(uncounted) >= io.players_max() as usize
     }
 
     /// Keeps a request to join until it is committed, and returns the event that sends it.
@@ -598,6 +619,7 @@ impl Players {
             last_spawn_counter: known.last_spawn_counter(),
             global_data_update_interval: io.config.push.global_data_update_interval,
             epsilon: io.config.epsilon,
+            is_absent: known.is_absent(),
             leader: Leader {
                 serves: true,
                 ..io.cluster.leader_update()
@@ -636,9 +658,26 @@ impl Players {
     }
 
     /// Records whether a player is away, and returns the request that tells the leader.
-    pub(super) fn set_away(&mut self, player: PlayerId, is_away: bool) -> LeaderRequest {
-        self.sessions.set_away(player, is_away);
-        LeaderRequest::Away { player, is_away }
+    pub(super) fn set_away(&mut self, player: PlayerId, report: AwayReport) -> LeaderRequest {
+        self.sessions.set_away(player, report);
+        LeaderRequest::Away { player, report }
+    }
+
+    pub(super) fn on_silent(&mut self, player: PlayerId, connection: ConnectionId) {
+        self.sessions.on_silent(player, connection);
+    }
+
+    /// Remembers why a player is removed, because an absent one learns that only on its return.
+    pub(super) fn on_removed(&mut self, player: PlayerId, refusal: Refusal) {
+        self.removals.retain(|(id, _)| *id != player);
+        if self.removals.len() == RECENT_PLAYERS_MAX {
+            self.removals.pop_front();
+        }
+        self.removals.push_back((player, refusal));
+    }
+
+    pub(super) fn detach_request(&self, now: Micros, player: PlayerId) -> LeaderRequest {
+        self.sessions.detach_request(now, player)
     }
 
     pub(super) fn leave_request(&self, player: PlayerId) -> LeaderRequest {
@@ -730,6 +769,7 @@ impl Players {
                 LeaderRequest::Detached {
                     player,
                     ago: Micros::ZERO,
+                    is_absent: false,
                 }
             }));
         };

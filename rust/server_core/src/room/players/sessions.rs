@@ -7,6 +7,7 @@ use synced_protocol::{
     identity::token_base,
     link::ConnectionId,
     message::{JoinKeyHash, ResumeToken},
+    presence::AwayReport,
     rate_limit::TokenBucket,
     replica::LeaderRequest,
     time::Micros,
@@ -30,8 +31,10 @@ struct PlayerSession {
     lost_at: Option<Micros>,
     /// Whether the player has left, but the departure is not committed yet.
     is_leaving: bool,
-    /// Whether the player has last told this server that it is away.
-    is_away: bool,
+    /// What the player has last reported on its connection to this server.
+    away: Option<AwayReport>,
+    /// Whether the game behind the last connection is known to have stopped running.
+    is_silent: bool,
     resumes: TokenBucket,
 }
 
@@ -136,9 +139,25 @@ impl Sessions {
         self.joining.remove(&key_hash)
     }
 
-    pub(crate) fn set_away(&mut self, player: PlayerId, is_away: bool) {
+    pub(crate) fn set_away(&mut self, player: PlayerId, report: AwayReport) {
         if let Some(session) = self.by_player.get_mut(&player) {
-            session.is_away = is_away;
+            session.away = Some(report);
+        }
+    }
+
+    pub(crate) fn on_silent(&mut self, player: PlayerId, connection: ConnectionId) {
+        if let Some(session) = self.by_player.get_mut(&player) {
+            session.is_silent |= session.connection == Some(connection);
+        }
+    }
+
+    /// Returns the request that tells the leader of a player's lost connection.
+    pub(crate) fn detach_request(&self, now: Micros, player: PlayerId) -> LeaderRequest {
+        let session = self.by_player.get(&player);
+        LeaderRequest::Detached {
+            player,
+            ago: now.since(session.and_then(|session| session.lost_at).unwrap_or(now)),
+            is_absent: session.is_some_and(|session| session.is_silent),
         }
     }
 
@@ -184,17 +203,15 @@ impl Sessions {
         for (&player, session) in &self.by_player {
             let token_used = session.token_used;
             if session.connection.is_some() {
-                if session.is_away {
-                    requests.push(LeaderRequest::Away {
-                        player,
-                        is_away: true,
-                    });
-                }
+                requests.extend(
+                    session
+                        .away
+                        .map(|report| LeaderRequest::Away { player, report }),
+                );
                 requests.push(LeaderRequest::Attached { player, token_used });
-            } else if let Some(lost_at) = session.lost_at {
+            } else if session.lost_at.is_some() {
                 // The leader ignores this request if the player is connected to another server.
-                let ago = now.since(lost_at);
-                requests.push(LeaderRequest::Detached { player, ago });
+                requests.push(self.detach_request(now, player));
             }
             if session.is_leaving {
                 requests.push(LeaderRequest::Leave { player, token_used });
@@ -267,7 +284,7 @@ impl Sessions {
         connection: ConnectionId,
     ) -> Option<ConnectionId> {
         let session = self.by_player.get_mut(&player)?;
-        session.lost_at = None;
+        (session.lost_at, session.away, session.is_silent) = (None, None, false);
         session.connection.replace(connection)
     }
 
@@ -303,7 +320,8 @@ impl Sessions {
             connection: None,
             lost_at: None,
             is_leaving: false,
-            is_away: false,
+            away: None,
+            is_silent: false,
             resumes: TokenBucket::new(RESUMES, Micros::ZERO),
         };
         self.by_player.insert(player, session);
@@ -335,7 +353,11 @@ mod tests {
         assert!(!sessions.detach(lost_at, player, old) && sessions.detach(lost_at, player, new));
         assert_eq!(
             sessions.pending_requests(lost_at + ago),
-            [LeaderRequest::Detached { player, ago }]
+            [LeaderRequest::Detached {
+                player,
+                ago,
+                is_absent: false
+            }]
         );
     }
 }

@@ -1,5 +1,6 @@
 //! Many rooms in one cluster.
 
+mod absence;
 mod bans;
 mod faults;
 mod game_servers;

@@ -59,7 +59,7 @@ fn finish(net: &mut Net, outcome: &Receiver<ReportOutcome>) -> ReportOutcome {
     (0..20_000).find_map(poll).unwrap()
 }
 
-fn report(net: &mut Net, reporter: usize, player: PlayerId) -> ReportOutcome {
+pub(super) fn report(net: &mut Net, reporter: usize, player: PlayerId) -> ReportOutcome {
     let outcome = begin(net, reporter, player);
     finish(net, &outcome)
 }

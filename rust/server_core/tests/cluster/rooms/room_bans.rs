@@ -20,7 +20,7 @@ use crate::net::{DELAY, Net};
 
 impl Net {
     /// Lets a new session try to enter a room, from a device and an address with these numbers.
-    fn knock(&mut self, device: u8, address: u8, room: RoomRequest) -> usize {
+    pub(super) fn knock(&mut self, device: u8, address: u8, room: RoomRequest) -> usize {
         self.player_address = Some([203, 0, 113, address]);
         self.attempt(SessionConfig {
             device: Some(DeviceKey([device; 16])),
@@ -41,7 +41,7 @@ impl Net {
     }
 
     /// The minutes of a player's ban, if it was told the reason.
-    fn sentence(&self, player: usize) -> Option<u32> {
+    pub(super) fn sentence(&self, player: usize) -> Option<u32> {
         match self.received(player).ended.as_ref()? {
             EndReason::Refused(
                 Refusal::Banned {

@@ -702,7 +702,11 @@ fn a_player_takes_a_scene_into_a_room_that_keeps_its_slot() {
 
 #[test]
 fn a_departure_and_a_snapshot_keep_an_open_intent() {
-    let mut net = cluster(5, |net| net.cluster.consensus.log_bytes_kept_max = 2_048);
+    let mut net = cluster(5, |net| {
+        net.cluster.consensus.log_bytes_kept_max = 2_048;
+        // The restarted servers forget the departure that they could not commit.
+        net.config.resume_grace = Micros::from_secs(10);
+    });
     let [a, b, c] = [&[1, 2, 3][..], &[2, 3, 4], &[5]].map(|servers| net.bank_on(servers));
     let (watcher, late) = (
         net.enter("Watcher", by_code(b.code)),

@@ -169,7 +169,7 @@ impl TestSession {
 
     /// Lets the connection time out.
     pub fn disconnect(&mut self, connection: ConnectionId) {
-        let reason = CloseReason::TimedOut;
+        let reason = CloseReason::ByPeer(CloseCode::Done);
         self.handle(Event::Closed { connection, reason });
     }
 

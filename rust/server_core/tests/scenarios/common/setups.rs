@@ -20,8 +20,8 @@ pub fn session_with(limits: Limits) -> (TestSession, ConnectionId, ConnectionId)
     (session, ann, mal)
 }
 
-/// Asserts that Mal was disconnected with `code`, that Ann notices nothing during the grace period,
-/// and that she can still play.
+/// Asserts that Mal was disconnected with `code`, that Ann notices only his absence during the
+/// grace period, and that she can still play.
 pub fn assert_disconnected(
     mut session: TestSession,
     ann: ConnectionId,
@@ -32,7 +32,8 @@ pub fn assert_disconnected(
     assert_eq!(session.client(ann).datagrams.len(), 0);
     let received = session.client(ann).commits.len();
     session.advance(config().resume_grace - Micros(1));
-    assert_eq!(session.client(ann).commits.len(), received);
+    assert_eq!(session.client(ann).commits.len(), received + 1);
+    assert!(session.world_of(ann).is_absent(session.player(mal)));
     session.spawn(ann, 1_000);
     session.assert_same_world(&[ann]);
 }

@@ -9,6 +9,7 @@ use synced_protocol::{
         Access, Guard, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertyShape,
         PropertySpec, Receivers, Reshape, Spawn, Transaction, Transfer,
     },
+    presence::Presence,
     short_text::Role,
     simulation::SimulationClaim,
     value::Value,
@@ -35,6 +36,8 @@ pub fn history() -> impl Strategy<Value = Vec<Change>> {
     })
 }
 
+const PRESENCES: &[Presence] = &[Presence::Present, Presence::Away, Presence::Absent];
+
 fn joins(id: u32) -> Change {
     let player = PlayerEntry {
         player: PlayerId(id),
@@ -46,6 +49,7 @@ fn joins(id: u32) -> Change {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     };
     Change::PlayerJoined {
@@ -78,6 +82,7 @@ fn fit(change: &mut Change, index: u32, known: &mut Vec<NodeId>) {
         | Change::PlayerReturned { .. }
         | Change::HostChanged { .. }
         | Change::AuthorityChanged { .. }
+        | Change::PresenceChanged { .. }
         | Change::Restore { .. }
         | Change::BetweenRooms(_) => {}
     }
@@ -189,6 +194,7 @@ fn change() -> impl Strategy<Value = Change> {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         },
         key_hash: JoinKeyHash::default(),
@@ -207,6 +213,8 @@ fn change() -> impl Strategy<Value = Change> {
         3 => joins,
         1 => player().prop_map(|player| Change::PlayerLeft { player }),
         1 => player().prop_map(|player| Change::HostChanged { player }),
+        2 => (player(), prop::sample::select(PRESENCES))
+            .prop_map(|(player, presence)| Change::PresenceChanged { player, presence }),
         1 => (player(), 0..9_u32).prop_map(|(player, number)| Change::TokenUsed { player, number }),
         3 => (player(), prop::collection::vec(final_value(), 0..5))
             .prop_map(|(player, values)| Change::FinalValues { player, values }),

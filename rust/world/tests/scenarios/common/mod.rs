@@ -94,6 +94,7 @@ impl Session {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         };
         self.add(player, network)
@@ -114,6 +115,7 @@ impl Session {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         };
         self.add(player, NetworkHash::UNKNOWN)

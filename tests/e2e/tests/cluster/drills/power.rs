@@ -6,10 +6,9 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
-use synced_harness::{Outcome, cluster::SyncedCluster, folder};
+use synced_harness::{Outcome, cluster::SyncedCluster, preload};
 
 use crate::until;
 
@@ -17,16 +16,7 @@ const SOURCE: &str = "tests/e2e/tests/cluster/drills/synced_lengths.c";
 
 /// Compiles the library that the servers must preload. Rust needs the same compiler to link.
 pub(super) fn build_recorder(folder: &Path) -> PathBuf {
-    let (library, source) = (
-        folder.join("synced_lengths.so"),
-        folder::repository().join(SOURCE),
-    );
-    let status = Command::new("cc")
-        .args(["-shared", "-fPIC", "-o"])
-        .args([&library, &source])
-        .status();
-    assert!(status.unwrap().success());
-    library
+    preload::build(SOURCE, folder).unwrap()
 }
 
 /// Waits until the servers have synced what they have written so far.

@@ -100,6 +100,7 @@ impl HostileServer {
             last_spawn_counter: 0,
             global_data_update_interval: Micros::from_secs(1),
             epsilon: Epsilon::DEFAULT,
+            is_absent: false,
             leader: Leader::standalone(),
             room: None,
         });
@@ -278,6 +279,7 @@ fn entry(player: PlayerId, hosts: bool) -> PlayerEntry {
         team: Default::default(),
         returns: 0,
         is_muted: false,
+        presence: Default::default(),
         whereabouts: None,
     }
 }

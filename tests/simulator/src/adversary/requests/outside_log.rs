@@ -47,7 +47,8 @@ pub(in crate::adversary) const fn sequence(time: Micros) -> u32 {
 impl Requests<'_> {
     /// Returns any frame of a joined player that is not a proposal.
     pub(in crate::adversary) fn frame(&mut self) -> Move {
-        Move::Frame(Box::new(match self.random.below(16) {
+        Move::Frame(Box::new(match self.random.below(17) {
+            16 => ClientMessage::Suspend,
             0..=3 => ClientMessage::Observe(Observers::new([[self.place(), 0.0, 0.0]])),
             4..=6 => ClientMessage::Interest {
                 node: self.node(),

@@ -120,6 +120,7 @@ impl TreeGame {
                 self.link.is_hosting |= player.hosts && player.player == self.link.me;
                 self.roster.add_player(player);
             }
+            SessionEvent::PresenceChanged(player, to) => _ = self.roster.set_presence(player, to),
             SessionEvent::HostChanged(host) => _ = self.roster.set_host(host),
             SessionEvent::PlayerLeft(player) => {
                 self.run(LifeEvent::RemovalFinished);

@@ -28,6 +28,7 @@ fn world_with(body: NodeId, trackers: [NodeId; 3]) -> World {
             team: Default::default(),
             returns: 0,
             is_muted: false,
+            presence: Default::default(),
             whereabouts: None,
         },
         key_hash: Default::default(),

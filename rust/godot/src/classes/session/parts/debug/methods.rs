@@ -4,10 +4,13 @@ use godot::{global::Error, prelude::*};
 
 use super::SyncedSessionDebug;
 use crate::{
-    classes::{context, session::SyncedSession},
+    classes::{
+        context,
+        session::{SyncedSession, start::cache_dir},
+    },
     engine::error_log,
     scene::digest,
-    session::{network_conditions::OUTAGE_MSEC_MAX, statistics},
+    session::{network_conditions::OUTAGE_MSEC_MAX, room_cache, statistics},
 };
 
 #[godot_api(secondary)]
@@ -123,6 +126,14 @@ impl SyncedSessionDebug {
                 error_log::error("SyncedSession.debug.get_network_conditions", &fault);
                 VarDictionary::new()
             })
+    }
+
+    /// Deletes all rooms from the cache on this device, in the background. A running session stores
+    /// its room again, so call this after [signal SyncedSession.session_left]. See
+    /// [member SyncedSession.cache_size_mb].
+    #[func]
+    fn clear_cache(&self) {
+        room_cache::clear(cache_dir());
     }
 
     /// Drops all packets between this game and the server for `duration_msec` milliseconds, from
