@@ -7,6 +7,7 @@
 mod apply;
 mod attachments;
 mod avatars;
+mod away;
 mod backup_guide;
 mod between_rooms;
 mod bodies;
