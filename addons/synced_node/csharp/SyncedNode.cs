@@ -227,11 +227,9 @@ public record SyncedNode(Node Native)
     public event System.Action<string, string> WriteRejected { add => Native.Connect("write_rejected", Callable.From(value)); remove => Native.Disconnect("write_rejected", Callable.From(value)); }
     public event System.Action<string, string> TraceRecordingStopped { add => Native.Connect("trace_recording_stopped", Callable.From(value)); remove => Native.Disconnect("trace_recording_stopped", Callable.From(value)); }
     public event System.Action TrackerJumped { add => Native.Connect("tracker_jumped", Callable.From(value)); remove => Native.Disconnect("tracker_jumped", Callable.From(value)); }
-    public event System.Action<long> TouchConfirmed { add => Native.Connect("touch_confirmed", Callable.From(value)); remove => Native.Disconnect("touch_confirmed", Callable.From(value)); }
-    public event System.Action<Node, long> HitConfirmed { add => Native.Connect("hit_confirmed", Callable.From(value)); remove => Native.Disconnect("hit_confirmed", Callable.From(value)); }
-    public event System.Action<Node, long> AreaEntryConfirmed { add => Native.Connect("area_entry_confirmed", Callable.From(value)); remove => Native.Disconnect("area_entry_confirmed", Callable.From(value)); }
     public event System.Action<Dictionary> ContactConfirmed { add => Native.Connect("contact_confirmed", Callable.From(value)); remove => Native.Disconnect("contact_confirmed", Callable.From(value)); }
     public event System.Action<Dictionary> ContactPredicted { add => Native.Connect("contact_predicted", Callable.From(value)); remove => Native.Disconnect("contact_predicted", Callable.From(value)); }
+    public event System.Action<Dictionary> ContactFailed { add => Native.Connect("contact_failed", Callable.From(value)); remove => Native.Disconnect("contact_failed", Callable.From(value)); }
     public event System.Action Despawned { add => Native.Connect("despawned", Callable.From(value)); remove => Native.Disconnect("despawned", Callable.From(value)); }
     public event System.Action HolderChanged { add => Native.Connect("holder_changed", Callable.From(value)); remove => Native.Disconnect("holder_changed", Callable.From(value)); }
     public event System.Action EnteredView { add => Native.Connect("entered_view", Callable.From(value)); remove => Native.Disconnect("entered_view", Callable.From(value)); }
@@ -355,6 +353,7 @@ public static class SyncedSession
     public static event System.Action<string, string> SessionFailed { add => Native.Connect("session_failed", Callable.From(value)); remove => Native.Disconnect("session_failed", Callable.From(value)); }
     public static event System.Action<string, string> SessionLost { add => Native.Connect("session_lost", Callable.From(value)); remove => Native.Disconnect("session_lost", Callable.From(value)); }
     public static event System.Action SessionResumed { add => Native.Connect("session_resumed", Callable.From(value)); remove => Native.Disconnect("session_resumed", Callable.From(value)); }
+    public static event System.Action<Dictionary> ContactConfirmed { add => Native.Connect("contact_confirmed", Callable.From(value)); remove => Native.Disconnect("contact_confirmed", Callable.From(value)); }
     public static event System.Action TokenNeeded { add => Native.Connect("token_needed", Callable.From(value)); remove => Native.Disconnect("token_needed", Callable.From(value)); }
     public static event System.Action ChangesSkipped { add => Native.Connect("changes_skipped", Callable.From(value)); remove => Native.Disconnect("changes_skipped", Callable.From(value)); }
     public static event System.Action<double, double, string> MaintenanceAnnounced { add => Native.Connect("maintenance_announced", Callable.From(value)); remove => Native.Disconnect("maintenance_announced", Callable.From(value)); }

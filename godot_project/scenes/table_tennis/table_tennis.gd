@@ -28,12 +28,18 @@ var _due := NONE
 
 
 func _ready() -> void:
-	synced_ball.touch_confirmed.connect(func(_player: int) -> void: is_in_play = true)
-	synced_ball.hit_confirmed.connect(_on_hit.unbind(1))
+	synced_ball.contact_confirmed.connect(_on_contact)
 
 
 func ball_path() -> BallPath:
 	return BallPath.new(ball.position, ball.linear_velocity * global_basis)
+
+
+func _on_contact(contact: Dictionary) -> void:
+	if contact.kind == "touch":
+		is_in_play = true
+	elif contact.kind == "hit" and contact.other_player_id == 0:
+		_on_hit(contact.other_collider)
 
 
 func _on_hit(collider: Node) -> void:

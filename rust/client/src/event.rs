@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     attachment::Attachment,
+    contact::ConfirmedContact,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, ServerId, Term},
     input::{Detail, InputFrame, Pose},
@@ -186,6 +187,10 @@ pub enum SessionEvent {
     },
     /// A remote procedure call that the game must run.
     Called(Box<MethodCall>),
+    /// Two things have met, or a player has touched a body. The nodes may be gone.
+    Contact(Box<ConfirmedContact>),
+    /// A body has another last toucher.
+    ToucherChanged(NodeId, PlayerId),
     /// A new player has entered the session.
     PlayerJoined(PlayerEntry),
     /// A player's game has restarted, and has taken over the player's id and nodes.
@@ -342,6 +347,8 @@ impl SessionEvent {
                 | Self::ConsentChanged { .. }
                 | Self::SimulatorChanged { .. }
                 | Self::Called(_)
+                | Self::Contact(_)
+                | Self::ToucherChanged(..)
                 | Self::PlayerJoined(_)
                 | Self::PlayerReturned(_)
                 | Self::RoundChanged(..)
@@ -417,6 +424,8 @@ pub struct SpawnedNode {
     pub is_gift: bool,
     /// The round that the node belongs to. A game declares a vacant node again.
     pub round: Round,
+    /// The player of the body's last confirmed touch, or [`PlayerId::SERVER`].
+    pub last_toucher: PlayerId,
 }
 
 impl From<NodeEntry> for SpawnedNode {
@@ -430,6 +439,7 @@ impl From<NodeEntry> for SpawnedNode {
             attachment,
             is_gift,
             round,
+            last_toucher,
             ..
         } = entry;
         Self {
@@ -441,6 +451,7 @@ impl From<NodeEntry> for SpawnedNode {
             attachment,
             is_gift,
             round,
+            last_toucher,
         }
     }
 }

@@ -112,6 +112,7 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
         SessionEvent::AudienceChanged { audience, .. } => {
             size_of_val(&**audience) + size_of_val(audience.players.as_slice())
         }
+        SessionEvent::Contact(confirmed) => confirmed.contact.bytes(),
         SessionEvent::SceneEnded { nodes } => size_of_val(nodes.as_slice()),
         SessionEvent::Reparented { parent, .. } => PROPERTY_BYTES + parent.path.len(),
         SessionEvent::PlayerJoined(player) | SessionEvent::PlayerReturned(player) => {

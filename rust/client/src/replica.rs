@@ -138,6 +138,12 @@ fn apply_change(
             arguments,
             caller,
         })),
+        (ViewChange::Contact(confirmed), [touch @ .., Effect::Contacted { .. }]) => {
+            if let Some(event) = touch.first().and_then(|effect| event_of(world, effect)) {
+                events.push_back(event);
+            }
+            SessionEvent::Contact(confirmed)
+        }
         (ViewChange::Enter(entry), [Effect::Spawned { .. }]) => {
             SessionEvent::Spawned(Box::new((*entry).into()))
         }

@@ -46,6 +46,7 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::Unban { .. }
         | Mutation::Attach { .. }
         | Mutation::Detach { .. }
+        | Mutation::Contact(_)
         | Mutation::Locate { .. }
         | Mutation::EndScene { .. } => Ok(()),
     })?;

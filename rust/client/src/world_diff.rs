@@ -204,12 +204,16 @@ pub(crate) fn event_of(world: &World, effect: &Effect) -> Option<SessionEvent> {
         Effect::RoundChanged { node } => {
             SessionEvent::RoundChanged(node, world.node(node)?.round())
         }
+        Effect::ToucherChanged { node } => {
+            SessionEvent::ToucherChanged(node, world.node(node)?.last_toucher())
+        }
         Effect::HostChanged { to } => SessionEvent::HostChanged(to),
         Effect::PlayerLeft { player } => SessionEvent::PlayerLeft(player),
         Effect::Spawned { .. }
         | Effect::Despawned { .. }
         | Effect::Detached { .. }
         | Effect::Called { .. }
+        | Effect::Contacted { .. }
         | Effect::SceneEnded => return None,
     })
 }

@@ -258,6 +258,7 @@ impl EventWriter {
             | ViewChange::Whereabouts(..)
             | ViewChange::Round(..)
             | ViewChange::Level(..)
+            | ViewChange::Contact(_)
             | ViewChange::Simulator(..)
             | ViewChange::Audience(..)
             | ViewChange::Attachment(..)

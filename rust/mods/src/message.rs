@@ -53,6 +53,7 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
         mutation,
         Mutation::Simulate { .. }
             | Mutation::Locate { .. }
+            | Mutation::Contact(_)
             | Mutation::Detach { .. }
             | Mutation::SetVisibility { .. }
             | Mutation::SetTeam { .. }
@@ -88,6 +89,7 @@ fn header(mutation: &Mutation, player: PlayerId) -> Option<(Kind, NodeId, Player
         Mutation::Call { node, .. } => (Kind::Call, *node, nobody, NodeId::ROOT),
         Mutation::Simulate { .. }
         | Mutation::Locate { .. }
+        | Mutation::Contact(_)
         | Mutation::Detach { .. }
         | Mutation::SetVisibility { .. }
         | Mutation::SetTeam { .. }

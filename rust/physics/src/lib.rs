@@ -40,7 +40,8 @@ mod tick;
 mod tick_clock;
 
 pub use arbitration::{
-    Arbiter, ColliderSpec, ColliderState, ContactNode, Convex, Favored, Jurisdiction, Shape, Shot,
+    Arbiter, ColliderSpec, ColliderState, ContactNode, Convex, Favored, Forecast, Jurisdiction,
+    Shape, Shot,
 };
 pub use attachments::{
     AttachmentState, Blend, Grip, HoldEvent, Measurement, Outgoing, Role, separation_m,
@@ -48,7 +49,7 @@ pub use attachments::{
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};
 pub use engine::{AreaEntry, Command, EngineBody, Mode, ObjectId, Velocities};
-pub use outcomes::{ContactRecords, ContactReport, ReportedContact};
+pub use outcomes::{ContactRecords, ReportedContact};
 pub use ownership::{Mover, NodeOwnership};
 pub use pass::{Deferred, PhysicsPass, receive_notice};
 pub use pull::{Arm, HandTrack, Pull};

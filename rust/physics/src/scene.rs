@@ -4,6 +4,7 @@ use glam::Vec3;
 use synced_client::{OutgoingMessage, teleport::TeleportMark};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
+    input::Pose,
     mutation::{Mutation, ParentRef, Policy},
     simulation::SimulationClaim,
     time::Micros,
@@ -68,9 +69,10 @@ pub enum Request {
     /// Propose to simulate bodies, and record that with [`NodeOwnership::claim`].
     Claim(Vec<NodeId>, SimulationClaim),
     /// Propose a mutation without an effect. [`Scene::is_behind`] holds until its answer.
-    CatchUp(Mutation),
-    /// Propose a call that reports contacts.
-    Report(Mutation),
+    CatchUp(Box<Mutation>),
+    /// Propose contacts in one transaction. A rejection is no error, because a body can change
+    /// hands meanwhile.
+    Report(Vec<Mutation>),
     /// Send the notice of a touch.
     Notice(OutgoingMessage),
     /// Send a body's state on the live lane.
@@ -126,6 +128,10 @@ pub trait Scene: Jurisdiction {
     /// The path by which other players find a node, if it has one.
     fn path_of(&self, object: ObjectId) -> Option<ParentRef>;
 
+    /// Where a collider is in shared space, if it is a 3D node.
+    fn pose_of(&self, object: ObjectId) -> Option<Pose>;
+    /// The player who answers for a body's contacts while `mover` moves it on this screen.
+    fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId;
     /// Whether every player sees the node.
     fn is_public(&self, id: NodeId) -> bool;
     /// Whether the body's support may be outside this player's view.

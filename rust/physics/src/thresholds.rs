@@ -92,12 +92,8 @@ pub(crate) const NOTICE_BYTES_MAX: usize = 128;
 
 // Confirmed contacts.
 
-/// The most contacts in a report and in each list of a body, which bounds a hostile player's work.
+/// The most contacts in each list of a body, which bounds a hostile player's work.
 pub(crate) const CONTACTS_MAX: usize = 32;
-/// The number of players who tell others the last toucher. One of them may be the one who asks.
-pub(crate) const WITNESSES: usize = 2;
-/// The least time between two answers, so that questions cannot use up a witness's quota.
-pub(crate) const ANSWER_INTERVAL: Micros = Micros::from_millis(50);
 /// A touch that has not won the body within this time has had no effect.
 pub(crate) const TOUCH_AGE_MAX: Micros = Micros::from_millis(300);
 /// A contact that the simulator has not reported within this time has happened only locally.
@@ -367,6 +363,15 @@ pub(crate) const SAME_CONTACT: Micros = Micros::from_millis(180);
 pub(crate) const CASE_LIFETIME: Micros = Micros::from_secs(1);
 /// A player's cases within that time. Each can cost the referee one proposal.
 pub(crate) const CASES_PER_PLAYER_MAX: usize = 48;
+/// A predicted contact has failed if it is not confirmed within this time. It covers a defender's
+/// longest delay and the way of the verdict.
+pub(crate) const PREDICTION_LIFETIME: Micros = Micros::from_secs(1);
+/// The most contacts that wait for their outcome. Further ones are not predicted.
+pub(crate) const PREDICTIONS_MAX: usize = 256;
+/// How fast a collider may leave its course while the referee lacks it, because it was despawned.
+/// A shot gets more, since its shooter could as well have stood there.
+pub(crate) const UNSEEN_DRIFT_M_S: f32 = 0.5;
+pub(crate) const UNSEEN_AIM_M_S: f32 = 3.0;
 /// An honest message is shorter, so a longer one is not decoded.
 pub(crate) const CLAIM_BYTES_MAX: usize = 768;
 /// A claimed pose may be this far from the referee's track, plus this share of a tick's way, within

@@ -76,6 +76,8 @@ pub struct NodeEntry {
     pub round: Round,
     /// What holds the node.
     pub attachment: Option<Box<Attachment>>,
+    /// The player of the body's last confirmed touch, who may have left, or [`PlayerId::SERVER`].
+    pub last_toucher: PlayerId,
 }
 
 /// What remains of a despawned authored node.

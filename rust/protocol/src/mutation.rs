@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::{
     attachment::Attachment,
     bounded,
+    contact::Contact,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     memory,
     network::Resource,
@@ -172,6 +173,9 @@ pub enum Mutation {
         /// Any holder but the proposer's own hand needs the owner's rights.
         player: PlayerId,
     },
+    /// Records a contact. A touch makes the proposer the body's last toucher. A referee's contact
+    /// also counts if its nodes are gone.
+    Contact(Box<Contact>),
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -626,6 +630,7 @@ impl Mutation {
             | Self::EndRound(_)
             | Self::SetMuted { .. } => 0,
             Self::Attach { attachment, .. } => attachment.bytes(),
+            Self::Contact(contact) => contact.bytes(),
             Self::SetWhereabouts(_) => Whereabouts::BYTES_MAX,
             Self::Locate { nodes } => nodes.len() * memory::ITEM_BYTES,
             Self::Reparent { parent, .. } => parent.path.len(),

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
+    contact::ContactClaim,
     control::{self, Message},
     id::{NodeId, PlayerId},
     limits::{MAX_CALL_ARGUMENTS, MAX_MUTATION_MEMORY_BYTES, MAX_NAME_BYTES},
@@ -28,6 +29,41 @@ pub struct TouchNotice {
 }
 
 impl Message for TouchNotice {}
+
+/// Announces that two flying bodies are about to meet in the sender's game.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Meeting {
+    /// The sender's body, and the other one.
+    pub bodies: [NodeId; 2],
+    /// Their positions when they are closest.
+    pub places: [[f32; 3]; 2],
+    /// When they get there in the sender's game.
+    pub at: Micros,
+    /// When the sender's body was launched. Of two announcements, the later launch counts.
+    pub launched_at: Micros,
+}
+
+/// An unreliable message on the [channel](Self::CHANNEL) of the service for touches.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ContactMessage {
+    /// The sender has seen this contact.
+    Claim(ContactClaim),
+    /// The referee asks the defender about this contact.
+    Question(ContactClaim),
+    /// The defender saw no contact when its game showed the striker there, at this time.
+    Miss(ContactClaim, Micros),
+    /// The sender's game decides a collision of two bodies.
+    Meeting(Meeting),
+    /// The sender has deflected a body that the receiver owns.
+    Deflection(TouchNotice),
+}
+
+impl ContactMessage {
+    /// The number of the channel. Channel 0 carries plain [`TouchNotice`]s.
+    pub const CHANNEL: u8 = 1;
+}
+
+impl Message for ContactMessage {}
 
 /// A call of a method whose `@rpc` is unreliable.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

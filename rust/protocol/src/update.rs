@@ -9,6 +9,7 @@ use smallvec::SmallVec;
 use crate::{
     attachment::Attachment,
     bounded,
+    contact::ConfirmedContact,
     edit::Edit,
     entry::{NodeEntry, PlayerEntry},
     hlc::HlcTimestamp,
@@ -164,6 +165,8 @@ pub enum ViewChange {
     Attachment(NodeId, Option<Box<Attachment>>),
     /// A player has gone away, has become absent, or is back.
     Presence(PlayerId, Presence),
+    /// Two things have met, or a player has touched a body.
+    Contact(Box<ConfirmedContact>),
 }
 
 impl Update {
@@ -192,6 +195,7 @@ impl ViewChange {
             | Self::Attachment(node, _)
             | Self::Round(node, _)
             | Self::Locate(node, _) => Some(*node),
+            Self::Contact(confirmed) => confirmed.node,
             Self::EndScene(_)
             | Self::Player(_)
             | Self::Whereabouts(..)
@@ -251,6 +255,7 @@ impl ViewChange {
                     + entry.attachment.as_deref().map_or(0, Attachment::bytes)
             }
             Self::Attachment(_, attachment) => attachment.as_deref().map_or(0, Attachment::bytes),
+            Self::Contact(confirmed) => confirmed.contact.bytes(),
             Self::EndScene(nodes) => 9 * nodes.len(),
             Self::Reparent { parent, .. } => parent.path.len(),
             Self::Audience(_, audience) => listed(audience),

@@ -11,8 +11,7 @@ use synced_protocol::{
     simulation::Simulator,
     value::Value,
     view::{Audience, Location, Visibility},
-    whereabouts::Round,
-    whereabouts::SceneKey,
+    whereabouts::{Round, SceneKey},
 };
 use synced_world::Possession;
 
@@ -50,6 +49,11 @@ impl ReplicatedNode {
     /// Who simulates the node while it is an unowned body.
     pub const fn simulator(&self) -> Simulator {
         self.spawned.simulator
+    }
+
+    /// The player of the body's last confirmed touch, or [`PlayerId::SERVER`].
+    pub const fn last_toucher(&self) -> PlayerId {
+        self.spawned.last_toucher
     }
 
     /// The round that the node ends with.
@@ -229,6 +233,7 @@ impl ReplicatedNodes {
                 location: None,
                 attachment: None,
                 is_gift: false,
+                last_toucher: PlayerId::SERVER,
                 round: Round {
                     level,
                     number: Round::UNKNOWN,
@@ -300,6 +305,13 @@ impl ReplicatedNodes {
     pub fn set_gift(&mut self, id: NodeId, is_gift: bool) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.spawned.is_gift = is_gift;
+        }
+    }
+
+    /// Records a confirmed touch.
+    pub fn set_last_toucher(&mut self, id: NodeId, player: PlayerId) {
+        if let Some(node) = self.nodes.get_mut(&id) {
+            node.spawned.last_toucher = player;
         }
     }
 

@@ -7,8 +7,7 @@ use synced_consensus::{Consensus, ConsensusError, RaftConfig, RaftEvent};
 use synced_events::{FeedEvent, Follower};
 use synced_protocol::{
     id::{GroupId, LogIndex, PlayerId, ServerId},
-    link::CloseReason,
-    link::{ConnectionId, Event, Logic, Measurement, Output, TaskObserver},
+    link::{CloseReason, ConnectionId, Event, Logic, Measurement, Output, TaskObserver},
     message::Game,
     peer::{PeerEvent, PeerLogic, PeerOutput},
     replica,

@@ -41,6 +41,7 @@ pub(crate) struct NodeHeader<'a> {
     pub(crate) location: Option<Location>,
     pub(crate) attachment: Option<&'a Attachment>,
     pub(crate) round: Round,
+    pub(crate) last_toucher: PlayerId,
 }
 
 /// `properties` yields the path and lane of each property.
@@ -57,7 +58,8 @@ pub(crate) fn hash_header<'a>(
     hasher.policy(header.policy);
     let Simulator { since, player } = header.simulator;
     let ownership = u64::from(header.is_gift) << u32::BITS | u64::from(header.owner.0);
-    hasher.numbers([ownership, player.0.into(), since.0]);
+    let movers = u64::from(header.last_toucher.0) << u32::BITS | u64::from(player.0);
+    hasher.numbers([ownership, movers, since.0]);
     if header.round != Round::default() {
         hasher.round(header.round);
     }

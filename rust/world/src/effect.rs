@@ -135,6 +135,18 @@ pub enum Effect {
         /// The index of the transaction step that holds the method and its arguments.
         step: usize,
     },
+    /// A contact must be delivered.
+    Contacted {
+        /// The node whose viewers receive it, unless both sides are gone.
+        node: Option<NodeId>,
+        /// The player who answers for that node at this step.
+        cause: PlayerId,
+    },
+    /// A body has another last toucher.
+    ToucherChanged {
+        /// The body that was touched.
+        node: NodeId,
+    },
     /// A new player has entered the session.
     PlayerJoined {
         /// The player who is new in the session.
@@ -175,7 +187,9 @@ impl Effect {
             | Self::RoundChanged { node }
             | Self::AttachmentChanged { node }
             | Self::Located { node }
+            | Self::ToucherChanged { node }
             | Self::Called { node, .. } => Some(node),
+            Self::Contacted { node, .. } => node,
             Self::SceneEnded
             | Self::TeamChanged { .. }
             | Self::WhereaboutsChanged { .. }

@@ -41,6 +41,7 @@ pub struct Node {
     owner: PlayerId,
     is_gift: bool,
     simulator: Simulator,
+    last_toucher: PlayerId,
     audience: Option<Box<Audience>>,
     location: Option<Location>,
     attachment: Option<Box<Attachment>>,
@@ -75,7 +76,7 @@ pub(crate) struct VersionedValue {
 
 /// An upper bound on the size of a node's ids, tags, counts and lengths in a snapshot. Most of
 /// these fields take up to 9 bytes.
-const NODE_OVERHEAD_BYTES: usize = 142;
+const NODE_OVERHEAD_BYTES: usize = 147;
 /// The corresponding upper bound for a visibility that is not the default, with its role.
 const VISIBILITY_BYTES: usize = 56;
 /// The corresponding upper bound for a listed player.
@@ -273,6 +274,7 @@ impl Node {
             location: self.location,
             is_gift: self.is_gift,
             round: self.round,
+            last_toucher: self.last_toucher,
         }
     }
 
@@ -299,6 +301,7 @@ impl Node {
         (node.simulator, node.location) =
             (entry.simulator, entry.location.filter(Location::is_valid));
         (node.is_gift, node.round) = (entry.is_gift, entry.round);
+        node.last_toucher = entry.last_toucher;
         node.home = entry.moved_from.unwrap_or(node.home);
         node.set_audience(entry.audience)?;
         node.set_attachment(entry.attachment)?;
@@ -331,6 +334,7 @@ impl Node {
             policy: spawn.policy,
             owner: spawn.owner,
             is_gift: false,
+            last_toucher: PlayerId::SERVER,
             simulator: Simulator::default(),
             audience: None,
             attachment: None,
@@ -389,6 +393,7 @@ impl Node {
         };
         let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
         (node.creator, node.simulator) = (self.creator, self.simulator);
+        node.last_toucher = self.last_toucher;
         (node.home, node.location, node.round) = (self.home, self.location, self.round);
         (node.is_uninvited, node.is_gift) = (self.is_uninvited, self.is_gift);
         // What a script has hidden stays hidden, and the other settings are those of the new scene.
@@ -429,6 +434,7 @@ impl Node {
         let mut node = Self {
             owner: PlayerId::SERVER,
             is_gift: false,
+            last_toucher: PlayerId::SERVER,
             simulator: Simulator::default(),
             location: None,
             ..self.clone()
@@ -656,6 +662,19 @@ impl Node {
         before
     }
 
+    /// The player of the last confirmed touch, who may have left, or [`PlayerId::SERVER`].
+    #[must_use]
+    pub const fn last_toucher(&self) -> PlayerId {
+        self.last_toucher
+    }
+
+    /// Returns the previous last toucher.
+    pub(crate) fn set_last_toucher(&mut self, player: PlayerId) -> PlayerId {
+        let before = std::mem::replace(&mut self.last_toucher, player);
+        self.header_hash = self.compute_header_hash();
+        before
+    }
+
     /// Returns the previous simulator.
     pub(crate) fn set_simulator(&mut self, simulator: Simulator) -> Simulator {
         let before = std::mem::replace(&mut self.simulator, simulator);
@@ -711,6 +730,7 @@ impl Node {
             location: self.location,
             is_gift: self.is_gift,
             round: self.round,
+            last_toucher: self.last_toucher,
         };
         let properties = self.properties.iter();
         digest::hash_header(

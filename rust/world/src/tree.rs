@@ -120,6 +120,7 @@ enum Undo {
     Reparented(NodeId, ParentRef),
     OwnerChanged(NodeId, (PlayerId, bool)),
     SimulatorChanged(NodeId, Simulator),
+    Touched(NodeId, PlayerId),
     Located(NodeId, Option<Location>),
     InvitationChanged(NodeId, bool),
     PropertySet(NodeId, PropertyId, VersionedValue),
@@ -737,6 +738,16 @@ impl Tree {
         Ok(())
     }
 
+    pub(crate) fn set_last_toucher(
+        &mut self,
+        id: NodeId,
+        player: PlayerId,
+    ) -> Result<(), Rejection> {
+        let before = self.change(id, |node| node.set_last_toucher(player))?;
+        self.undo.push(Undo::Touched(id, before));
+        Ok(())
+    }
+
     pub(crate) fn set_property(
         &mut self,
         id: NodeId,
@@ -927,6 +938,11 @@ impl Tree {
             Undo::SimulatorChanged(id, simulator) => {
                 if let Some(node) = self.get_mut(id) {
                     node.set_simulator(simulator);
+                }
+            }
+            Undo::Touched(id, player) => {
+                if let Some(node) = self.get_mut(id) {
+                    node.set_last_toucher(player);
                 }
             }
             Undo::Located(id, location) => {

@@ -194,6 +194,7 @@ fn node(owner: PlayerId, counter: u32) -> NodeEntry {
     let spawn = cup(owner, counter);
     let versions = vec![LogIndex(1); spawn.properties.len()];
     NodeEntry {
+        last_toucher: Default::default(),
         moved_from: None,
         is_gift: false,
         spawn,

@@ -25,7 +25,7 @@ func _test() -> void:
 		await _expect("a ball from the hand hits", _throw.bind(is_owned), ["TorsoShape"])
 		await until("the ball has stopped", func() -> bool: return _ball.linear_velocity.z > -2.0)
 		await meet()
-		if player == 1:
+		if player == (2 if is_owned else 1):
 			_ball.get_node("SyncedNode").despawn()
 
 
@@ -52,8 +52,10 @@ func _begin() -> void:
 
 func _listen(thing: RigidBody3D) -> void:
 	_ball = thing
-	thing.get_node("SyncedNode").contact_predicted.connect(func(_contact: Dictionary) -> void: _predicted += 1)
+	thing.get_node("SyncedNode").contact_predicted.connect(func(contact: Dictionary) -> void: _predicted += signi(contact.other_player_id))
 	thing.get_node("SyncedNode").contact_confirmed.connect(func(contact: Dictionary) -> void:
+		if contact.other_player_id == 0:
+			return
 		check("the contact names the defender", contact.other_collider is not SyncedAvatar.HitShape or contact.other_player_id == contact.other_collider.player_id)
 		_confirmed.append(str(contact.other_collider.name)))
 

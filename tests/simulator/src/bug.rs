@@ -33,8 +33,6 @@ pub enum InjectedBug {
     UnnoticedStall,
     /// A game takes a body whose mover has left for one that rests.
     LostInterruption,
-    /// A game admits reports of contacts by its own prediction of the mover, not by the log.
-    PredictedReporter,
     /// A hit counts without the defender's view.
     IgnoredDefense,
     /// A game spawns below a node of the previous round, without declaring it for its own.
@@ -48,7 +46,7 @@ pub enum InjectedBug {
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 20] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 19] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -63,7 +61,6 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 20] = [
     (InjectedBug::LostCall, "lost-call"),
     (InjectedBug::UnnoticedStall, "unnoticed-stall"),
     (InjectedBug::LostInterruption, "lost-interruption"),
-    (InjectedBug::PredictedReporter, "predicted-reporter"),
     (InjectedBug::IgnoredDefense, "ignored-defense"),
     (InjectedBug::StaleAnchor, "stale-anchor"),
     (InjectedBug::UnheardRefusal, "unheard-refusal"),

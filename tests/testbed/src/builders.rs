@@ -3,8 +3,9 @@
 use bytes::Bytes;
 use synced_protocol::{
     attachment::{Attachment, HolderKind, Mount},
+    contact::{ColliderKind, Contact, ContactClaim, ContactKind, Sighting, Witness},
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
-    input::{InputFrame, Precision},
+    input::{InputFrame, Pose, Precision},
     limits::MAX_PROPERTIES,
     live::{Fit, LiveWriter, NodeRef, Positions},
     messaging::{Address, Channel, Chunk, Fragment, PacketWriter, Service, UnreliableChunk},
@@ -249,6 +250,36 @@ pub fn attach(node: NodeId, holder: NodeId, kind: HolderKind, player: PlayerId) 
         attachment,
         beside: PlayerId::SERVER,
     }
+}
+
+/// A contact of `striker` with `target`, both moved by `player`.
+#[must_use]
+pub fn contact(
+    kind: ContactKind,
+    [striker, target]: [NodeId; 2],
+    player: PlayerId,
+    witness: Witness,
+) -> Mutation {
+    let side = |node, kind| Sighting {
+        collider: under(node),
+        kind,
+        player,
+        cause: player,
+        at: Micros::ZERO,
+        pose: Pose::default().into(),
+    };
+    let role = if kind == ContactKind::Shot {
+        ColliderKind::Ray
+    } else {
+        ColliderKind::Free
+    };
+    let claim = ContactClaim {
+        kind,
+        striker: side(striker, role),
+        target: side(target, ColliderKind::Body),
+        position: [0.0; 3],
+    };
+    Mutation::Contact(Box::new(Contact { claim, witness }))
 }
 
 /// The report of a player who has only this level open.

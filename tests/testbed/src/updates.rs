@@ -1,6 +1,7 @@
 //! Updates for scripted and hostile servers, which have no world or ignore it.
 
 use synced_protocol::{
+    contact::ConfirmedContact,
     id::{LogIndex, PlayerId},
     message::{Change, LogEntry, NodeEntry},
     mutation::Mutation,
@@ -60,6 +61,7 @@ fn changes_of(step: Mutation, caller: PlayerId, version: LogIndex) -> Vec<ViewCh
                 .collect();
         }
         Mutation::Spawn(spawn) => ViewChange::Enter(Box::new(NodeEntry {
+            last_toucher: Default::default(),
             versions: vec![version; spawn.properties.len()],
             spawn,
             simulator: Simulator::default(),
@@ -82,6 +84,11 @@ fn changes_of(step: Mutation, caller: PlayerId, version: LogIndex) -> Vec<ViewCh
             owner: to,
             is_gift: ![PlayerId::SERVER, caller].contains(&to),
         },
+        Mutation::Contact(contact) => ViewChange::Contact(Box::new(ConfirmedContact {
+            node: Some(contact.claim.striker.collider.anchor),
+            contact: *contact,
+            reporter: caller,
+        })),
         Mutation::Call {
             node,
             method,

@@ -164,7 +164,7 @@ impl Timeline {
 const fn kind_of(change: &ViewChange) -> Option<EntryKind> {
     Some(match change {
         ViewChange::Set { .. } | ViewChange::Edit { .. } => EntryKind::Write,
-        ViewChange::Call { .. } => EntryKind::Call,
+        ViewChange::Call { .. } | ViewChange::Contact(_) => EntryKind::Call,
         ViewChange::Owner { .. } | ViewChange::Simulator(..) => EntryKind::Ownership,
         ViewChange::Player(_)
         | ViewChange::Team(..)
@@ -210,6 +210,12 @@ fn describe(change: &ViewChange, world: &World) -> (String, Option<Vec<Value>>) 
             format!("{path} (an edit of {bytes} bytes)")
         }
         ViewChange::Enter(_) => "spawned, or entered the view".to_owned(),
+        ViewChange::Contact(confirmed) => {
+            format!(
+                "a contact caused by {}",
+                name(&confirmed.contact.claim.striker.cause)
+            )
+        }
         ViewChange::Leave(_) => "left the view".to_owned(),
         ViewChange::Despawn(_) => "despawned".to_owned(),
         ViewChange::EndScene(_) => "a scene was unloaded".to_owned(),

@@ -61,6 +61,7 @@ impl Game {
         });
         self.mirrors
             .apply(SessionEvent::Spawned(Box::new(SpawnedNode {
+                last_toucher: Default::default(),
                 spawn,
                 versions: Vec::new(),
                 simulator: Default::default(),

@@ -84,6 +84,7 @@ fn a_diverged_replica_is_counted_and_replaced_by_a_snapshot() {
     spawn.owner = OTHER;
     let part = SnapshotPart {
         nodes: vec![NodeEntry {
+            last_toucher: Default::default(),
             moved_from: None,
             is_gift: false,
             spawn,

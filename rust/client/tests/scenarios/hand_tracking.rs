@@ -159,6 +159,7 @@ fn a_late_joiner_sees_a_resting_hand() {
 #[test]
 fn hands_in_a_snapshot_are_emitted_and_invalid_poses_are_counted() {
     let nodes = [(ME, 1), (OTHER, 1), (OTHER, 2)].map(|(owner, counter)| NodeEntry {
+        last_toucher: Default::default(),
         moved_from: None,
         is_gift: false,
         spawn: cup(NodeId::spawned(owner, counter), owner),

@@ -266,6 +266,7 @@ fn full_of_live_values(node: NodeId, last: bool) -> SnapshotPart {
     });
     SnapshotPart {
         nodes: vec![NodeEntry {
+            last_toucher: Default::default(),
             moved_from: None,
             is_gift: false,
             spawn,

@@ -120,6 +120,7 @@ fn a_snapshot_is_refused_if_its_world_or_live_values_exceed_the_memory_limit() {
         let mut spawn = cup(NodeId::spawned(OTHER, counter), PlayerId::SERVER);
         spawn.properties[0].value = dictionaries(880);
         NodeEntry {
+            last_toucher: Default::default(),
             spawn,
             versions: vec![LogIndex(1); 2],
             simulator: Default::default(),

@@ -14,8 +14,10 @@ use crate::{
     engine::hierarchy,
     features::levels,
     send::hand_over,
-    session::frame::{EarlyFrame, LateFrame},
-    session::tuning::ApplyBudget,
+    session::{
+        frame::{EarlyFrame, LateFrame},
+        tuning::ApplyBudget,
+    },
     state::AwayReason,
 };
 

@@ -18,8 +18,7 @@ use crate::{
         attach::{self, Caller},
         propose,
     },
-    state::SessionQueries,
-    state::SessionState,
+    state::{SessionQueries, SessionState},
 };
 
 /// A place that takes one thing, such as a plate, a holster, a lock or a seat.

@@ -10,7 +10,10 @@ use godot::{
 };
 use synced_physics::{Convex, Shape};
 
-use super::math::{self, vec3};
+use super::{
+    hierarchy,
+    math::{self, vec3},
+};
 
 /// A prism with this many sides is within 2 % of its cylinder's radius.
 const CYLINDER_SIDES: u8 = 16;
@@ -100,16 +103,28 @@ pub(crate) fn ray_end(ray: &Gd<Node3D>) -> Vector3 {
     ray.to_global(read(ray, "target_position"))
 }
 
+/// Where a cast takes its world and its filters from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Ray<'a> {
+    /// A `RayCast3D`.
+    Node(&'a Gd<Node3D>),
+    /// The collision mask of a freed one, in the main viewport's world.
+    Freed(u32),
+}
+
 /// Casts a ray between two global points, with the filters of a `RayCast3D`. Returns the first
 /// collider that `stops` it, and the point on that.
 pub(crate) fn cast(
-    ray: &Gd<Node3D>,
+    ray: Ray<'_>,
     from: Vector3,
     to: Vector3,
     stops: impl Fn(&Gd<Node>) -> bool,
 ) -> Option<(Gd<Node>, Vector3)> {
-    let space = ray
-        .to_variant()
+    let viewer = match ray {
+        Ray::Node(ray) => ray.to_variant(),
+        Ray::Freed(_) => hierarchy::tree_root()?.to_variant(),
+    };
+    let space = viewer
         .call("get_world_3d", &[])
         .call("get_direct_space_state", &[]);
     let mut space: Gd<Object> = space.try_to().ok()?;
@@ -119,14 +134,19 @@ pub(crate) fn cast(
         .ok()?;
     query.set("from", &from.to_variant());
     query.set("to", &to.to_variant());
-    for filter in [
-        "collision_mask",
-        "collide_with_areas",
-        "collide_with_bodies",
-        "hit_back_faces",
-        "hit_from_inside",
-    ] {
-        query.set(filter, &read(ray, filter));
+    match ray {
+        Ray::Node(ray) => {
+            for filter in [
+                "collision_mask",
+                "collide_with_areas",
+                "collide_with_bodies",
+                "hit_back_faces",
+                "hit_from_inside",
+            ] {
+                query.set(filter, &read(ray, filter));
+            }
+        }
+        Ray::Freed(mask) => query.set("collision_mask", &mask.to_variant()),
     }
     let mut ignored = Array::<Rid>::new();
     while ignored.len() < IGNORED_MAX {

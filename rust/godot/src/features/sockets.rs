@@ -12,8 +12,7 @@ use crate::{
     engine::handle::Handle,
     scene::{attachments::holders, report},
     send::attach::{self, Caller, Target},
-    state::SessionQueries,
-    state::{Holder, HolderChange, SessionHandle, SessionState, Shared},
+    state::{Holder, HolderChange, SessionHandle, SessionQueries, SessionState, Shared},
 };
 
 /// A `SyncedSocket`.

@@ -2,8 +2,7 @@
 
 use godot::prelude::*;
 use synced_client::event::{EndReason, SessionEvent};
-use synced_physics::ContactReport;
-use synced_protocol::{contact::Verdict, id::NodeId, mutation::Origin, time::Micros};
+use synced_protocol::{id::NodeId, mutation::Origin, time::Micros};
 use synced_scene::{LifeEvent, ReparentLimit};
 use synced_transport::clock;
 
@@ -315,6 +314,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::SceneEnded { .. }
         | SessionEvent::Detached { .. }
         | SessionEvent::Called(..)
+        | SessionEvent::Contact(..)
         | SessionEvent::CommitEnd(..)
         | SessionEvent::PredictedValue { .. }
         | SessionEvent::Rejected { .. }
@@ -334,6 +334,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         | SessionEvent::PlayoutDelay { .. }
         | SessionEvent::LiveValue { .. }
         | SessionEvent::SimulatorChanged { .. }
+        | SessionEvent::ToucherChanged(..)
         | SessionEvent::ConsentChanged { .. }
         | SessionEvent::RoundChanged(..)
         | SessionEvent::Located { .. }
@@ -404,12 +405,7 @@ fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
             let (parent, is_now) = (*parent, true);
             session.report(LifeEvent::Reparented { id, parent, is_now });
         }),
-        SessionEvent::Called(called) if called.method == Verdict::METHOD => {
-            contacts::apply_verdict(session, &called)
-        }
-        SessionEvent::Called(called) if called.method == ContactReport::METHOD => {
-            contacts::run(session, &called)
-        }
+        SessionEvent::Contact(confirmed) => contacts::run(session, &confirmed),
         SessionEvent::Called(called) => {
             rpc_call::run(session, &called);
             shift::follow(session);
@@ -430,12 +426,12 @@ fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
         SessionEvent::CommitsSkipped => {
-            session.with(SessionState::forget_contacts);
+            session.with(|state| state.contacts().clear());
             lifecycle::changes_skipped(session);
         }
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         SessionEvent::PlaybackJumped(at) => {
-            session.with(SessionState::forget_contacts);
+            session.with(|state| state.contacts().clear());
             replay::jumped(session, at);
         }
         SessionEvent::Played(point) => replay::played(session, point),

@@ -21,10 +21,11 @@ use super::{
 };
 use crate::{
     engine::{error_log, game_server, hierarchy, room},
-    scene::travel,
-    scene::{advice, arrival, authored, binding, levels, player_data, report},
-    state::LostSession,
-    state::{ChangeStage, Chore, EndedSession, PeerEnding, SessionHandle, SessionState, Urgency},
+    scene::{advice, arrival, authored, binding, levels, player_data, report, travel},
+    state::{
+        ChangeStage, Chore, EndedSession, LostSession, PeerEnding, SessionHandle, SessionState,
+        Urgency,
+    },
 };
 
 /// How long a player who has changed rooms waits for the ownership of the carried nodes.

@@ -40,6 +40,9 @@ pub(super) fn apply(
         }
         SessionEvent::SimulatorChanged { node, to } => state.set_simulator(node, to, now),
         SessionEvent::ConsentChanged { node, is_gift } => state.replicated.set_gift(node, is_gift),
+        SessionEvent::ToucherChanged(node, player) => {
+            state.replicated.set_last_toucher(node, player)
+        }
         SessionEvent::RoundChanged(node, round) => state.replicated.confirm(node, round),
         SessionEvent::Located { node, location } => {
             state.replicated.set_location(node, location);

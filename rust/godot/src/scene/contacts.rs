@@ -1,8 +1,10 @@
-//! Tells scripts of the contacts between two players' things.
+//! Tells scripts of contacts.
 
 use godot::prelude::*;
+use synced_physics::Forecast;
 use synced_protocol::{
-    contact::{ContactClaim, Sighting},
+    contact::{ContactClaim, ContactKind, Sighting},
+    input::Pose,
     mutation::ParentRef,
 };
 
@@ -12,12 +14,29 @@ use crate::{
     state::{SessionHandle, SessionState},
 };
 
-/// Emits a signal of both `SyncedNode`s. Runs scripts.
-pub(crate) fn announce(session: &SessionHandle, signal: &str, claim: &ContactClaim) {
-    for sides @ [own, _] in [
-        [&claim.striker, &claim.target],
-        [&claim.target, &claim.striker],
-    ] {
+/// Emits the signals of predicted and of failed contacts. Runs scripts.
+pub(crate) fn forecast(session: &SessionHandle, news: &[(Forecast, ContactClaim)]) {
+    for (forecast, claim) in news {
+        let signal = match forecast {
+            Forecast::Predicted => "contact_predicted",
+            Forecast::Failed => "contact_failed",
+        };
+        let is_refereed = session.with(|state| state.arbiter().is_refereed(claim));
+        announce(session, signal, claim, is_refereed);
+    }
+}
+
+/// Emits a signal of the striker's `SyncedNode`. That of the target follows if the contact
+/// `is_refereed`, because nobody checks a mover's report. Runs scripts.
+pub(crate) fn announce(
+    session: &SessionHandle,
+    signal: &str,
+    claim: &ContactClaim,
+    is_refereed: bool,
+) {
+    let [striker, target] = claim.sides();
+    let views = [[striker, target], [target, striker]];
+    for sides @ [own, _] in views.into_iter().take(1 + usize::from(is_refereed)) {
         if let Some((node, contact)) = session.with(|state| {
             Some((
                 state.synced_node(own.collider.anchor)?,
@@ -36,11 +55,35 @@ pub(crate) fn describe(
     [own, other]: [&Sighting; 2],
 ) -> VarDictionary {
     let mut contact = VarDictionary::new();
+    let kind = match claim.kind {
+        ContactKind::Hit => "hit",
+        ContactKind::Touch => "touch",
+        ContactKind::AreaEntry => "area",
+        ContactKind::Shot => "shot",
+    };
+    let is_area = |node: &Gd<Node>| node.is_class("Area3D") || node.is_class("Area2D");
+    let find = |side: &Sighting| {
+        let must_be_area =
+            claim.kind == ContactKind::AreaEntry && std::ptr::eq(side, &claim.target);
+        collider(state, side).filter(|node| !must_be_area || is_area(node))
+    };
+    let transform = |side: &Sighting| {
+        let Pose {
+            position,
+            orientation,
+        } = side.pose.into();
+        space::root::pose()
+            .spatial
+            .transform(math::transform(position, orientation))
+    };
     for (key, value) in [
-        ("collider", collider(state, own).to_variant()),
-        ("player_id", i64::from(own.player.0).to_variant()),
-        ("other_collider", collider(state, other).to_variant()),
-        ("other_player_id", i64::from(other.player.0).to_variant()),
+        ("kind", kind.to_variant()),
+        ("collider", find(own).to_variant()),
+        ("player_id", i64::from(own.cause.0).to_variant()),
+        ("transform", transform(own).to_variant()),
+        ("other_collider", find(other).to_variant()),
+        ("other_player_id", i64::from(other.cause.0).to_variant()),
+        ("other_transform", transform(other).to_variant()),
         (
             "position",
             math::vector3(space::root::pose().spatial.point(claim.position.into())).to_variant(),
@@ -54,7 +97,7 @@ pub(crate) fn describe(
 
 /// Returns the collider of a claim's side. The referee follows from the sides' anchors, so a path
 /// through another synced node leads nowhere.
-pub(crate) fn collider(state: &SessionState, side: &Sighting) -> Option<Gd<Node>> {
+fn collider(state: &SessionState, side: &Sighting) -> Option<Gd<Node>> {
     let name = &side.collider;
     find(state, name)
         .filter(|node| tree::parent_ref(state, &node.clone().into()).path.len() >= name.path.len())

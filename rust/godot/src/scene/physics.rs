@@ -11,9 +11,10 @@ use synced_physics::{
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
+    input::Pose,
     limits::MAX_NAME_BYTES,
     message::PlayerEntry,
-    mutation::{Mutation, ParentRef, Policy},
+    mutation::{Mutation, ParentRef, Policy, Transaction},
     simulation::SimulationClaim,
     time::Micros,
     value::Value,
@@ -109,7 +110,7 @@ impl Jurisdiction for PhysicsScene<'_> {
         })
     }
 
-    fn has_wall(&self, ray: ObjectId, from: Vec3, to: Vec3) -> bool {
+    fn has_wall(&self, ray: ObjectId, mask: u32, from: Vec3, to: Vec3) -> bool {
         let [from, to] =
             [from, to].map(|point| math::vector3(space::root::pose().spatial.point(point)));
         let is_fixed = |node: &Gd<Node>| {
@@ -124,9 +125,11 @@ impl Jurisdiction for PhysicsScene<'_> {
                     .iter()
                     .any(|class| node.is_class(*class))
         };
-        node_in_tree(ray)
-            .and_then(|ray| shapes::cast(&ray.try_cast().ok()?, from, to, is_fixed))
-            .is_some()
+        let node = node_in_tree(ray).and_then(|ray| ray.try_cast().ok());
+        let ray = node
+            .as_ref()
+            .map_or(shapes::Ray::Freed(mask), shapes::Ray::Node);
+        shapes::cast(ray, from, to, is_fixed).is_some()
     }
 }
 
@@ -238,6 +241,15 @@ impl Scene for PhysicsScene<'_> {
         (target.path.len() <= MAX_NAME_BYTES && !target.path.contains('@')).then_some(target)
     }
 
+    fn pose_of(&self, object: ObjectId) -> Option<Pose> {
+        let node = node_in_tree(object)?.try_cast().ok()?;
+        Some(space::root::shared_pose(&node))
+    }
+
+    fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
+        self.state.cause(id, mover)
+    }
+
     fn is_public(&self, id: NodeId) -> bool {
         self.state.is_in_every_view(id)
     }
@@ -297,10 +309,14 @@ impl Scene for PhysicsScene<'_> {
                 });
             }
             Request::CatchUp(barrier) => {
-                state.propose(Proposal::new(barrier, OptimisticChange::CatchUp));
+                state.propose(Proposal::new(*barrier, OptimisticChange::CatchUp));
             }
-            Request::Report(call) => {
-                state.propose(Proposal::new(call, OptimisticChange::Contacts));
+            Request::Report(steps) => {
+                let guards = Vec::new();
+                state.propose(Proposal {
+                    transaction: Transaction { guards, steps },
+                    changes: vec![OptimisticChange::Contacts],
+                });
             }
             Request::Notice(message) => {
                 state.connection.send_message(message);

@@ -8,11 +8,11 @@ use godot::{
 };
 use synced_client::{
     MessageQueue, ReceivedMessage, Span,
-    event::{ClockEstimate, Joined, MethodCall},
+    event::{ClockEstimate, Joined},
     limits::MESSAGES_COLLECTED_BYTES_MAX,
     stats::ClientStats,
 };
-use synced_physics::{Arbiter, ContactRecords, ContactReport, NodeOwnership, SimulatorActivity};
+use synced_physics::{Arbiter, ContactRecords, NodeOwnership, SimulatorActivity};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     messaging::Service,
@@ -463,12 +463,6 @@ impl SessionState {
         &mut self.contacts
     }
 
-    /// Drops the records of contacts. Dormant bodies ask for their last touchers too.
-    pub(crate) fn forget_contacts(&mut self) {
-        self.contacts.clear();
-        self.scene.wake_confirming();
-    }
-
     /// The nodes without a tracker whose position is live, among the first `count` that each player
     /// owns.
     pub(crate) fn owned_movable(&self, count: usize) -> impl Iterator<Item = (NodeId, &SceneNode)> {
@@ -479,20 +473,22 @@ impl SessionState {
             .filter(|(_, node)| node.is_attachable())
     }
 
-    /// Returns `None` until the contacts of a body are recorded.
-    pub(crate) fn last_toucher(&self, id: NodeId) -> Option<PlayerId> {
-        self.contacts.last_toucher(id)
-    }
-
-    /// Returns a report of contacts if its sender moves the body at this position of the log.
-    pub(crate) fn admit_contacts(&mut self, call: &MethodCall) -> Option<ContactReport> {
-        self.scene
-            .get(call.node)
-            .filter(|node| node.config().confirms_contacts)?;
-        let node = self.replicated.get(call.node)?;
-        let sender = NodeOwnership::new(node.owner(), node.simulator()).sender();
-        self.contacts
-            .admit(call, self.connection.me(), sender, self.roster.simulators())
+    /// The player who answers for a body's contacts while `mover` moves it on this screen. The log
+    /// lacks a touch until it is confirmed.
+    pub(crate) fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
+        let Some(node) = self.replicated.get(id) else {
+            return mover;
+        };
+        let has_touched = if self.connection.is_mine(mover) {
+            self.contacts.has_touched(id)
+        } else {
+            mover != NodeOwnership::new(node.owner(), node.simulator()).sender()
+        };
+        if has_touched {
+            return mover;
+        }
+        let owner = self.accepted_owner(id).unwrap_or(PlayerId::SERVER);
+        synced_protocol::contact::cause(id, owner, node.last_toucher())
     }
 
     pub(crate) const fn arbiter(&mut self) -> &mut Arbiter {

@@ -1,7 +1,7 @@
 //! The state machine of each reported contact. Its two players and its referee each keep a copy.
 
 use synced_protocol::{
-    contact::{ColliderKind, ContactClaim, Verdict},
+    contact::{ColliderKind, Contact, ContactClaim, Witness},
     id::{NodeId, PlayerId},
     mutation::ParentRef,
     time::Micros,
@@ -355,7 +355,7 @@ impl Cases {
         tracks: &Tracks,
         scene: &impl Jurisdiction,
         now: Micros,
-    ) -> Vec<Verdict> {
+    ) -> Vec<Contact> {
         let mut verdicts = Vec::new();
         for index in 0..self.0.len() {
             let case = &self.0[index];
@@ -400,9 +400,9 @@ impl Cases {
                         other.nodes() == case.nodes()
                             && time_between(&other.claim, &case.claim) < SAME_CONTACT
                     });
-                verdicts.push(Verdict {
-                    claim: case.claim.clone(),
-                    is_repetition,
+                verdicts.push(Contact {
+                    claim: tracks.attribute(case.claim.clone()),
+                    witness: Witness::Referee { is_repetition },
                 });
                 Stage::Confirmed
             };

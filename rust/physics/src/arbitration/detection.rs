@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use glam::Vec3;
 use synced_protocol::{
-    contact::{ColliderKind, ContactClaim},
+    contact::{ColliderKind, ContactClaim, ContactKind},
     id::PlayerId,
     time::Micros,
 };
@@ -34,7 +34,8 @@ pub(super) fn strikes(
 ) -> bool {
     let (own, other) = (state(striker), state(target));
     let rank = |track: &Track| (state(track).kind, track.spec.favors.is_some(), track.node());
-    own.player != other.player
+    // A player who has taken over another's flying body can still be hit by it.
+    (own.player != other.player || other.kind != ColliderKind::Free && own.cause != other.player)
         && striker.spec.favors.is_some()
         && own.kind != ColliderKind::Ray
         && rank(striker) > rank(target)
@@ -130,7 +131,14 @@ fn claim(striker: &Track, target: &Track, share: f32) -> ContactClaim {
     // A body that has bounced within the step was at its target then.
     own.pose.position =
         (Vec3::from(own.pose.position) + gap.normal * (gap.width_m - TOUCH_M).max(0.0)).into();
+    let is_entry =
+        target.spec.is_area && (own.kind, other.player) == (ColliderKind::Free, PlayerId::SERVER);
     ContactClaim {
+        kind: if is_entry {
+            ContactKind::AreaEntry
+        } else {
+            ContactKind::Hit
+        },
         striker: own,
         target: other,
         position: gap.position.into(),

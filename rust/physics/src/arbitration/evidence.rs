@@ -60,6 +60,7 @@ pub(super) fn supports(tracks: &Tracks, scene: &impl Jurisdiction, claim: &Conta
             .is_some_and(can_meet))
         && !scene.has_wall(
             striker.spec.object,
+            striker.latest().mask,
             claim.striker.pose.position.into(),
             Vec3::from(claim.position)
                 .move_towards(claim.striker.pose.position.into(), CLAIM_ERROR_M),

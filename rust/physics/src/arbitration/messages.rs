@@ -1,11 +1,11 @@
 //! Receives the messages about contacts.
 
 use synced_protocol::{
-    contact::{ColliderKind, ContactClaim, ContactMessage},
+    contact::{ColliderKind, ContactClaim, ContactKind},
     control,
     id::PlayerId,
-    limits::MAX_COORDINATE_M,
     messaging::Recipients,
+    services::ContactMessage,
     time::Micros,
 };
 
@@ -15,18 +15,18 @@ use crate::{
     thresholds::{CASE_LIFETIME, CLAIM_BYTES_MAX},
 };
 
-/// Whether a claim's numbers are safe to compute with.
+/// Whether a claim is one that a referee could decide.
 pub(super) fn is_sound(claim: &ContactClaim) -> bool {
-    (claim.striker.player != claim.target.player || claim.striker.kind == ColliderKind::Ray)
-        && claim.striker.kind >= claim.target.kind
-        && claim
-            .position
-            .iter()
-            .all(|part| part.abs() <= MAX_COORDINATE_M)
-        && claim
-            .sides()
-            .iter()
-            .all(|side| side.pose.is_within(MAX_COORDINATE_M) && side.at.0 < u64::MAX / 4)
+    let ContactClaim {
+        striker, target, ..
+    } = claim;
+    let is_own = striker.player == target.player
+        && striker.kind != ColliderKind::Ray
+        && (striker.kind != ColliderKind::Free || striker.cause == target.player);
+    !is_own
+        && striker.kind >= target.kind
+        && claim.kind != ContactKind::Touch
+        && claim.is_well_formed()
 }
 
 /// Applies a [`ContactMessage`] at the session time `now`. Any other bytes are ignored.

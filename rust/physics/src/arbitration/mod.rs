@@ -13,6 +13,7 @@ mod evidence;
 mod gjk;
 pub(crate) mod messages;
 mod outbox;
+mod predictions;
 mod referee;
 mod restraints;
 mod running;
@@ -25,11 +26,12 @@ use std::rc::Rc;
 
 use glam::Vec3;
 use synced_protocol::{
-    contact::{ColliderKind, ContactMessage, Sighting},
+    contact::{ColliderKind, ContactClaim, Sighting},
     id::{NodeId, PlayerId},
     input::Pose,
     messaging::Recipients,
     mutation::ParentRef,
+    services::ContactMessage,
     time::Micros,
     whereabouts::SceneKey,
 };
@@ -38,10 +40,12 @@ use self::{
     cases::Cases,
     detection::Detection,
     outbox::Outbox,
+    predictions::Predictions,
     restraints::Restraints,
     track::{Track, Tracks},
 };
 pub use self::{
+    predictions::Forecast,
     referee::{ContactNode, Jurisdiction},
     shape::{Convex, Shape},
     track::{ColliderSpec, ColliderState, Favored},
@@ -60,8 +64,7 @@ pub struct Arbiter {
     cases: Cases,
     restraints: Restraints,
     outbox: Outbox,
-    /// When each pair of nodes was last returned as a predicted contact.
-    predicted: Vec<([NodeId; 2], Micros)>,
+    predictions: Predictions,
     unconfirmed_shots: Vec<ParentRef>,
     unopened_level: Option<SceneKey>,
     meetings: Meetings,
@@ -106,13 +109,33 @@ impl Arbiter {
         self.restraints.displacements(&self.tracks)
     }
 
-    /// Whether a collider is a part of the body of another player than `reporter`. Only a verdict
-    /// can confirm a hit on it.
-    #[must_use]
-    pub fn protects(&self, collider: ObjectId, reporter: PlayerId) -> bool {
-        self.tracks.get(collider).is_some_and(|track| {
-            track.latest().kind == ColliderKind::Body && track.latest().player != reporter
+    /// Whether a referee would decide a contact of a body with this collider, because the collider
+    /// is not the mover's. The mover's own report then does not count.
+    fn protects(&self, claim: &ContactClaim) -> bool {
+        let target = self.tracks.find(&claim.target.collider).map(Track::latest);
+        target.is_some_and(|target| {
+            target.player != claim.striker.player
+                && match target.kind {
+                    ColliderKind::Body => true,
+                    ColliderKind::Held => self.tracks.find(&claim.striker.collider).is_some(),
+                    // The games disagree for a moment on who moves a free body.
+                    ColliderKind::Free | ColliderKind::Ray => false,
+                }
         })
+    }
+
+    /// Whether a referee decides a contact that this game has seen.
+    #[must_use]
+    pub fn is_refereed(&self, claim: &ContactClaim) -> bool {
+        claim.striker.kind != ColliderKind::Free
+            || claim.target.player != PlayerId::SERVER
+            || self.protects(claim)
+    }
+
+    /// Whether this game has had a collider of a node within the last second.
+    #[must_use]
+    pub fn remembers(&self, node: NodeId) -> bool {
+        self.tracks.has_node(node)
     }
 }
 
@@ -191,6 +214,13 @@ impl Arbiter {
                 .filter(is_ahead)
                 .map(|track| track.spec.object),
         );
+    }
+
+    /// Records a contact of a body's local copy that its mover decides.
+    pub(crate) fn predict(&mut self, claim: &ContactClaim) {
+        if !self.protects(claim) {
+            self.predictions.predict(claim, self.now);
+        }
     }
 
     pub(crate) const fn meetings(&mut self) -> &mut Meetings {

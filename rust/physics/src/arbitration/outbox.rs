@@ -2,10 +2,11 @@
 
 use synced_client::OutgoingMessage;
 use synced_protocol::{
-    contact::{ContactClaim, ContactMessage},
+    contact::ContactClaim,
     control,
     id::PlayerId,
     messaging::{Channel, Delivery, Recipients, Service},
+    services::ContactMessage,
 };
 
 use super::referee::{self, Jurisdiction};

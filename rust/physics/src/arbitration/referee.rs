@@ -32,7 +32,8 @@ pub trait Jurisdiction {
     /// [path](crate::Scene::path_of), and within a player's node, it must lead to something solid.
     fn is_scenery(&self, name: &ParentRef) -> bool;
     /// Whether a ray would meet a collider that never moves, between two points in shared space.
-    fn has_wall(&self, ray: ObjectId, from: Vec3, to: Vec3) -> bool;
+    /// `mask` has the ray's layers, in case it has been freed.
+    fn has_wall(&self, ray: ObjectId, mask: u32, from: Vec3, to: Vec3) -> bool;
 }
 
 /// What the choice of a referee needs to know about a collider's synced node.
@@ -98,7 +99,7 @@ impl Side {
         (self.mover != PlayerId::SERVER || self.level.is_none_or(|own| own == level))
             && [self.named, self.mover]
                 .into_iter()
-                .all(|player| player == PlayerId::SERVER || has_open(scene, player, level))
+                .all(|player| scene.player(player).is_none() || has_open(scene, player, level))
     }
 
     /// Returns the scene around the side, or its level, if a player is known not to have that open.

@@ -2,42 +2,36 @@
 
 use std::mem;
 
-use synced_client::event::MethodCall;
 use synced_protocol::{
-    contact::{ColliderKind, ContactClaim, ContactMessage, Sighting, Verdict},
-    control,
-    id::PlayerId,
+    contact::{ColliderKind, ConfirmedContact, ContactClaim, ContactKind, Sighting, Witness},
     input::Pose,
-    mutation::{Mutation, Receivers},
+    mutation::Mutation,
+    services::ContactMessage,
     time::Micros,
-    value::Value,
 };
 
 use super::{
-    Arbiter, Shot, messages, referee,
+    Arbiter, Forecast, Shot, messages, referee,
     shape::{Shape, Sweep, at_point},
     track::ColliderSpec,
 };
-use crate::{
-    scene::{Request, Scene},
-    thresholds::SAME_CONTACT,
-};
+use crate::scene::{Request, Scene};
 
 impl Arbiter {
-    /// Ends the tick at `now`. Returns this player's new contacts, which are not confirmed yet.
-    pub fn run(scene: &mut impl Scene, now: Micros) -> Vec<ContactClaim> {
+    /// Ends the tick at `now`. Returns the contacts that this game has newly seen, and those of its
+    /// predictions that have failed.
+    pub fn run(scene: &mut impl Scene, now: Micros) -> Vec<(Forecast, ContactClaim)> {
         let (mut this, me) = (mem::take(scene.arbiter()), scene.me());
         this.now = now;
-        this.predicted
-            .retain(|(_, at)| now.since(*at) < SAME_CONTACT);
-        let mut seen = this.detection.run(&this.tracks, me, now);
-        seen.retain(|claim| {
+        for claim in &this.detection.run(&this.tracks, me, now) {
             this.restraints.begin(&this.tracks, claim, me, now);
-            claim.sides().iter().any(|side| side.player == me) && {
+            if claim.sides().iter().any(|side| side.player == me) {
                 this.claim(scene, claim);
-                !this.cases.expects_block(&this.tracks, claim) && this.predict(claim)
+                if !this.cases.expects_block(&this.tracks, claim) {
+                    this.predictions.predict(claim, now);
+                }
             }
-        });
+        }
         this.restraints.advance(&this.tracks, &this.detection, now);
         for (claim, at) in this.cases.take_misses(&this.tracks, me, now) {
             this.outbox
@@ -48,22 +42,15 @@ impl Arbiter {
                 .add_for(scene, &claim, &ContactMessage::Claim(claim.clone()));
         }
         for verdict in this.cases.decide(&this.tracks, scene, now) {
-            let arguments = Vec::from_iter(
-                control::encode(&verdict).map(|bytes| Value::PackedByteArray(bytes.into())),
-            );
-            scene.send(Request::Report(Mutation::Call {
-                node: verdict.claim.striker.collider.anchor,
-                method: Verdict::METHOD.to_owned(),
-                arguments,
-                receivers: Receivers::Everyone,
-            }));
+            scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
         }
         this.outbox
             .flush(|message| scene.send(Request::Notice(message)));
         this.tracks.expire(now);
         this.cases.expire(now, me, &mut this.unconfirmed_shots);
+        let news = this.predictions.take_news(now);
         *scene.arbiter() = this;
-        seen
+        news
     }
 
     /// Casts and claims a shot. `shown` returns the pose at which this player sees a collider, or
@@ -100,51 +87,64 @@ impl Arbiter {
             ))
         });
         let scenery = shot.scenery.map(|collider| {
-            (
-                1.0,
-                Sighting {
-                    collider,
-                    kind: ColliderKind::Body,
-                    player: PlayerId::SERVER,
-                    at: shot.ray.at,
-                    pose: bullet.to.into(),
-                },
-            )
+            let wall = Sighting::of_scenery(collider, shot.ray.at, bullet.to.into());
+            (1.0, wall)
         });
         let claim = hits
             .chain(scenery)
             .min_by(|one, other| one.0.total_cmp(&other.0))
             .map(|(share, target)| ContactClaim {
+                kind: ContactKind::Shot,
                 striker: shot.ray,
                 target,
                 position: bullet.from.position.lerp(shot.end, share).into(),
             });
-        if let Some(claim) = &claim
-            && !this.claim(scene, claim)
-        {
-            this.unconfirmed_shots.push(claim.striker.collider.clone());
+        if let Some(claim) = &claim {
+            this.predictions.predict(claim, claim.striker.at);
+            if !this.claim(scene, claim) {
+                this.unconfirmed_shots.push(claim.striker.collider.clone());
+            }
         }
         *scene.arbiter() = this;
         claim
     }
 
-    /// Handles a call of [`Verdict::METHOD`]. Returns its verdict if the caller is the contact's
-    /// referee at this position of the log.
-    pub fn admit(scene: &mut impl Scene, call: &MethodCall) -> Option<Verdict> {
-        let [Value::PackedByteArray(bytes)] = &call.arguments[..] else {
-            return None;
+    /// Returns the contacts that were predicted since the last tick, such as a shot's.
+    pub fn take_news(&mut self) -> Vec<(Forecast, ContactClaim)> {
+        self.predictions.take_news(self.now)
+    }
+
+    /// Handles a contact of the log. Returns whether scripts must learn of it: its reporter is the
+    /// player who decides it, and it repeats no other.
+    pub fn admit(scene: &mut impl Scene, confirmed: &ConfirmedContact) -> bool {
+        let (claim, me) = (&confirmed.contact.claim, scene.me());
+        let is_new = match confirmed.contact.witness {
+            Witness::Mover { seen } => {
+                let body = scene.contact_node(claim.striker.collider.anchor);
+                // A grab that this game predicts must not make it drop what the others accept.
+                let is_own_target = scene
+                    .contact_node(claim.target.collider.anchor)
+                    .is_some_and(|target| target.ownership.sender() == confirmed.reporter);
+                body.is_some_and(|body| body.confirms_contacts == Some(true))
+                    && scene.records().confirm(claim, seen, me)
+                    && (is_own_target || !scene.arbiter().protects(claim))
+            }
+            Witness::Referee { is_repetition } => {
+                let is_valid = referee::of(scene, claim) == Some(confirmed.reporter)
+                    && messages::is_sound(claim);
+                if is_valid {
+                    let this = scene.arbiter();
+                    this.cases.close(claim);
+                    this.restraints.confirm(&this.tracks, claim);
+                }
+                is_valid && !is_repetition
+            }
         };
-        let verdict = control::decode(bytes)
-            .ok()
-            .filter(|Verdict { claim, .. }| {
-                referee::of(scene, claim) == Some(call.caller)
-                    && claim.striker.collider.anchor == call.node
-                    && messages::is_sound(claim)
-            })?;
-        let this = scene.arbiter();
-        this.cases.close(&verdict.claim);
-        this.restraints.confirm(&this.tracks, &verdict.claim);
-        Some(verdict)
+        if is_new {
+            let this = scene.arbiter();
+            this.predictions.confirm(claim, this.now);
+        }
+        is_new
     }
 
     /// Returns `false` if the claim repeats a case, or exceeds the limit of cases.
@@ -156,13 +156,5 @@ impl Arbiter {
             return true;
         }
         self.cases.report(claim, scene.me(), self.now)
-    }
-
-    /// Returns `false` if other colliders of the same nodes have just met.
-    fn predict(&mut self, claim: &ContactClaim) -> bool {
-        let nodes = claim.sides().map(|side| side.collider.anchor);
-        let is_new = self.predicted.iter().all(|(other, _)| *other != nodes);
-        self.predicted.extend(is_new.then_some((nodes, self.now)));
-        is_new
     }
 }

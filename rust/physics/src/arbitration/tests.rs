@@ -3,7 +3,7 @@
 use synced_protocol::{
     contact::{
         ColliderKind::{Body, Free, Held, Ray},
-        ContactClaim,
+        ContactClaim, ContactKind,
     },
     identity::PlayerIdentity,
     message::PlayerEntry,
@@ -105,7 +105,7 @@ impl Jurisdiction for Room {
         true
     }
 
-    fn has_wall(&self, _: ObjectId, _: Vec3, _: Vec3) -> bool {
+    fn has_wall(&self, _: ObjectId, _: u32, _: Vec3, _: Vec3) -> bool {
         false
     }
 }
@@ -116,10 +116,16 @@ fn contact(striker: PlayerId, kind: ColliderKind, target: PlayerId) -> ContactCl
         collider: ParentRef::at(NodeId::spawned(player, 1)),
         kind,
         player,
+        cause: player,
         at: CONTACT_AT,
         pose: shape::at_point(Vec3::X * x).into(),
     };
     ContactClaim {
+        kind: if kind == Ray {
+            ContactKind::Shot
+        } else {
+            ContactKind::Hit
+        },
         striker: seen(striker, kind, -0.1),
         target: seen(target, Body, 0.1),
         position: [0.0; 3],
@@ -159,6 +165,7 @@ impl Streams {
             let state = ColliderState {
                 kind: seen.kind,
                 player: seen.player,
+                cause: seen.player,
                 at: now,
                 pose,
                 layer: 1,
@@ -353,10 +360,10 @@ fn a_flood_of_shots_is_limited() {
 
 #[test]
 fn a_report_cannot_name_another_players_body() {
-    let (mut arbiter, head) = (Arbiter::default(), ObjectId(VICTIM.0.into()));
+    let mut arbiter = Arbiter::default();
     STROKE.observe(&mut arbiter, CONTACT_AT);
-    assert!(arbiter.protects(head, ATTACKER));
-    assert!(!arbiter.protects(head, VICTIM));
+    assert!(arbiter.protects(&contact(ATTACKER, Free, VICTIM)));
+    assert!(!arbiter.protects(&contact(VICTIM, Free, VICTIM)));
 }
 
 #[test]
@@ -369,4 +376,58 @@ fn an_open_report_follows_the_referee_once() {
     room.players.remove(0);
     assert_eq!(cases.take_referred(&room), [claim]);
     assert_eq!(cases.take_referred(&room), []);
+}
+
+#[test]
+fn a_claim_cannot_choose_its_cause() {
+    let mut claim = contact(ATTACKER, Free, VICTIM);
+    claim.striker.cause = PUPPET;
+    let verdicts = Streams {
+        kind: Free,
+        ..STROKE
+    }
+    .judge(&[(ATTACKER, &claim)]);
+    assert_eq!(verdicts, [contact(ATTACKER, Free, VICTIM)]);
+}
+
+#[test]
+fn a_despawned_gun_can_have_moved_only_as_far_as_a_hand() {
+    for (moved_m, count) in [(0.3, 1), (1.0, 0)] {
+        let mut arbiter = Arbiter::default();
+        for now in (0..=850).step_by(10).map(Micros::from_millis) {
+            Streams {
+                kind: Ray,
+                ..STROKE
+            }
+            .observe(&mut arbiter, now);
+        }
+        arbiter.tracks.expire(CONTACT_AT);
+        let mut claim = contact(ATTACKER, Ray, VICTIM);
+        claim.striker.pose.position[1] = moved_m;
+        let gun = arbiter.tracks.find(&claim.striker.collider).unwrap();
+        let located = gun.locate(&claim.striker, crate::thresholds::CLAIM_TIME_ERROR);
+        assert_eq!(
+            located.iter().filter(|found| found.excess_m < 0.0).count(),
+            count
+        );
+    }
+}
+
+#[test]
+fn each_prediction_is_confirmed_or_fails_once() {
+    let at = Micros::from_millis;
+    let [hit, dodged, early] = [VICTIM, GUEST, HOST].map(|id| contact(ATTACKER, Held, id));
+    let mut predictions = Predictions::default();
+    predictions.confirm(&early, at(0));
+    for (claim, time) in [(&hit, 0), (&hit, 50), (&dodged, 100), (&early, 300)] {
+        predictions.predict(claim, at(time));
+    }
+    predictions.confirm(&hit, at(400));
+    let predicted = [hit, dodged.clone()].map(|claim| (Forecast::Predicted, claim));
+    assert_eq!(predictions.take_news(at(1_000)), predicted);
+    assert_eq!(
+        predictions.take_news(at(1_100)),
+        [(Forecast::Failed, dodged)]
+    );
+    assert_eq!(predictions.take_news(at(5_000)), []);
 }

@@ -19,7 +19,7 @@ use crate::{
     engine::ObjectId,
     thresholds::{
         CASE_LIFETIME, CLAIM_ERROR_M, CLAIM_STEP_SHARE, FREE_SWEEP_MAX_M, HELD_SWEEP_MAX_M,
-        REWIND_MAX,
+        REWIND_MAX, UNSEEN_AIM_M_S, UNSEEN_DRIFT_M_S,
     },
 };
 
@@ -54,6 +54,8 @@ pub struct ColliderState {
     pub kind: ColliderKind,
     /// The player who moves it, or [`PlayerId::SERVER`].
     pub player: PlayerId,
+    /// See [`Sighting::cause`].
+    pub cause: PlayerId,
     /// The session time that this game shows of that player.
     pub at: Micros,
     /// The pose in shared space.
@@ -69,6 +71,8 @@ pub(super) struct Track {
     pub(super) spec: Rc<ColliderSpec>,
     /// The states with the session times of their ticks, oldest first. There are at least two.
     states: VecDeque<(Micros, ColliderState)>,
+    /// Whether the last tick has lacked the collider.
+    has_ended: bool,
 }
 
 /// The point of a track that is nearest to a sighting.
@@ -110,6 +114,7 @@ impl Tracks {
         let track = self.0.entry(spec.object).or_insert_with(|| Track {
             spec: Rc::clone(spec),
             states: [(now, state)].into(),
+            has_ended: false,
         });
         track.spec.clone_from(spec);
         track.states.push_back((now, state));
@@ -119,8 +124,27 @@ impl Tracks {
     }
 
     pub(super) fn expire(&mut self, now: Micros) {
-        self.0
-            .retain(|_, track| now.since(track.observed_at()) < CASE_LIFETIME);
+        self.0.retain(|_, track| {
+            track.has_ended = track.observed_at() < now;
+            now.since(track.observed_at()) < CASE_LIFETIME
+        });
+    }
+
+    /// Replaces each claimed cause that this game has not seen.
+    pub(super) fn attribute(&self, mut claim: ContactClaim) -> ContactClaim {
+        for side in [&mut claim.striker, &mut claim.target] {
+            let states = self
+                .find(&side.collider)
+                .into_iter()
+                .flat_map(|track| &track.states);
+            let mut causes = states
+                .filter(|(_, state)| (state.kind, state.player) == (side.kind, side.player))
+                .map(|(_, state)| state.cause);
+            if !causes.clone().any(|cause| cause == side.cause) {
+                side.cause = causes.next_back().unwrap_or(side.player);
+            }
+        }
+        claim
     }
 
     pub(super) fn get(&self, object: ObjectId) -> Option<&Track> {
@@ -206,6 +230,7 @@ impl Track {
             collider: self.spec.name.clone(),
             kind: from.kind,
             player: from.player,
+            cause: from.cause,
             at: from.at + Micros((step.0 as f32 * share) as u64),
             pose: between(sweep.from, sweep.to, share).into(),
         }
@@ -287,7 +312,30 @@ impl Track {
                     step_m,
                 }
             })
+            .chain(self.locate_after_end(seen))
             .min_by(|one, other| one.excess_m.total_cmp(&other.excess_m))
+    }
+
+    /// Continues the course of a despawned collider. A despawn overtakes the stream, which is shown
+    /// late, so the track lacks the collider's last moments.
+    fn locate_after_end(&self, seen: &Sighting) -> Option<Located> {
+        let (from, to) = (self.previous(), self.latest());
+        let gap = Some(seen.at.since(to.at))
+            .filter(|gap| self.has_ended && Micros::ZERO < *gap && *gap < REWIND_MAX)?;
+        let step = to.pose.position - from.pose.position;
+        let steps = gap.0 as f32 / to.at.since(from.at).0.max(1_000) as f32;
+        let drift_m_s = if seen.kind == ColliderKind::Ray {
+            UNSEEN_AIM_M_S
+        } else {
+            UNSEEN_DRIFT_M_S
+        };
+        let error_m = (to.pose.position + step * steps).distance(seen.pose.position.into());
+        Some(Located {
+            tick_at: self.observed_at(),
+            at: seen.at,
+            excess_m: error_m - CLAIM_ERROR_M - drift_m_s * gap.as_secs_f64() as f32,
+            step_m: step.length().min(HELD_SWEEP_MAX_M),
+        })
     }
 
     fn steps(&self) -> impl Iterator<Item = (Micros, &ColliderState, &ColliderState)> {

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use glam::Vec3;
 use synced_protocol::{
-    contact::Meeting,
     id::{NodeId, PlayerId},
+    services::Meeting,
     time::Micros,
 };
 

@@ -6,7 +6,6 @@ use super::report::{ReportedContact, push_recent};
 
 #[derive(Debug, Default)]
 pub(crate) struct ConfirmedContacts {
-    last_toucher: PlayerId,
     recent: Vec<Entry>,
 }
 
@@ -21,18 +20,6 @@ struct Entry {
 }
 
 impl ConfirmedContacts {
-    /// [`PlayerId::SERVER`] if no touch is known.
-    pub(crate) const fn last_toucher(&self) -> PlayerId {
-        self.last_toucher
-    }
-
-    /// Takes another player's word for the last toucher, unless one is known.
-    pub(crate) fn learn(&mut self, last_toucher: PlayerId) {
-        if self.last_toucher == PlayerId::SERVER {
-            self.last_toucher = last_toucher;
-        }
-    }
-
     /// Returns `false` if the contact repeats one that another player has reported after `seen`.
     pub(crate) fn accept(
         &mut self,
@@ -45,7 +32,6 @@ impl ConfirmedContacts {
         });
         if *contact == ReportedContact::Touch {
             unseen.for_each(|recent| recent.passed_by = reporter);
-            self.last_toucher = reporter;
         } else if let Some(original) = unseen.find(|recent| recent.contact == *contact) {
             original.passed_by = reporter;
             return false;
@@ -70,9 +56,11 @@ impl ConfirmedContacts {
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::{id::NodeId, mutation::ParentRef};
+
     use super::*;
 
-    const HIT: ReportedContact = ReportedContact::Hit(None);
+    const HIT: ReportedContact = ReportedContact::Hit(ParentRef::at(NodeId::ROOT));
 
     /// Which of a player's contacts count after another player's commit at index 5.
     fn accepted<const N: usize>(

@@ -30,18 +30,23 @@ impl LocalContacts {
         self.has_touched
     }
 
-    /// Records a contact of the local copy.
-    pub(crate) fn meet(&mut self, contact: ReportedContact) {
-        if contact == ReportedContact::Touch {
-            if std::mem::replace(&mut self.touch_ends_at, self.now + CONTACT_PAUSE) <= self.now {
-                self.ahead.retain(|entry| entry.0 != ReportedContact::Touch);
-                push_recent(&mut self.ahead, (contact, self.now + TOUCH_AGE_MAX));
+    /// Records a contact of the local copy. Returns `false` if it continues a touch, or if it is
+    /// confirmed already.
+    pub(crate) fn meet(&mut self, contact: ReportedContact) -> bool {
+        let age_max = if contact == ReportedContact::Touch {
+            if std::mem::replace(&mut self.touch_ends_at, self.now + CONTACT_PAUSE) > self.now {
+                return false;
             }
+            self.ahead.retain(|entry| entry.0 != ReportedContact::Touch);
+            TOUCH_AGE_MAX
         } else if let Some(index) = self.behind.iter().position(|entry| entry.0 == contact) {
             self.behind.remove(index);
+            return false;
         } else {
-            push_recent(&mut self.ahead, (contact, self.now + CONTACT_LEAD_MAX));
-        }
+            CONTACT_LEAD_MAX
+        };
+        push_recent(&mut self.ahead, (contact, self.now + age_max));
+        true
     }
 
     /// Records the confirmed touch by which another player has taken the body. The copy may be on
@@ -114,9 +119,11 @@ impl LocalContacts {
 
 #[cfg(test)]
 mod tests {
+    use synced_protocol::{id::NodeId, mutation::ParentRef};
+
     use super::*;
 
-    const HIT: ReportedContact = ReportedContact::Hit(None);
+    const HIT: ReportedContact = ReportedContact::Hit(ParentRef::at(NodeId::ROOT));
     const RIVAL: PlayerId = PlayerId(2);
     const TICK: Micros = Micros::from_millis(10);
 

@@ -8,4 +8,4 @@ mod report;
 
 pub(crate) use onsets::{Onset, Onsets};
 pub use records::ContactRecords;
-pub use report::{ContactReport, ReportedContact};
+pub use report::ReportedContact;

@@ -2,27 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synced_client::event::MethodCall;
 use synced_protocol::{
+    contact::{Contact, ContactClaim, Witness},
     id::{LogIndex, NodeId, PlayerId},
-    time::Micros,
+    mutation::Mutation,
 };
 
 use super::{
     confirmed::ConfirmedContacts,
     local::LocalContacts,
-    report::{ContactReport, ReportedContact},
+    report::{ReportedContact, push_recent},
 };
-use crate::{
-    ownership::Mover,
-    thresholds::{ANSWER_INTERVAL, WITNESSES},
-    tick::Tick,
-};
+use crate::{ownership::Mover, tick::Tick};
 
 #[derive(Debug, Default)]
 struct Record {
     confirmed: ConfirmedContacts,
     local: LocalContacts,
+    /// How the local copy has last seen each kind of contact with each target.
+    seen: Vec<(ReportedContact, ContactClaim)>,
+    /// The player whose touch has last been applied to `local`.
+    toucher: PlayerId,
 }
 
 /// The confirmed and the local contacts of all bodies that confirm them.
@@ -31,67 +31,14 @@ pub struct ContactRecords {
     bodies: BTreeMap<NodeId, Record>,
     /// The bodies with a report in the current commit.
     reported: BTreeSet<NodeId>,
-    /// The bodies whose last toucher another player has asked for.
-    asked: BTreeSet<NodeId>,
-    answered_at: Micros,
 }
 
 impl ContactRecords {
-    /// Returns `None` if the body has no record yet, and [`PlayerId::SERVER`] before any touch.
+    /// Whether this player has touched a body since it began to move it.
     #[must_use]
-    pub fn last_toucher(&self, id: NodeId) -> Option<PlayerId> {
-        Some(self.bodies.get(&id)?.confirmed.last_toucher())
-    }
-
-    /// Handles a call of [`ContactReport::METHOD`]. Returns its report if the caller is the body's
-    /// `sender` at this position of the log. `players` is in the order of takeovers.
-    ///
-    /// A refusal is silent, because an honest player can lose a body while a report is under way.
-    pub fn admit(
-        &mut self,
-        call: &MethodCall,
-        me: PlayerId,
-        sender: PlayerId,
-        players: impl Iterator<Item = PlayerId>,
-    ) -> Option<ContactReport> {
-        let mut witnesses = players.take(WITNESSES).chain([sender]);
-        if call.arguments.is_empty() {
-            self.asked
-                .extend(witnesses.any(|player| player == me).then_some(call.node));
-            return None;
-        }
-        witnesses.find(|player| *player == call.caller)?;
-        let report = ContactReport::parse(&call.arguments)?;
-        self.bodies
-            .entry(call.node)
-            .or_default()
-            .confirmed
-            .learn(report.last_toucher);
-        (call.caller == sender).then_some(report)
-    }
-
-    /// Applies one contact of an admitted report. Returns the last toucher, or `None` if the
-    /// contact repeats one that another player has reported.
-    pub fn confirm(
-        &mut self,
-        call: &MethodCall,
-        me: PlayerId,
-        report: &ContactReport,
-        contact: &ReportedContact,
-    ) -> Option<PlayerId> {
-        self.reported.insert(call.node);
-        let Record { confirmed, local } = self.bodies.entry(call.node).or_default();
-        let is_handover = report.contacts.contains(&ReportedContact::Touch)
-            && confirmed.last_toucher() != call.caller;
-        if !confirmed.accept(call.caller, report.seen, contact) {
-            return None;
-        }
-        match call.caller {
-            caller if caller == me => {}
-            caller if is_handover => local.hand_over(caller),
-            _ => local.confirm(contact),
-        }
-        Some(confirmed.last_toucher())
+    pub fn has_touched(&self, id: NodeId) -> bool {
+        let record = self.bodies.get(&id);
+        record.is_some_and(|record| record.local.has_touched())
     }
 
     /// Gives the contacts of the commit that has just been applied their log index.
@@ -114,55 +61,59 @@ impl ContactRecords {
     pub fn forget(&mut self, id: NodeId) {
         self.bodies.remove(&id);
         self.reported.remove(&id);
-        self.asked.remove(&id);
     }
 
-    /// Records a contact of the local copy.
-    pub(crate) fn meet(&mut self, id: NodeId, contact: ReportedContact) {
-        self.bodies.entry(id).or_default().local.meet(contact);
+    /// Applies the report of a mover who had applied the log up to `seen`. Returns `false` if it
+    /// repeats one of another player.
+    pub(crate) fn confirm(&mut self, claim: &ContactClaim, seen: LogIndex, me: PlayerId) -> bool {
+        let (id, reporter) = (claim.striker.collider.anchor, claim.striker.player);
+        self.reported.insert(id);
+        let (record, contact) = (self.bodies.entry(id).or_default(), claim.into());
+        if !record.confirmed.accept(reporter, seen, &contact) {
+            return false;
+        }
+        let is_handover = contact == ReportedContact::Touch
+            && std::mem::replace(&mut record.toucher, reporter) != reporter;
+        match reporter {
+            _ if reporter == me => {}
+            _ if is_handover => record.local.hand_over(reporter),
+            _ => record.local.confirm(&contact),
+        }
+        true
     }
 
-    /// Ends a body's tick, and returns what this player has to report.
+    /// Records a contact of the local copy. Returns whether it is new to the game.
+    pub(crate) fn meet(&mut self, claim: &ContactClaim) -> bool {
+        let record = self
+            .bodies
+            .entry(claim.striker.collider.anchor)
+            .or_default();
+        let contact = ReportedContact::from(claim);
+        let is_new = record.local.meet(contact.clone());
+        if is_new {
+            record.seen.retain(|(other, _)| *other != contact);
+            push_recent(&mut record.seen, (contact, claim.clone()));
+        }
+        is_new
+    }
+
+    /// Ends a body's tick, and returns the steps that this player has to propose.
     pub(crate) fn end_tick(
         &mut self,
         id: NodeId,
         tick: &Tick,
         mover: Mover,
         is_on_course: bool,
-    ) -> Option<ContactReport> {
-        let Record { confirmed, local } = self.bodies.entry(id).or_default();
-        let last_toucher = if local.has_touched() {
-            tick.me
-        } else {
-            confirmed.last_toucher()
-        };
-        let contacts = local.end_tick(tick.simulated, mover, is_on_course);
-        (!contacts.is_empty()).then_some(ContactReport {
+    ) -> Vec<Mutation> {
+        let Record { local, seen, .. } = self.bodies.entry(id).or_default();
+        let witness = Witness::Mover {
             seen: tick.log_index,
-            last_toucher,
-            contacts,
-        })
-    }
-
-    /// Returns the next answer to a question for a last toucher, if one is due.
-    pub(crate) fn take_answer(&mut self, tick: &Tick) -> Option<(NodeId, ContactReport)> {
-        while tick.now.since(self.answered_at) >= ANSWER_INTERVAL {
-            let id = self.asked.pop_first()?;
-            if let Some(last_toucher) = self
-                .last_toucher(id)
-                .filter(|player| *player != PlayerId::SERVER)
-            {
-                self.answered_at = tick.now;
-                return Some((
-                    id,
-                    ContactReport {
-                        seen: tick.log_index,
-                        last_toucher,
-                        contacts: Vec::new(),
-                    },
-                ));
-            }
-        }
-        None
+        };
+        let due = local.end_tick(tick.simulated, mover, is_on_course);
+        due.iter()
+            .filter_map(|contact| seen.iter().find(|(other, _)| other == contact))
+            .map(|(_, claim)| claim.clone())
+            .map(|claim| Mutation::Contact(Box::new(Contact { claim, witness })))
+            .collect()
     }
 }

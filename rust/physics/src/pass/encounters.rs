@@ -3,7 +3,13 @@
 use std::mem;
 
 use synced_protocol::{
-    contact::ContactMessage, id::PlayerId, messaging::Recipients, mutation::Transfer, time::Micros,
+    attachment::Offset,
+    contact::{ColliderKind, ContactClaim, ContactKind, Sighting},
+    id::{NodeId, PlayerId},
+    messaging::Recipients,
+    mutation::{ParentRef, Transfer},
+    services::ContactMessage,
+    time::Micros,
 };
 
 use super::{PhysicsPass, SensedBody};
@@ -11,7 +17,8 @@ use crate::{
     contacts::Contact,
     flight::Projectile,
     outcomes::Onset,
-    scene::Scene,
+    ownership::Mover,
+    scene::{Request, Scene},
     tick::{Outlook, Tick},
 };
 
@@ -137,4 +144,69 @@ impl PhysicsPass {
             }
         }
     }
+
+    /// Predicts the other contacts, and proposes those of the bodies that this player moves.
+    pub(super) fn report(&mut self, scene: &mut impl Scene, tick: &Tick) {
+        for (id, onset) in self.outbox.onsets.drain(..) {
+            // A touch counts only if it wins the body, which another player may own.
+            let is_own = scene
+                .body(id)
+                .is_some_and(|shared| shared.ownership.mover(tick.me) == Mover::Me);
+            if let Some(claim) = describe(scene, tick, id, onset)
+                && scene.records().meet(&claim)
+                && (is_own || claim.kind != ContactKind::Touch)
+            {
+                scene.arbiter().predict(&claim);
+            }
+        }
+        for &id in self.ids.iter().filter(|id| self.onsets.contains_key(id)) {
+            let course = scene
+                .body(id)
+                .map(|shared| (shared.ownership.mover(tick.me), shared.body.is_on_course()));
+            if let Some((mover, is_on_course)) = course
+                && !(mover == Mover::Me && scene.arbiter().is_undecided(id, tick.me))
+                && let steps = scene.records().end_tick(id, tick, mover, is_on_course)
+                && !steps.is_empty()
+            {
+                scene.send(Request::Report(steps));
+            }
+        }
+    }
+}
+
+/// Describes a contact that the engine has reported. An engine lists no point for an area or a
+/// push, so the body's position stands for it.
+fn describe(scene: &mut impl Scene, tick: &Tick, id: NodeId, onset: Onset) -> Option<ContactClaim> {
+    let shared = scene.body(id)?;
+    let (state, mover) = (shared.engine.state(), shared.ownership.mover(tick.me));
+    let (kind, object) = match onset {
+        Onset::Touch => (ContactKind::Touch, None),
+        Onset::Hit(object) => (ContactKind::Hit, Some(object)),
+        Onset::AreaEntry(object) => (ContactKind::AreaEntry, Some(object)),
+    };
+    let (player, cause) = match (kind, mover.player(tick.me)) {
+        (ContactKind::Touch, _) => (tick.me, tick.me),
+        (_, player) => (player, scene.cause(id, player)),
+    };
+    let (at, position, rotation) = (tick.session_time, state.position, state.rotation);
+    let name = object.and_then(|object| scene.path_of(object));
+    let pose = object.and_then(|object| scene.pose_of(object));
+    let claim = ContactClaim {
+        kind,
+        striker: Sighting {
+            collider: ParentRef::at(id),
+            kind: ColliderKind::Free,
+            player,
+            cause,
+            at,
+            pose: Offset { position, rotation },
+        },
+        target: Sighting::of_scenery(
+            name.unwrap_or(ParentRef::at(NodeId::ROOT)),
+            at,
+            pose.unwrap_or_default().into(),
+        ),
+        position,
+    };
+    claim.is_well_formed().then_some(claim)
 }

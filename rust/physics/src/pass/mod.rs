@@ -31,7 +31,7 @@ use crate::{
     correction::BodyOffset,
     engine::{AreaEntry, ObjectId, speed},
     flight::{Projectile, Surroundings},
-    outcomes::{Onset, Onsets, ReportedContact},
+    outcomes::{Onset, Onsets},
     ownership::Mover,
     scene::{BodyMut, Request, Scene},
     send_queue::SendQueue,
@@ -169,10 +169,10 @@ impl PhysicsPass {
             // An empty event queue proves nothing, because the network thread may have stalled too.
             // The answer to this empty claim follows all earlier commits.
             let claim = SimulationClaim::Takeover { from: tick.me };
-            scene.send(Request::CatchUp(Mutation::Simulate {
+            scene.send(Request::CatchUp(Box::new(Mutation::Simulate {
                 nodes: Vec::new(),
                 claim,
-            }));
+            })));
         }
         self.sense(scene, &tick, areas, deferred);
         self.plan_meetings(scene, &tick);
@@ -443,31 +443,6 @@ impl PhysicsPass {
             {
                 stream(scene, id, tick.now, state);
             }
-        }
-    }
-
-    fn report(&mut self, scene: &mut impl Scene, tick: &Tick) {
-        for (id, onset) in self.outbox.onsets.drain(..) {
-            let contact = match onset {
-                Onset::Touch => ReportedContact::Touch,
-                Onset::Hit(object) => ReportedContact::Hit(scene.path_of(object)),
-                Onset::AreaEntry(object) => ReportedContact::AreaEntry(scene.path_of(object)),
-            };
-            scene.records().meet(id, contact);
-        }
-        for &id in self.ids.iter().filter(|id| self.onsets.contains_key(id)) {
-            let course = scene
-                .body(id)
-                .map(|shared| (shared.ownership.mover(tick.me), shared.body.is_on_course()));
-            if let Some((mover, is_on_course)) = course
-                && !(mover == Mover::Me && scene.arbiter().is_undecided(id, tick.me))
-                && let Some(report) = scene.records().end_tick(id, tick, mover, is_on_course)
-            {
-                scene.send(Request::Report(report.into_call(id)));
-            }
-        }
-        if let Some((id, report)) = scene.records().take_answer(tick) {
-            scene.send(Request::Report(report.into_call(id)));
         }
     }
 }

@@ -4,12 +4,11 @@
 
 use synced_client::{OutgoingMessage, teleport::TeleportMark};
 use synced_protocol::{
-    contact::ContactMessage,
     control,
     id::{NodeId, PlayerId},
     messaging::{Channel, Delivery, Recipients, Service},
     mutation::{Access, Transfer},
-    services::TouchNotice,
+    services::{ContactMessage, TouchNotice},
     time::Micros,
     value::Value,
 };

@@ -151,6 +151,7 @@ fn every_list_of_a_snapshot() -> ServerMessage {
             whereabouts: None,
         }],
         nodes: vec![NodeEntry {
+            last_toucher: Default::default(),
             moved_from: None,
             is_gift: false,
             spawn: cup(),

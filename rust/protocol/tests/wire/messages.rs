@@ -145,6 +145,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
             whereabouts: None,
         }],
         nodes: vec![NodeEntry {
+            last_toucher: Default::default(),
             spawn,
             versions: vec![LogIndex(11)],
             simulator: Simulator {
@@ -189,7 +190,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
          01  0b                    # versions
          09  01                    # simulator: since, player
          01  07  00  00  00        # moved from, audience, location, is gift
-         00  00  00                # round, attachment
+         00  00  00  00            # round, attachment, last toucher
          01  fd 0100000000000080 00 # despawned
          00                        # levels
          01  02  00  fb e803  02 0101 # live: node, property, stamp, a value of two bytes

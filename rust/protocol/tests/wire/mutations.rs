@@ -133,7 +133,7 @@ fn each_mutation_matches_golden_bytes() {
     );
     let player = Some(PlayerId(7));
     assert_mutation(Mutation::Unban { player }, "11 01 07");
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "15"].concat());
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "16"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.

@@ -1,16 +1,21 @@
 //! The content of the messages of the addon's own services.
 
 use synced_protocol::{
-    contact::{ColliderKind, ContactClaim, ContactMessage, Meeting, Sighting, Verdict},
-    id::{NodeId, PlayerId},
+    contact::{ColliderKind, ConfirmedContact, Contact, ContactClaim, Sighting, Witness},
+    id::{LogIndex, NodeId, PlayerId},
     input::Pose,
-    mutation::ParentRef,
-    services::{PeerControl, TouchNotice, UnreliableCall},
+    message::ServerMessage,
+    mutation::{Mutation, ParentRef},
+    services::{ContactMessage, Meeting, PeerControl, TouchNotice, UnreliableCall},
     time::Micros,
+    update::{Cause, ViewChange},
     value::Value,
 };
 
-use crate::golden::{assert_frame, assert_no_tag, hex};
+use crate::{
+    golden::{PROPOSE, assert_frame, assert_no_tag, hex, propose},
+    updates::update,
+};
 
 #[test]
 fn an_unreliable_call_keeps_the_limits_of_a_call_in_the_log() {
@@ -55,12 +60,14 @@ fn messages_about_contacts_name_both_colliders() {
         collider: ParentRef::at(NodeId(7)),
         kind: ColliderKind::Held,
         player: PlayerId(2),
+        cause: PlayerId(3),
         at: Micros(9),
         pose: Pose::default().into(),
     };
-    let side = "07 00 01 02 09  00000000 00000000 00000000  00000000 00000000 00000000 0000803f";
-    let bytes = [side, side, "0000003f 00000000 00000000"].join(" ");
+    let side = "07 00 01 02 03 09  00000000 00000000 00000000  00000000 00000000 00000000 0000803f";
+    let bytes = ["00", side, side, "0000003f 00000000 00000000"].join(" ");
     let claim = ContactClaim {
+        kind: Default::default(),
         striker: seen.clone(),
         target: seen,
         position: [0.5, 0.0, 0.0],
@@ -77,12 +84,29 @@ fn messages_about_contacts_name_both_colliders() {
         &ContactMessage::Miss(claim.clone(), Micros(5)),
         &format!("02 {bytes} 05"),
     );
-    assert_frame(
-        &Verdict {
-            claim,
+    let contact = Contact {
+        claim,
+        witness: Witness::Referee {
             is_repetition: true,
         },
-        &format!("{bytes} 01"),
+    };
+    assert_frame(
+        &propose(Mutation::Contact(Box::new(contact.clone()))),
+        &format!("{PROPOSE} 15 {bytes} 01 01"),
+    );
+    let contact = Contact {
+        witness: Witness::Mover { seen: LogIndex(4) },
+        ..contact
+    };
+    let (reporter, node) = (PlayerId(2), Some(NodeId(7)));
+    let change = ViewChange::Contact(Box::new(ConfirmedContact {
+        contact,
+        reporter,
+        node,
+    }));
+    assert_frame(
+        &ServerMessage::Update(update(Cause::Entry, vec![change])),
+        &format!("03 05 06 01 01  17 {bytes} 00 04 02 01 07  01"),
     );
     let meeting = Meeting {
         bodies: [NodeId(7), NodeId(8)],

@@ -39,7 +39,7 @@ fn visibility() -> Visibility {
     }
 }
 
-fn update(cause: Cause, changes: Vec<ViewChange>) -> Update {
+pub(crate) fn update(cause: Cause, changes: Vec<ViewChange>) -> Update {
     Update {
         log_index: LogIndex(5),
         hlc: HlcTimestamp(6),
@@ -80,6 +80,7 @@ fn each_view_change_matches_golden_bytes() {
         players: vec![PLAYER],
     });
     let entry = Box::new(NodeEntry {
+        last_toucher: Default::default(),
         spawn: cup(),
         versions: Vec::new(),
         simulator: Simulator::default(),
@@ -96,6 +97,7 @@ fn each_view_change_matches_golden_bytes() {
         VISIBILITY,
         "01 07  00  01  00 00  01 ",
         ATTACHMENT,
+        "\n00",
     ]
     .concat();
     let player = PlayerEntry {

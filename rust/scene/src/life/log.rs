@@ -57,6 +57,7 @@ fn confirm_own<G: Game>(game: &mut G, mut node: Box<SpawnedNode>, work: &mut Wor
     let (id, replicated) = (node.spawn.node, game.replicated_mut());
     replicated.confirm(id, node.round);
     replicated.set_gift(id, node.is_gift);
+    replicated.set_last_toucher(id, node.last_toucher);
     replicated.set_audience(id, node.audience.take());
     replicated.set_location(id, node.location);
     replicated.set_attachment(id, node.attachment.take());

@@ -5,8 +5,7 @@ use synced_protocol::update::Cause;
 use synced_protocol::{
     id::LogIndex,
     link::{CloseCode, Event, Logic},
-    message::Refusal,
-    message::{ClientMessage, Hello, Resume},
+    message::{ClientMessage, Hello, Refusal, Resume},
     mutation::{Access, Mutation, Policy, Rejection, Spawn},
     time::Micros,
     value::Value,

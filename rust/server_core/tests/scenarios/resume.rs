@@ -4,8 +4,7 @@ use crate::common::{TestSession, config, messages::*, setups::*};
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     link::{CloseCode, ConnectionId},
-    message::Refusal,
-    message::{ClientMessage, Hello, Resume, ResumeToken},
+    message::{ClientMessage, Hello, Refusal, Resume, ResumeToken},
     mutation::Rejection,
     time::Micros,
     value::Value,

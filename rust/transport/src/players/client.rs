@@ -9,8 +9,7 @@ use std::{
 
 use synced_protocol::{
     internal_error,
-    link::Measurement,
-    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Output, Target},
+    link::{CloseCode, CloseReason, ConnectionId, Event, Logic, Measurement, Output, Target},
     time::Micros,
 };
 use tokio::{

@@ -40,8 +40,9 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
                 locks.moved.push(*node);
                 locks.anchors.push(parent.anchor);
             }
-            // No intent depends on who simulates a body, on locations or on teams.
+            // No intent depends on who simulates or touches a body, on locations or on teams.
             Mutation::Simulate { .. }
+            | Mutation::Contact(_)
             | Mutation::Locate { .. }
             | Mutation::SetTeam { .. }
             | Mutation::SetWhereabouts(_)

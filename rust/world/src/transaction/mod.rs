@@ -1,5 +1,6 @@
 //! Executes a transaction. The caller rolls back the tree when a mutation fails.
 
+pub(crate) mod contacts;
 mod holding;
 mod rights;
 mod rounds;
@@ -229,6 +230,7 @@ impl<'a> TransactionExecutor<'a> {
             } => self.attach(*node, attachment, *beside),
             Mutation::Detach { node, player } => self.detach(*node, *player),
             Mutation::Locate { nodes } => self.locate(nodes),
+            Mutation::Contact(contact) => self.contact(contact),
             // No player is authorized for these steps.
             Mutation::InRoom(_) | Mutation::Add(_) => Ok(()),
             Mutation::Call {

@@ -58,6 +58,7 @@ impl TransactionExecutor<'_> {
                 beside,
             } => self.authorize_attach(node, attachment, beside),
             Mutation::Detach { node, player } => self.authorize_detach(node, player),
+            Mutation::Contact(ref contact) => self.authorize_contact(contact),
             Mutation::Call { node, .. } => proposer.may_call(self.get(node)?),
             Mutation::SetVisibility { node, .. } => match self.get(node)? {
                 // A player could have spawned its own scene as the owner, but not an authored node.

@@ -20,8 +20,7 @@ use synced_protocol::{
     room::RoomRefusal,
     room_part::RoomFault,
     time::Micros,
-    view::Team,
-    view::VisibilityChange,
+    view::{Team, VisibilityChange},
 };
 
 use crate::{
@@ -149,6 +148,7 @@ impl World {
                 Mutation::SetProperties { .. }
                     | Mutation::Add(_)
                     | Mutation::Call { .. }
+                    | Mutation::Contact(_)
                     | Mutation::Simulate { .. }
                     | Mutation::Locate { .. }
             )

@@ -1,6 +1,7 @@
 //! Turns an applied entry into the changes that bring a client's copy to the same state.
 
 use synced_protocol::{
+    contact::{ConfirmedContact, ContactClaim, Witness},
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     message::{Change, LogEntry, NodeEntry},
     mutation::Mutation,
@@ -68,6 +69,13 @@ impl World {
             Effect::Reparented { .. } | Effect::Called { .. } | Effect::SceneEnded => {
                 stated.take()?
             }
+            Effect::Contacted { node, cause } => {
+                let mut change = stated.take()?;
+                if let ViewChange::Contact(confirmed) = &mut change {
+                    attribute(confirmed, node, cause);
+                }
+                change
+            }
             Effect::PropertySet { node, property } => match stated.take() {
                 Some(change) => change,
                 None => ViewChange::Set {
@@ -133,8 +141,21 @@ impl World {
             }
             Effect::HostChanged { to } => ViewChange::Host(to),
             Effect::PlayerLeft { player } => ViewChange::PlayerLeft(player),
-            Effect::SimulatorChanged { .. } => return None,
+            Effect::SimulatorChanged { .. } | Effect::ToucherChanged { .. } => return None,
         })
+    }
+}
+
+/// Fills in what the world knows about a contact. Nobody checks a mover's report, so it cannot
+/// choose its players.
+fn attribute(confirmed: &mut ConfirmedContact, node: Option<NodeId>, cause: PlayerId) {
+    confirmed.node = node;
+    if let Witness::Mover { .. } = confirmed.contact.witness {
+        let ContactClaim {
+            striker, target, ..
+        } = &mut confirmed.contact.claim;
+        (striker.player, striker.cause) = (confirmed.reporter, cause);
+        (target.player, target.cause) = (PlayerId::SERVER, PlayerId::SERVER);
     }
 }
 
@@ -182,6 +203,7 @@ impl StatedChanges {
                     location: None,
                     attachment: None,
                     round: Round::default(),
+                    last_toucher: PlayerId::SERVER,
                 })),
                 Mutation::Despawn { node } => ViewChange::Despawn(node),
                 Mutation::EndScene { nodes } => ViewChange::EndScene(nodes),
@@ -202,6 +224,11 @@ impl StatedChanges {
                     caller: self.caller,
                     receivers,
                 },
+                Mutation::Contact(contact) => ViewChange::Contact(Box::new(ConfirmedContact {
+                    contact: *contact,
+                    reporter: self.caller,
+                    node: None,
+                })),
                 Mutation::TransferOwnership { .. }
                 | Mutation::Simulate { .. }
                 | Mutation::Reshape(_)

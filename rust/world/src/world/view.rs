@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use synced_protocol::{
+    contact::ConfirmedContact,
     edit::Edit,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{MAX_ROLES, MAX_TOUCHED_NODES},
@@ -21,7 +22,7 @@ use crate::{
     permissions::Proposer,
     player::Player,
     spawn::check_id,
-    transaction::{change_simulator, check_call},
+    transaction::{change_simulator, check_call, contacts},
     world::World,
 };
 
@@ -177,6 +178,7 @@ impl World {
                 check_call(&mut self.tree, method, arguments)?;
                 effects.push(Effect::Called { node, step: 0 });
             }
+            ViewChange::Contact(ref confirmed) => self.put_contact(confirmed, effects)?,
             ViewChange::Leave(node) => self.remove_subtree(node, Removal::Unseen, effects)?,
             ViewChange::Despawn(node) => self.remove_subtree(node, Removal::Despawned, effects)?,
             ViewChange::EndScene(ref nodes) => self.forget_scene(nodes, effects)?,
@@ -437,6 +439,23 @@ impl World {
         Ok(())
     }
 
+    fn put_contact(
+        &mut self,
+        confirmed: &ConfirmedContact,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), Rejection> {
+        let (node, claim) = (confirmed.node, &confirmed.contact.claim);
+        if !claim.is_well_formed() {
+            return Err(Rejection::OutOfReach(claim.striker.collider.anchor));
+        }
+        if let Some(body) = confirmed.touched() {
+            contacts::touch(&mut self.tree, body, confirmed.reporter, effects)?;
+        }
+        let cause = claim.striker.cause;
+        effects.push(Effect::Contacted { node, cause });
+        Ok(())
+    }
+
     fn lacks(&self, parent: &ParentRef) -> bool {
         parent.anchor != NodeId::ROOT && self.node(parent.anchor).is_none()
     }
@@ -484,6 +503,10 @@ pub fn push_differences(before: &Node, now: &Node, live: LiveData, effects: &mut
                 node,
                 to: now.simulator(),
             },
+        ),
+        (
+            before.last_toucher() != now.last_toucher(),
+            Effect::ToucherChanged { node },
         ),
         (
             before.audience() != now.audience(),

@@ -13,6 +13,7 @@ mod attachments;
 mod authority;
 mod body_values;
 mod consent;
+mod contacts;
 mod despawning;
 mod final_values;
 mod histories;

@@ -37,6 +37,7 @@ fn part() -> SnapshotPart {
 fn entry(spawn: Spawn) -> NodeEntry {
     let versions = vec![LogIndex(1); spawn.properties.len()];
     NodeEntry {
+        last_toucher: Default::default(),
         moved_from: None,
         is_gift: false,
         spawn,

@@ -53,7 +53,7 @@ A point is a serve and four returns, or three throws. A return counts if the opp
 bounce on their half and come within reach. *lost* is the share of the offline count that is \
 missing, so a miss also loses the rest of its point. Offline, it is the share of all that were \
 possible. A point is *scored differently* if the two screens show its first fault in different \
-flights, and *confirmed wrongly* if `hit_confirmed` differs between the players or matches neither \
+flights, and *confirmed wrongly* if a confirmed hit differs between the players or matches neither \
 screen. A *jump* is the part of a tick's movement that the ball's speed does not explain. *past \
 the hand* is the farthest that a thrower sees a caught ball behind the catcher.\n\n\
     In the duel, the bots take turns to strike with a blade of 2 cm. The defender stands, or \

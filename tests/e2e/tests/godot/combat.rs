@@ -8,3 +8,12 @@ use crate::{attachments::play_in, testing::avatar_project};
 fn every_player_gets_the_same_hits_and_blocks() -> Outcome {
     play_in(&avatar_project("combat")?, "tests/godot/combat", "duel")
 }
+
+#[test]
+fn a_contact_outlasts_its_weapon_and_its_player_and_a_prediction_can_fail() -> Outcome {
+    play_in(
+        &avatar_project("combat-outlasting")?,
+        "tests/godot/combat",
+        "outlasting",
+    )
+}

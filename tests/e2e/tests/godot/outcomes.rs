@@ -2,9 +2,16 @@
 
 use synced_harness::{
     Outcome,
-    game_session::{GameSession, wait_for_same_tree},
+    bot::Bot,
+    game_session::{GAME_NAME, GAME_VERSION, GameSession, wait_for_same_tree},
     player::{Player, all_run},
 };
+use synced_protocol::{
+    contact::{ContactKind, Witness},
+    id::{LogIndex, NodeId, PlayerId},
+    mutation::Mutation,
+};
+use synced_testbed::builders::{contact, give};
 
 const TAKE: &str = "world.synced.request_ownership()";
 const PUSH: &str = "world.ball.linear_velocity = Vector3(3, 0, 0)";
@@ -43,7 +50,7 @@ fn without_a_session_each_stroke_counts_and_lasting_contact_is_one_hit() -> Outc
     alone[0].until("world.ball.sleeping")?;
     alone[0].run(&format!(
         "{PUSH}
-await world.synced.hit_confirmed
+await world.hit
 world.ball.gravity_scale = 1.0; world.ball.linear_velocity = Vector3(-0.5, 0, 3)"
     ))?;
     let mut events = vec!["touch 1", "Near 1", "Far 1", "Wall 1", "touch 1", "Floor 1"];
@@ -66,7 +73,7 @@ fn each_serve_of_a_frozen_ball_is_a_touch_and_repeats_no_old_hit() -> Outcome {
     {TAKE}; world.ball.freeze = true; world.ball.position = Vector3(2.5, 1, 0)
     for tick in 15: await player.get_tree().physics_frame
     world.ball.freeze = false; world.ball.gravity_scale = 2.0
-    await world.synced.hit_confirmed"
+    await world.hit"
         )
         .replace("    ", "\t"),
     )?;
@@ -76,23 +83,34 @@ fn each_serve_of_a_frozen_ball_is_a_touch_and_repeats_no_old_hit() -> Outcome {
 
 #[test]
 fn only_the_player_who_moves_a_body_can_report_and_paths_are_checked() -> Outcome {
-    let session = GameSession::begin("outcomes-forged")?;
-    let mut players = join_with_latency(&session)?;
-    players[0].run(TAKE)?;
-    assert_events(&mut players, &["touch 1"])?;
-    for player in players.iter_mut().rev() {
-        player.run(
-            "var path := str(world.get_path()).trim_prefix('/root/')
-var entries := ['/Far', '/Wall', '/Wall/../Far'].map(func(it): return [2, 0, path + it])
-world.synced.call_synced('_synced_contacts', [0, 2, entries + [[0]]])",
-        )?;
-        player.until("is_settled()")?;
+    let session = GameSession::begin_dedicated("outcomes-forged")?;
+    let mut ann = [session.join("ann", "pitch")?];
+    ann[0].until("is_settled()")?;
+    let world: String = ann[0].get("str(world.get_path()).trim_prefix('/root/')")?;
+    let ball = NodeId(
+        ann[0]
+            .get::<i64>("world.synced.get_synced_id()")?
+            .cast_unsigned(),
+    );
+    let config = Bot::config(GAME_NAME, GAME_VERSION, "mallory");
+    let mut mallory = Bot::join(&session.server().url(), config)?;
+    let witness = Witness::Mover {
+        seen: LogIndex::ZERO,
+    };
+    let report = |kind, path: &str| {
+        let mut step = contact(kind, [ball, NodeId::ROOT], PlayerId(1), witness);
+        if let Mutation::Contact(contact) = &mut step {
+            contact.claim.target.collider.path = format!("{world}{path}");
+        }
+        step
+    };
+    mallory.propose(report(ContactKind::AreaEntry, "/Near"));
+    mallory.propose(give(ball, mallory.player()));
+    for path in ["/Far", "/Wall", "/Wall/../Far"] {
+        mallory.propose(report(ContactKind::AreaEntry, path));
     }
-    assert_events(
-        &mut players,
-        &["touch 1", "Far 1", "null 1", "null 1", "touch 1"],
-    )?;
-    session.end(players)
+    assert_events(&mut ann, &["Far 2", "null 2", "null 2"])?;
+    session.end(ann)
 }
 
 fn join_with_latency(session: &GameSession) -> Outcome<[Player; 2]> {

@@ -1,17 +1,12 @@
 extends Node3D
 ## A weightless ball above a floor, with two areas and a wall along X, and a paddle behind it.
 
-## The ball's confirmed signals, each with the last toucher.
+signal hit
+
+## The ball's confirmed contacts, each with its cause.
 var events: Array[String] = []
-var ball := Ball.new()
+var ball := RigidBody3D.new()
 var synced := SyncedNode.new()
-
-
-class Ball extends RigidBody3D:
-	## Lets a test send reports as a modified game would.
-	@rpc("any_peer", "call_local")
-	func _synced_contacts(_seen: int, _last_toucher: int, _contacts: Array) -> void:
-		pass
 
 
 func _ready() -> void:
@@ -30,9 +25,7 @@ func _ready() -> void:
 	synced.live_properties = ["transform"]
 	synced.ownership_transfer = SyncedNode.TRANSFER_ALWAYS
 	synced.confirm_contacts = true
-	synced.touch_confirmed.connect(func(player: int) -> void: events.append("touch %d" % player))
-	synced.hit_confirmed.connect(_note)
-	synced.area_entry_confirmed.connect(_note)
+	synced.contact_confirmed.connect(_note)
 	_add(ball, "Ball", Vector3.ZERO, Vector3.ONE * 0.2).add_child(synced, true)
 
 
@@ -43,8 +36,11 @@ func return_from_far() -> void:
 	ball.linear_velocity = Vector3.UP * 3.0
 
 
-func _note(node: Node, last_toucher: int) -> void:
-	events.append("%s %d" % [node.name if node else &"null", last_toucher])
+func _note(contact: Dictionary) -> void:
+	var other: String = contact.other_collider.name if contact.other_collider else "null"
+	events.append("%s %d" % ["touch" if contact.kind == "touch" else other, contact.player_id])
+	if contact.kind == "hit":
+		hit.emit()
 
 
 func _add(node: CollisionObject3D, its_name: String, at: Vector3, size := Vector3.ONE) -> CollisionObject3D:

@@ -20,7 +20,9 @@ func sides() -> Array:
 func share() -> void:
 	_synced.live_properties = ["transform"]
 	_synced.confirm_contacts = true
-	_synced.hit_confirmed.connect(_on_hit.unbind(1))
+	_synced.contact_confirmed.connect(func(contact: Dictionary) -> void:
+		if contact.kind == "hit" and contact.other_player_id == 0:
+			_on_hit(contact.other_collider))
 	ball.add_child(_synced, true)
 	if game == Game.CATCH:
 		_grab = SyncedGrab.new()

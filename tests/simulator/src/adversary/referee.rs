@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
-    attachment::Mount,
-    attachment::{Attachment, Coupling, HolderKind},
+    attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{LogIndex, PlayerId},
     identity::PlayerIdentity,
     intent::{Record, RoomRole},

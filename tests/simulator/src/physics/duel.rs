@@ -183,9 +183,9 @@ impl Duel {
         // A ball is out of play once it has hit the floor or a wall.
         for signal in &game.confirmed()[fighter.confirmed..] {
             match &signal.contact {
-                ReportedContact::Hit(Some(target)) if is(target.anchor, HEAD) => found.hits += 1,
-                ReportedContact::Hit(Some(target)) if is(target.anchor, HAND) => found.blocks += 1,
-                ReportedContact::Hit(Some(target)) if game.ownership(target.anchor).is_some() => {
+                ReportedContact::Hit(target) if is(target.anchor, HEAD) => found.hits += 1,
+                ReportedContact::Hit(target) if is(target.anchor, HAND) => found.blocks += 1,
+                ReportedContact::Hit(target) if game.ownership(target.anchor).is_some() => {
                     found.meetings += 1
                 }
                 ReportedContact::Hit(_)

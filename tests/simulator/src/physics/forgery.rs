@@ -7,14 +7,14 @@ use glam::Vec3;
 use synced_client::OutgoingMessage;
 use synced_physics::{Jurisdiction, Request, Scene};
 use synced_protocol::{
-    contact::{ColliderKind, ContactClaim, ContactMessage, Sighting, Verdict},
+    contact::{ColliderKind, Contact, ContactClaim, ContactKind, Sighting, Witness},
     control,
     id::{NodeId, PlayerId},
     input::Pose,
     messaging::{Channel, Delivery, Recipients, Service},
     mutation::{Lane, Mutation, ParentRef},
+    services::ContactMessage,
     time::Micros,
-    value::Value,
     whereabouts::{OpenScene, Round, SceneKey, Whereabouts},
 };
 use synced_testbed::{Random, builders};
@@ -186,6 +186,7 @@ impl Forgery {
                     random.pick(&[Body, Held, Free, Ray])
                 },
                 player: random.pick(&[owner, other]),
+                cause: random.pick(&[owner, other]),
                 at: now.since(INTERVAL),
                 pose: Pose {
                     position: random.pick(&[position, place(seat, counter)]),
@@ -195,6 +196,11 @@ impl Forgery {
             }
         });
         ContactClaim {
+            kind: if striker.kind == Ray {
+                ContactKind::Shot
+            } else {
+                ContactKind::Hit
+            },
             striker,
             target,
             position: position.into(),
@@ -228,16 +234,12 @@ impl Forgery {
                 bytes,
             }));
         }
-        let verdict = control::encode(&Verdict {
+        game.propose(Mutation::Contact(Box::new(Contact {
             claim: claim.clone(),
-            is_repetition: false,
-        });
-        let arguments = Vec::from_iter(verdict.map(|bytes| Value::PackedByteArray(bytes.into())));
-        game.propose(builders::call(
-            claim.striker.collider.anchor,
-            Verdict::METHOD,
-            arguments,
-        ));
+            witness: Witness::Referee {
+                is_repetition: false,
+            },
+        })));
     }
 }
 

@@ -97,15 +97,6 @@ fn a_body_whose_interruption_is_lost_hangs_in_the_air() {
 }
 
 #[test]
-fn contacts_that_are_admitted_by_prediction_differ_between_players() {
-    assert_found(
-        "bodies",
-        InjectedBug::PredictedReporter,
-        &[Invariant::SameContacts],
-    );
-}
-
-#[test]
 fn a_hit_that_ignores_the_defender_is_unfair() {
     assert_found(
         "duel",

@@ -24,11 +24,11 @@ impl SyncedNode {
         propose::request_ownership(&context::session(), &handles::node(&this))
     }
 
-    /// Returns the player of the last [signal touch_confirmed], or `0` if there was none. A player
-    /// who joins later learns it shortly afterwards. Requires [member confirm_contacts].
+    /// Returns the player of the body's last confirmed contact of the kind `"touch"`, who may have
+    /// left, or `0` if there was none. Requires [member confirm_contacts].
     #[func]
     fn get_last_toucher(&self) -> i64 {
-        let find = |state: &mut SessionState| state.last_toucher(self.id?);
+        let find = |state: &mut SessionState| Some(state.replicated.get(self.id?)?.last_toucher());
         context::session()
             .with(find)
             .map_or(0, |player| player.0.into())

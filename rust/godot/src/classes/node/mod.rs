@@ -113,14 +113,12 @@ pub(crate) struct SyncedNode {
     #[init(val = true)]
     hide_latency: bool,
 
-    /// If `true`, a rigid body with a live position emits [signal touch_confirmed],
-    /// [signal hit_confirmed] and [signal area_entry_confirmed], once and in the same order for
-    /// every player. Any 3D node that moves emits [signal contact_confirmed], and can
-    /// [method shoot]. Each contact costs a confirmed call. Set it to the same value for all
-    /// players, before the node enters the tree.
+    /// If `true`, the node emits [signal contact_confirmed], once and in the same order for every
+    /// player, and can [method shoot]. A rigid body with a live position reports everything that it
+    /// meets. Any other 3D node that moves reports only other players and their things.
     ///
-    /// [member call_access] must be Anyone, and mods must let the calls `_synced_contacts` and
-    /// `_synced_verdict` pass.
+    /// Each contact is an entry of the log. Set it to the same value for all players, before the
+    /// node enters the tree.
     #[export]
     confirm_contacts: bool,
 
@@ -374,50 +372,46 @@ impl SyncedNode {
     #[signal]
     pub(crate) fn tracker_jumped();
 
-    /// Emitted for every player when a player has struck, pushed or grabbed the body, or has taken
-    /// it with [method request_ownership]. Requires [member confirm_contacts].
+    /// Emitted for every player, once and in the same order, when this node has met something. The
+    /// striking node needs [member confirm_contacts]. If a referee has decided the contact, the
+    /// target's node emits the signal too. See `docs/combat.md`, and
+    /// [signal SyncedSession.contact_confirmed] for nodes that may be despawned by then.
     ///
-    /// Touches less than 0.1 s apart count as one, as do a grab and its throw. A collision with an
-    /// owned body emits [signal hit_confirmed] instead. Of two simultaneous touches, both may be
-    /// confirmed, and the winner's is the last.
-    #[signal]
-    pub(crate) fn touch_confirmed(player_id: i64);
-
-    /// Emitted for every player when the body has hit something. `collider` is `null` if this game
-    /// has no such node, and `last_toucher` is `0` before the first touch. Requires
-    /// [member confirm_contacts].
+    /// `contact` has a `kind`:
+    /// - `"hit"`: two colliders have met. Rolling or resting on a node is one hit.
+    /// - `"shot"`: a shot of [method shoot] has hit.
+    /// - `"area"`: the body has entered an [Area3D] or [Area2D] of no player that monitors it.
+    /// - `"touch"`: a player has struck, pushed, grabbed or requested the body. There is no other
+    ///   collider. Touches less than 0.1 s apart count as one, as do a grab and its throw.
     ///
-    /// Rolling or resting on a node is one hit. The collider needs no [SyncedNode], but a name that
-    /// is not generated, unlike `@Area3D@2`. A hit is never revoked, even if a late touch follows.
-    #[signal]
-    pub(crate) fn hit_confirmed(collider: Option<Gd<Node>>, last_toucher: i64);
-
-    /// Emitted for every player when the body has entered an [Area3D] or [Area2D] that monitors it.
-    /// The arguments are as in [signal hit_confirmed]. Requires [member confirm_contacts].
-    #[signal]
-    pub(crate) fn area_entry_confirmed(area: Option<Gd<Node>>, last_toucher: i64);
-
-    /// Emitted for every player, once and in the same order, when this node and a thing or the body
-    /// of another player have met, or a shot has hit. The striking node needs
-    /// [member confirm_contacts], and both nodes emit the signal. See `docs/combat.md`.
+    /// It also has this node's `collider`, `player_id` and `transform`, the `other_collider`,
+    /// `other_player_id` and `other_transform`, the `position`, and the session time `time_usec`.
+    /// A collider is `null` if this game lacks it, or if its name is generated, like `@Area3D@2`.
+    /// The transforms and the position are global, and those of that moment. They are valid only in
+    /// 3D. For a body and a wall or an area, the position is the body's.
     ///
-    /// `contact` has this node's `collider` and `player_id`, the `other_collider` and
-    /// `other_player_id`, the global `position`, and the session time `time_usec`. A collider is
-    /// `null` if this game lacks it, and a player is `0` for something that no player moves.
+    /// A body's player is its last toucher, or else its owner, or else the player who has spawned
+    /// it, whoever simulates it. That player may have left. Anything else that no player moves has
+    /// the player `0`.
     ///
     /// A stroke through the head and the torso is one contact, and each hand is another. After a
     /// block, the next 0.6 s of the stroke are no hit. The motion between physics ticks counts too.
-    /// Layers and masks apply, but collision exceptions do not. A despawned node gets no result.
+    /// Layers and masks apply, but collision exceptions do not.
     ///
     /// A new or resized collider counts within half a second. A player has at most 48 nodes with 16
-    /// colliders each, and 48 contacts per second.
+    /// colliders each, and 48 contacts with other players per second.
     #[signal]
     pub(crate) fn contact_confirmed(contact: VarDictionary);
 
-    /// Like [signal contact_confirmed], but emitted as soon as one of the two players sees the
-    /// contact, and only in that game. It may never be confirmed. Use it for sound and haptics.
+    /// Like [signal contact_confirmed], but emitted as soon as this game sees the contact. For a
+    /// contact between two players, only their games emit it. Use it for sound and haptics.
     #[signal]
     pub(crate) fn contact_predicted(contact: VarDictionary);
+
+    /// Emitted one second after [signal contact_predicted] if the contact has not been confirmed,
+    /// for example after a dodge. After a network outage, the confirmation can still follow.
+    #[signal]
+    pub(crate) fn contact_failed(contact: VarDictionary);
 
     /// Emitted when the session despawns the node, before its root is freed. Its values and its
     /// owner can still be read. A scene node that was despawned before this player joined or opened

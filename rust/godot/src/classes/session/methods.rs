@@ -31,8 +31,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::LostSession,
-    state::{ChangeStage, FramePart, OptimisticChange, Proposal, Stopwatch, Urgency},
+    state::{ChangeStage, FramePart, LostSession, OptimisticChange, Proposal, Stopwatch, Urgency},
     tracker,
 };
 

@@ -219,6 +219,12 @@ impl SyncedSession {
     #[signal]
     pub(crate) fn session_resumed();
 
+    /// Emitted for each contact in this game's levels, just before the striker's
+    /// [signal SyncedNode.contact_confirmed] and with the same argument. It is also emitted if the
+    /// weapon or the target has been despawned since, whose collider is then `null`.
+    #[signal]
+    fn contact_confirmed(contact: VarDictionary);
+
     /// Emitted when the game joins again by itself, and the server refuses its token. Pass a new
     /// one to [method set_token] within a minute. Without a handler, the session fails.
     #[signal]

@@ -103,8 +103,13 @@ impl Colliders {
             } else {
                 state.playout_time(id, state.clock.shown_at_time(sender, now))
             };
+            let cause = if kind == ColliderKind::Free {
+                state.cause(id, player)
+            } else {
+                player
+            };
             for collider in &mut watched.colliders {
-                collider.state = collider.read(kind, player, at);
+                collider.state = collider.read(kind, [player, cause], at);
                 if let Some(read) = collider.state {
                     state.arbiter().observe(session_time, &collider.spec, read);
                 }
@@ -357,7 +362,12 @@ impl Collider {
                 .is_none_or(|solid| self.shapes.iter().all(|shape| is_current(solid, shape)))
     }
 
-    fn read(&self, kind: ColliderKind, player: PlayerId, at: Micros) -> Option<ColliderState> {
+    fn read(
+        &self,
+        kind: ColliderKind,
+        [player, cause]: [PlayerId; 2],
+        at: Micros,
+    ) -> Option<ColliderState> {
         let pose = self.pose()?;
         let kind = if self.solid.is_none() {
             ColliderKind::Ray
@@ -386,6 +396,7 @@ impl Collider {
         Some(ColliderState {
             kind,
             player,
+            cause,
             at,
             pose,
             layer,

@@ -13,7 +13,7 @@ use crate::{
 
 /// Runs scripts.
 pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
-    let predicted = session.with(|state| {
+    let news = session.with(|state| {
         if !state.connection.is_joined() || state.connection.is_replaying() {
             return Vec::new();
         }
@@ -22,9 +22,7 @@ pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
         let now = state.clock.session_time(now);
         Arbiter::run(&mut PhysicsScene::new(state), now)
     });
-    for claim in &predicted {
-        contacts::announce(session, "contact_predicted", claim);
-    }
+    contacts::forecast(session, &news);
     shots::report_unconfirmed(session);
     report_unopened_level(session);
     displace(session);

@@ -11,7 +11,13 @@ use synced_transport::clock;
 
 use super::colliders::{self, Colliders};
 use crate::{
-    engine::{driven_body::object_id, hierarchy::self_and_ancestors, math, shapes, space},
+    engine::{
+        driven_body::object_id,
+        hierarchy::self_and_ancestors,
+        math,
+        shapes::{self, Ray},
+        space,
+    },
     scene::{contacts, physics::PhysicsScene, report},
     state::{SessionHandle, SessionState, Shared},
 };
@@ -32,7 +38,7 @@ pub(crate) fn shoot(
     })?;
     Ok(claim.map_or_else(VarDictionary::new, |claim| {
         let contact = session.with(|state| contacts::describe(state, &claim, claim.sides()));
-        contacts::announce(session, "contact_predicted", &claim);
+        contacts::forecast(session, &session.with(|state| state.arbiter().take_news()));
         contact
     }))
 }
@@ -82,6 +88,7 @@ fn aim(state: &SessionState, id: NodeId, ray: &Gd<Node3D>) -> Result<Sighting, &
         collider,
         kind: ColliderKind::Ray,
         player,
+        cause: player,
         at: state.clock.session_time(clock::now()),
         pose: space::root::shared_pose(ray).into(),
     })
@@ -99,7 +106,7 @@ fn cast(
             && !node.is_ancestor_of(ray)
             && !self_and_ancestors(node).any(|above| above.is_class("XROrigin3D"))
     };
-    let wall = shapes::cast(ray, ray.get_global_position(), end, is_scenery);
+    let wall = shapes::cast(Ray::Node(ray), ray.get_global_position(), end, is_scenery);
     let shot = Shot {
         ray: aimed,
         mask: shapes::read(ray, "collision_mask"),

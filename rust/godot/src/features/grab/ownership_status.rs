@@ -2,10 +2,7 @@
 
 use synced_protocol::{id::PlayerId, mutation::Transfer};
 
-use crate::{
-    state::SessionQueries,
-    state::{NodeHandle, SessionState},
-};
+use crate::state::{NodeHandle, SessionQueries, SessionState};
 
 /// A node's ownership, as seen by this player.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

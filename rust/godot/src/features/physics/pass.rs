@@ -1,11 +1,7 @@
 //! Runs the bodies' state machines, and then executes the commands that may run scripts.
 
-use synced_physics::{AreaEntry, ContactReport, Deferred, PhysicsPass};
-use synced_protocol::{
-    id::{LogIndex, NodeId},
-    time::Micros,
-    value::BodyState,
-};
+use synced_physics::{AreaEntry, Deferred, PhysicsPass};
+use synced_protocol::{id::NodeId, time::Micros, value::BodyState};
 use synced_transport::clock;
 
 use super::{areas::AreaListener, rest};
@@ -15,7 +11,7 @@ use crate::{
         space::root::{self, RootPose},
     },
     scene::{last_values, listeners, physics::PhysicsScene, report},
-    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::SessionHandle,
 };
 
 #[derive(Debug, Default)]
@@ -25,8 +21,6 @@ pub(crate) struct BodyPass {
     /// `None` until a body confirms its contacts.
     areas: Option<AreaListener>,
     entries: Vec<AreaEntry>,
-    /// The log index in the previous tick, if the session was running.
-    seen: Option<LogIndex>,
     /// The world root in the previous tick.
     root: RootPose,
 }
@@ -50,7 +44,6 @@ impl BodyPass {
         session.with(|state| {
             let (now, is_replaying) = (clock::now(), state.connection.is_replaying());
             if state.connection.is_joined() && !is_replaying {
-                ask_for_last_touchers(state, self.seen);
                 let scene = &mut PhysicsScene::new(state);
                 self.logic.run(
                     scene,
@@ -66,8 +59,6 @@ impl BodyPass {
             if is_replaying {
                 PhysicsPass::follow_recording(&mut PhysicsScene::new(state));
             }
-            let is_running = state.connection.is_joined_explicitly() && state.connection.is_up();
-            self.seen = is_running.then(|| state.replicated.log_index());
         });
         self.jump(session);
         rest::confirm(session, &mut self.deferred);
@@ -106,36 +97,6 @@ impl BodyPass {
                 body.jump(&offset);
             }
         }
-    }
-}
-
-/// Asks about the new bodies that other players may have touched before. They have not if a body
-/// was spawned after the log index `seen`.
-fn ask_for_last_touchers(state: &mut SessionState, seen: Option<LogIndex>) {
-    let is_old = |version: &LogIndex| seen.is_none_or(|seen| *version <= seen);
-    let has_unknown_past = |&id: &NodeId| {
-        state.last_toucher(id).is_none()
-            && state
-                .scene
-                .alive(id)
-                .is_some_and(|node| node.binding().is_some() && node.body().is_some())
-            && state.replicated.get(id).is_some_and(|node| {
-                let is_own_spawn = !node.is_confirmed() && !id.is_derived();
-                !is_own_spawn && node.versions().iter().any(is_old)
-            })
-    };
-    let unknown: Vec<_> = state
-        .scene
-        .confirming()
-        .iter()
-        .copied()
-        .filter(has_unknown_past)
-        .collect();
-    for id in unknown {
-        state.propose(Proposal::new(
-            ContactReport::question(id),
-            OptimisticChange::Contacts,
-        ));
     }
 }
 

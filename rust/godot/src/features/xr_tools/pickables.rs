@@ -3,8 +3,7 @@
 use godot::{classes::Engine, prelude::*};
 use synced_physics::BodyEvent;
 use synced_protocol::{
-    attachment::HolderKind,
-    attachment::{Attachment, Coupling, MAX_REACH_M, Mount},
+    attachment::{Attachment, Coupling, HolderKind, MAX_REACH_M, Mount},
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::{Mutation, Receivers},

@@ -167,16 +167,6 @@ impl SceneNodes {
         self.confirming_count > 0
     }
 
-    /// Wakes the nodes whose contacts are confirmed.
-    pub(crate) fn wake_confirming(&mut self) {
-        let confirming = self
-            .iter()
-            .filter(|(_, node)| node.config().confirms_contacts);
-        for id in Vec::from_iter(confirming.map(|(id, _)| id)) {
-            self.wake(id);
-        }
-    }
-
     pub(crate) fn for_each_active_body(&mut self, mut f: impl FnMut(NodeId, &mut SceneNode)) {
         for id in &self.active_bodies {
             if let Some(node) = self.nodes.get_mut(id) {

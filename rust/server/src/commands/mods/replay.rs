@@ -221,6 +221,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
         Mutation::Attach { node, .. } => write!(text, "attaches {}", name(*node)),
         Mutation::Detach { node, .. } => write!(text, "detaches {}", name(*node)),
+        Mutation::Contact(_) => write!(text, "reports a contact"),
         Mutation::Locate { .. } => write!(text, "reports locations"),
         Mutation::EndRound(_) => write!(text, "restarts a level"),
         Mutation::SetWhereabouts(_) => write!(text, "reports its level"),

@@ -347,15 +347,18 @@ impl Views {
                     before: None,
                     after: None,
                 })),
-                Effect::PropertySet { node, .. } | Effect::Called { node, .. } => {
-                    drop(named.insert(
-                        node,
-                        Transition {
-                            before: known(node),
-                            after: known(node),
-                        },
-                    ))
-                }
+                Effect::PropertySet { node, .. }
+                | Effect::Called { node, .. }
+                | Effect::ToucherChanged { node }
+                | Effect::Contacted {
+                    node: Some(node), ..
+                } => drop(named.insert(
+                    node,
+                    Transition {
+                        before: known(node),
+                        after: known(node),
+                    },
+                )),
                 _ => {
                     if let Some(node) = effect.node() {
                         stale.entry(node).or_insert_with(|| Transition {

@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 use synced_protocol::{
     attachment::{Attachment, HolderKind, Mount},
+    contact::{ContactKind, Witness},
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
     message::{Change, FinalValue, JoinKeyHash, NetworkHash, PlayerEntry},
     mutation::{
@@ -14,6 +15,7 @@ use synced_protocol::{
     simulation::SimulationClaim,
     value::Value,
 };
+use synced_testbed::builders::contact;
 use synced_world::Node;
 
 use super::Session;
@@ -138,6 +140,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         | Mutation::TransferOwnership { node, .. }
         | Mutation::SetVisibility { node, .. }
         | Mutation::Call { node, .. } => pick(node, known),
+        Mutation::Contact(contact) => pick(&mut contact.claim.striker.collider.anchor, known),
         Mutation::Add(addition) => pick(&mut addition.node, known),
         Mutation::Locate { nodes } => nodes.iter_mut().for_each(|(node, _)| pick(node, known)),
         Mutation::Simulate { nodes, .. } | Mutation::EndScene { nodes } => {
@@ -272,6 +275,10 @@ fn mutation() -> impl Strategy<Value = Mutation> {
             .prop_map(|(nodes, claim)| Mutation::Simulate { nodes, claim }),
         1 => prop::collection::vec(node(), 0..3).prop_map(|nodes| Mutation::EndScene { nodes }),
         1 => (spawn(), any::<bool>()).prop_map(reshape),
+        1 => node().prop_map(|node| {
+            let witness = Witness::Mover { seen: Default::default() };
+            contact(ContactKind::Touch, [node, NodeId::ROOT], PlayerId::SERVER, witness)
+        }),
         1 => (node(), "[a-z]{1,5}").prop_map(|(node, method)| Mutation::Call {
             node,
             method,

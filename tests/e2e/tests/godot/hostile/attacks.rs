@@ -3,8 +3,7 @@
 use synced_harness::{Outcome, print_uncaptured};
 use synced_protocol::{
     attachment::{HolderKind, Offset},
-    contact::{ColliderKind, ContactClaim, Sighting, Verdict},
-    control,
+    contact::{ColliderKind, Contact, ContactClaim, ContactKind, Sighting, Witness},
     id::{NodeId, PlayerId},
     message::Change,
     mutation::{Mutation, ParentRef, Spawn, Transaction},
@@ -336,6 +335,7 @@ fn a_verdict_names_no_collider_through_the_anchor_of_another_node() -> Outcome {
         },
         kind,
         player: referee,
+        cause: referee,
         at: now(),
         pose: Offset {
             position: [0.0; 3],
@@ -343,16 +343,18 @@ fn a_verdict_names_no_collider_through_the_anchor_of_another_node() -> Outcome {
         },
     };
     for (anchor, path) in [("/Door", ""), ("", "Door")] {
-        let verdict = Verdict {
+        let verdict = Contact {
             claim: ContactClaim {
+                kind: ContactKind::Shot,
                 striker: side(weapon, "", ColliderKind::Ray),
                 target: side(scene_node(anchor), path, ColliderKind::Body),
                 position: [0.0; 3],
             },
-            is_repetition: false,
+            witness: Witness::Referee {
+                is_repetition: false,
+            },
         };
-        let bytes = Value::PackedByteArray(control::encode(&verdict).unwrap().to_vec());
-        assert!(server.act(referee, call(weapon, Verdict::METHOD, vec![bytes]))?);
+        assert!(server.act(referee, Mutation::Contact(Box::new(verdict)))?);
     }
     victim.settle(&mut server)?;
     let is_door: Vec<bool> = victim.player.get("purse('First').get_meta('hit')")?;

@@ -45,6 +45,7 @@ impl Siege {
     /// fault. The game then accepts another world.
     fn send_world(&mut self, count: usize, node: impl Fn(usize) -> Spawn) -> Outcome<String> {
         let entry = |spawn: Spawn| NodeEntry {
+            last_toucher: Default::default(),
             versions: vec![LogIndex(1); spawn.properties.len()],
             spawn,
             simulator: Default::default(),

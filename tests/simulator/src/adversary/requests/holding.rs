@@ -2,10 +2,11 @@
 
 use synced_protocol::{
     attachment::{Attachment, Coupling, HolderKind, Mount},
+    contact::{ContactKind, Witness},
     id::{NodeId, PlayerId},
     mutation::{Mutation, ParentRef},
 };
-use synced_testbed::builders::{attach, despawn, give, under};
+use synced_testbed::builders::{attach, contact, despawn, give, under};
 use synced_world::Node;
 
 use super::Requests;
@@ -51,11 +52,26 @@ impl Requests<'_> {
         }
     }
 
-    /// Returns steps that take `any` node, burden it, or carry things into transit.
+    /// Returns steps that take `any` node, burden it, strike it, or carry things into transit.
     pub(super) fn holding_steps(&mut self, any: NodeId) -> Vec<Mutation> {
         let (me, node) = (self.me(), self.thing());
-        match self.random.below(5) {
+        match self.random.below(6) {
             0 => vec![self.attach(any)],
+            5 => {
+                let kind =
+                    self.random
+                        .pick(&[ContactKind::Touch, ContactKind::Hit, ContactKind::Shot]);
+                let witness = self.random.pick(&[
+                    Witness::Mover {
+                        seen: Default::default(),
+                    },
+                    Witness::Referee {
+                        is_repetition: false,
+                    },
+                ]);
+                let nodes = self.random.pick(&[[node, any], [any, node]]);
+                vec![contact(kind, nodes, self.player(), witness)]
+            }
             1 => {
                 let avatar = Kind::Avatar
                     .owned_by(self.player(), self.view)

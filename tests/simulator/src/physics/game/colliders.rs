@@ -2,13 +2,11 @@
 
 use std::rc::Rc;
 
-use synced_client::event::MethodCall;
 use synced_physics::{
-    Arbiter, ColliderSpec, ColliderState, Convex, EngineBody, Favored, ObjectId, ReportedContact,
-    Scene, Shape,
+    Arbiter, ColliderSpec, ColliderState, Convex, EngineBody, Favored, ObjectId, Scene, Shape,
 };
 use synced_protocol::{
-    contact::ColliderKind,
+    contact::{self, ColliderKind, Witness},
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::ParentRef,
@@ -66,12 +64,18 @@ impl Game {
             } else {
                 self.shown_at(id, player, self.now)
             };
+            let cause = if kind == ColliderKind::Free {
+                self.cause(id, player)
+            } else {
+                player
+            };
             self.arbiter.observe(
                 now,
                 &Rc::new(spec),
                 ColliderState {
                     kind,
                     player,
+                    cause,
                     at,
                     pose: Pose {
                         position,
@@ -85,16 +89,25 @@ impl Game {
         Arbiter::run(self, now);
     }
 
-    pub(super) fn confirm_verdict(&mut self, call: &MethodCall) {
-        if let Some(verdict) = Arbiter::admit(self, call) {
-            self.verdicts.push((call.caller, verdict.claim.clone()));
-            self.confirmed.push(ConfirmedContact {
-                after: self.log_index,
-                seen: self.log_index,
-                ball: call.node,
-                reporter: call.caller,
-                contact: ReportedContact::Hit(Some(verdict.claim.target.collider)),
-            });
+    pub(super) fn confirm_contact(&mut self, confirmed: &contact::ConfirmedContact) {
+        let (claim, reporter) = (&confirmed.contact.claim, confirmed.reporter);
+        if !Arbiter::admit(self, confirmed) {
+            return;
         }
+        let seen = match confirmed.contact.witness {
+            Witness::Mover { seen } => seen,
+            Witness::Referee { .. } => {
+                self.verdicts.push((reporter, claim.clone()));
+                self.log_index
+            }
+        };
+        self.confirmed.push(ConfirmedContact {
+            after: self.log_index,
+            seen,
+            ball: claim.striker.collider.anchor,
+            reporter,
+            cause: claim.striker.cause,
+            contact: claim.into(),
+        });
     }
 }

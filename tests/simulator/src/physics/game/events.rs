@@ -1,7 +1,7 @@
 //! Applies the session's events, as `rust/godot/src/receive` does.
 
 use synced_client::{
-    event::{MethodCall, SessionEvent},
+    event::SessionEvent,
     playout::{DelaySlew, Meaning, ValueStream},
 };
 use synced_physics::{
@@ -9,7 +9,6 @@ use synced_physics::{
     receive_notice,
 };
 use synced_protocol::{
-    contact::Verdict,
     id::{ClientSeq, NodeId, PlayerId},
     mutation::Lane,
     simulation::Simulator,
@@ -18,7 +17,7 @@ use synced_protocol::{
 };
 use synced_scene::Game as _;
 
-use super::{Ball, ConfirmedContact, Game, POSITION, Paddle, Pending, position_in};
+use super::{Ball, Game, POSITION, Paddle, Pending, position_in};
 use crate::{bug::InjectedBug, physics::engine::Sphere};
 
 const BALL: BodyConfig = BodyConfig {
@@ -97,10 +96,7 @@ impl Game {
                 ref value,
                 ..
             } => self.set_live(node, stamp, value.clone()),
-            SessionEvent::Called(ref call) if call.method == Verdict::METHOD => {
-                self.confirm_verdict(call)
-            }
-            SessionEvent::Called(ref call) => self.confirm_contacts(call),
+            SessionEvent::Contact(ref confirmed) => self.confirm_contact(confirmed),
             SessionEvent::CommitEnd(ref end) => {
                 self.log_index = end.log_index;
                 self.records.commit_ended(end.log_index);
@@ -229,39 +225,6 @@ impl Game {
             motion,
         });
         self.activity.record_activity(sender, self.now);
-    }
-
-    fn confirm_contacts(&mut self, call: &MethodCall) {
-        let Some(&Ball { ownership, .. }) = self.balls.get(&call.node) else {
-            return;
-        };
-        let sender = match self.bug {
-            Some(InjectedBug::PredictedReporter) => ownership.mover(self.me).player(self.me),
-            _ => ownership.sender(),
-        };
-        let Some(report) = self.records.admit(
-            call,
-            self.me,
-            sender,
-            self.tree.roster().players().keys().copied(),
-        ) else {
-            return;
-        };
-        for contact in &report.contacts {
-            if self
-                .records
-                .confirm(call, self.me, &report, contact)
-                .is_some()
-            {
-                self.confirmed.push(ConfirmedContact {
-                    after: self.log_index,
-                    seen: report.seen,
-                    ball: call.node,
-                    reporter: call.caller,
-                    contact: contact.clone(),
-                });
-            }
-        }
     }
 
     fn resolve(&mut self, seq: ClientSeq, answer: Result<(), PlayerId>) -> Option<Pending> {

@@ -117,6 +117,7 @@ pub(super) struct ConfirmedContact {
     pub(super) seen: LogIndex,
     pub(super) ball: NodeId,
     pub(super) reporter: PlayerId,
+    pub(super) cause: PlayerId,
     pub(super) contact: ReportedContact,
 }
 

@@ -7,6 +7,7 @@ use synced_physics::{
 };
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
+    input::Pose,
     message::PlayerEntry,
     mutation::{Mutation, ParentRef, Policy},
     time::Micros,
@@ -62,7 +63,7 @@ impl Jurisdiction for Game {
         true
     }
 
-    fn has_wall(&self, _: ObjectId, _: Vec3, _: Vec3) -> bool {
+    fn has_wall(&self, _: ObjectId, _: u32, _: Vec3, _: Vec3) -> bool {
         false
     }
 }
@@ -144,6 +145,14 @@ impl Scene for Game {
         Some(builders::under(NodeId(object.0)))
     }
 
+    fn pose_of(&self, _: ObjectId) -> Option<Pose> {
+        None
+    }
+
+    fn cause(&self, _: NodeId, mover: PlayerId) -> PlayerId {
+        mover
+    }
+
     fn is_public(&self, _: NodeId) -> bool {
         true
     }
@@ -187,10 +196,10 @@ impl Scene for Game {
             }
             Request::CatchUp(barrier) => {
                 self.pending
-                    .insert(self.channel.propose(barrier), Pending::CatchUp);
+                    .insert(self.channel.propose(*barrier), Pending::CatchUp);
             }
-            Request::Report(call) => {
-                self.channel.propose(call);
+            Request::Report(steps) => {
+                self.channel.propose(synced_testbed::builders::steps(steps));
             }
             Request::Notice(message) => match &mut self.held_back {
                 Some(messages) => messages.push(message),
