@@ -162,7 +162,7 @@ func _share_calibration() -> void:
 
 
 ## A [param layer] of [code]0[/code] leaves the avatar without hit shapes.
-func _set_hit_layer(layer: int) -> void:
+func _set_hit_layer(layer: int, can_punch := false) -> void:
 	if _hit_shapes.is_empty() and layer != 0 and _has_parts():
 		for part: _HitShape.Part in _HitShape.Part.values():
 			_hit_shapes.append(_HitShape.new(part))
@@ -172,6 +172,8 @@ func _set_hit_layer(layer: int) -> void:
 			tracked.move_child(_hit_shapes[-1], 0)
 	for shape: _HitShape in _hit_shapes.filter(is_instance_valid):
 		shape.collision_layer = layer
+		if can_punch and shape.get_parent() != head:
+			shape.collision_mask = layer
 		shape.player_id = player_id
 		shape._resize(_shown_scale)
 

@@ -46,7 +46,11 @@ const _DEFAULT_SCENE := "res://addons/synced_node/avatar/body.tscn"
 	set(value):
 		hit_layer = value
 		for avatar in get_avatars():
-			avatar._set_hit_layer(value)
+			avatar._set_hit_layer(value, can_punch)
+## If [code]true[/code], bare hands strike the hit shapes of other players, and guard against their
+## strokes. [signal SyncedSession.contact_confirmed] reports both. This needs a [member hit_layer].
+## Set it to the same value for all players, before the node enters the tree.
+@export var can_punch := false
 ## If [code]true[/code], other players can hold on to this player's hands, by closing their grip
 ## within 20 cm of one. This player then carries them along. Disabling it lets them go.
 ## See [method hold_on].
@@ -144,6 +148,7 @@ func _init() -> void:
 	spawn_path = ^"."
 	limit_per_player = 1
 	spawned.connect(_on_spawned)
+	child_entered_tree.connect(_arm)
 
 
 func _ready() -> void:
@@ -321,6 +326,13 @@ func _on_session_joined(_player_id: int) -> void:
 	_spawn_own()
 
 
+# The hands read their settings when they enter the tree, just after their avatar.
+func _arm(avatar: Node) -> void:
+	for hand: Node in [avatar.get_node_or_null("LeftHand/SyncedNode"), avatar.get_node_or_null("RightHand/SyncedNode")]:
+		if can_punch and hand is SyncedNode:
+			hand.confirm_contacts = true
+
+
 func _on_spawned(node: Node) -> void:
 	var avatar := node as Body
 	if avatar == null:
@@ -348,7 +360,7 @@ func _on_player_changed(avatar: Body) -> void:
 		if _rig.eye_height > 0.0:
 			_own._calibration.x = _rig.eye_height
 	avatar._dress(models, show_hands)
-	avatar._set_hit_layer(hit_layer)
+	avatar._set_hit_layer(hit_layer, can_punch)
 	if voice_enabled:
 		avatar._add_voice(_voice_settings)
 	_show_in_level(avatar)

@@ -43,6 +43,8 @@ func _is_irrelevant(synced: SyncedNode, property: String) -> bool:
 	match property:
 		"hide_latency":
 			return synced.hide_latency and not _is_rigid(synced.get_root())
+		"stick_mask":
+			return synced.stick_mask == 0 and synced.get_root() is not RigidBody3D
 		"confirm_contacts", "favor_attacker":
 			return not (synced.confirm_contacts or synced.favor_attacker or _can_collide(synced))
 	return false

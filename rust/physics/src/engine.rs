@@ -1,6 +1,6 @@
 //! What the logic reads from a physics engine, and what it tells the engine to do.
 
-use glam::Vec3;
+use glam::{Mat3, Vec3};
 use synced_protocol::value::BodyState;
 
 use crate::correction::BodyOffset;
@@ -79,6 +79,34 @@ pub(crate) fn speed(state: &BodyState) -> f32 {
     Vec3::from(state.linear_velocity).length()
 }
 
+/// How a body reacts to a collision with one that does not yield. Vectors are in shared space.
+#[derive(Debug, Clone, Copy)]
+pub struct Response {
+    /// The inverse of the body's mass, in 1/kg.
+    pub inverse_mass: f32,
+    /// The inverse of its inertia tensor, in 1/(kg·m²).
+    pub inverse_inertia: Mat3,
+    /// The way from its origin to its center of mass, in meters.
+    pub center: Vec3,
+    /// The combined restitution of the two materials, from 0 to 1.
+    pub restitution: f32,
+    /// Their combined coefficient of friction.
+    pub friction: f32,
+}
+
+/// The first collider on a body's straight way.
+#[derive(Debug, Clone, Copy)]
+pub struct Obstruction {
+    /// The collider.
+    pub object: ObjectId,
+    /// The bits of the layers that it is on.
+    pub layer: u32,
+    /// The share of the way that is free.
+    pub share: f32,
+    /// The point of contact in shared space, in meters.
+    pub position: Vec3,
+}
+
 /// A change to a body that runs none of the game's scripts.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Command {
@@ -140,6 +168,11 @@ pub trait EngineBody {
     fn can_collide_with(&self, other: ObjectId) -> bool;
     /// Whether the body would hit anything on a straight way.
     fn would_collide(&self, from: Vec3, to: Vec3) -> bool;
+    /// Moves the body's shape from the pose of a state along a `way` in meters, and returns what it
+    /// hits.
+    fn cast(&self, from: &BodyState, way: Vec3) -> Option<Obstruction>;
+    /// Returns `None` if the body passes through the other one, because of an exception.
+    fn response(&self, other: ObjectId) -> Option<Response>;
     /// Whether [`Command::PassThrough`] is in effect for any collider.
     fn passes_through(&self) -> bool;
     /// Carries out a command at once, so that later queries see its effect.

@@ -48,15 +48,18 @@ pub use attachments::{
 };
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};
-pub use engine::{AreaEntry, Command, EngineBody, Mode, ObjectId, Velocities};
+pub use engine::{
+    AreaEntry, Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities,
+};
 pub use outcomes::{ContactRecords, ReportedContact};
 pub use ownership::{Mover, NodeOwnership};
-pub use pass::{Deferred, PhysicsPass, receive_notice};
+pub use pass::{Deferred, PhysicsPass, SweptCollision, receive_notice};
 pub use pull::{Arm, HandTrack, Pull};
 pub use received_motion::BodyMotion;
 pub use scene::{AnchorKind, AnchorNode, BodyMut, Collider, Request, Scene};
 pub use smooth_tick_clock::SmoothTickClock;
 pub use takeover::SimulatorActivity;
 pub use thresholds::{
-    CARRIED_REST_TIME_MAX, PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION, VIEW_EDGE_M,
+    CARRIED_REST_TIME_MAX, PENETRATION_M, REPORTED_COLLISIONS, RESTS_PER_TRANSACTION,
+    STICKING_TIME_MAX, VIEW_EDGE_M,
 };

@@ -8,7 +8,7 @@ use synced_protocol::{
     mutation::{Mutation, ParentRef, Policy},
     simulation::SimulationClaim,
     time::Micros,
-    value::BodyState,
+    value::{BodyState, Value},
 };
 
 use crate::{
@@ -117,6 +117,8 @@ pub trait Scene: Jurisdiction {
     fn ownership(&self, id: NodeId) -> Option<&NodeOwnership>;
     /// The access settings of a node in the scene.
     fn policy(&self, id: NodeId) -> Option<Policy>;
+    /// A property's value in the log.
+    fn confirmed(&self, node: NodeId, property: PropertyId) -> Option<&Value>;
     /// The owned nodes with a live position, trackers first.
     fn movable(&self) -> impl Iterator<Item = NodeId>;
     /// Returns `None` unless a player has accepted the ownership of the node.

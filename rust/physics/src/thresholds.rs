@@ -145,7 +145,7 @@ pub(crate) const FAR_M: f32 = 1.0;
 pub(crate) const DRIFT_MAX_M: f32 = 5.0;
 /// A body that stays far away for this long is blocked, and jumps.
 pub(crate) const DRIFT_TIME_MAX: Micros = Micros::from_secs(3);
-/// A throw whose first state is further away jumps, because a correction would outlast the flight.
+/// A throw whose first state is further away begins a flight, in which the copy catches up.
 pub(crate) const THROW_ERROR_MAX_M: f32 = 0.1;
 /// A shift of the world loses at most this many steps. A script has moved a body that is further.
 pub(crate) const LOST_STEPS_MAX: f32 = 3.0;
@@ -222,6 +222,10 @@ pub(crate) const BEHIND_M: f32 = 0.3;
 pub(crate) const HORIZON_S: f32 = 2.0;
 /// An anchor with this share of the likeliest one's weight may be the first to touch the body.
 pub(crate) const LIKELY_SHARE: f32 = 0.3;
+/// A player within reach of a course comes first if the body passes it this much earlier than
+/// another one, and has flown for long enough to allow a reaction.
+pub(crate) const INTERCEPTION_M: f32 = 0.7;
+pub(crate) const REACTION_S: f32 = 0.25;
 /// The sender's own hands are no target for this long after a stroke, because they swing on.
 pub(crate) const FOLLOW_THROUGH_S: f32 = 0.15;
 /// With more fast bodies, no flight begins. They would mostly collide with each other.
@@ -239,11 +243,6 @@ pub(crate) const GAIN_MAX_SHARE: f32 = 0.6;
 pub(crate) const LOSS_MAX_SHARE: f32 = 0.8;
 /// The same for both directions while no touch is ahead, and there is no hurry.
 pub(crate) const IDLE_SHIFT_SHARE: f32 = 0.25;
-/// A body that can hit a player gains at most this much on that screen. More would take the time
-/// for a dodge, and less would let a runner escape the thrower's aim.
-pub(crate) const REACTION_LOSS_MAX_S: f32 = 0.055;
-/// An arrow needs longer shifts to gain that much, and its speed hides them.
-pub(crate) const THREAT_SHIFT_MAX_M: f32 = 0.2;
 /// The longest lag. A later answer cannot be hidden.
 pub(crate) const LAG_MAX_S: f32 = 0.35;
 /// The most by which the times of two copies differ, because the lags of both can add up.
@@ -259,8 +258,8 @@ pub(crate) const LINGER_S: f32 = 0.05;
 pub(crate) const SWING_S: f32 = 0.12;
 /// A copy that has flown past a touch joins the new course at most this long before its start.
 pub(crate) const REWIND_MAX_S: f32 = 0.12;
-/// A copy that is further from a new course jumps, because it would not reach the course in time.
-pub(crate) const JOIN_MAX_M: f32 = 1.5;
+/// A copy does not hurry to a touch that is further beside its course.
+pub(crate) const ASIDE_MAX_M: f32 = 1.5;
 /// A smaller deviation is within the precision of the stream and of the comparison.
 pub(crate) const DEVIATION_MIN_M: f32 = 0.015;
 /// The share of a deviation that is corrected per tick. A flight is too short for a slower rate.
@@ -278,6 +277,19 @@ pub(crate) const VELOCITY_WEIGHT_S: f32 = 0.1;
 /// the same place, so the body passes through the sender's colliders this near to a touch.
 pub(crate) const PASS_THROUGH_M: f32 = 0.75;
 pub(crate) const PASS_THROUGH_TIME: Micros = Micros::from_millis(200);
+
+// The lead on a moving player.
+
+/// A body is led within this time of its launch, before any screen can show a reaction to it.
+pub(crate) const LAUNCH_TIME: Micros = Micros::from_millis(150);
+/// A player moves steadily at the velocity that it has kept in both halves of this time. The
+/// shorter time serves if this game has only begun to track the player.
+pub(crate) const STEADY_TIME: Micros = Micros::from_millis(100);
+pub(crate) const STEADY_TIME_MIN: Micros = Micros::from_millis(40);
+/// A throw is aimed at a player if it would miss a part of the body by less than this.
+pub(crate) const AIM_M: f32 = 0.3;
+/// A larger turn would look like a fault of the throw.
+pub(crate) const LEAD_MAX_RAD: f32 = 0.25;
 
 // Attachments.
 
@@ -366,6 +378,8 @@ pub(crate) const CASES_PER_PLAYER_MAX: usize = 48;
 /// A predicted contact has failed if it is not confirmed within this time. It covers a defender's
 /// longest delay and the way of the verdict.
 pub(crate) const PREDICTION_LIFETIME: Micros = Micros::from_secs(1);
+/// A body that has stuck on this screen falls off unless the log attaches it within this time.
+pub const STICKING_TIME_MAX: Micros = PREDICTION_LIFETIME;
 /// The most contacts that wait for their outcome. Further ones are not predicted.
 pub(crate) const PREDICTIONS_MAX: usize = 256;
 /// How fast a collider may leave its course while the referee lacks it, because it was despawned.
@@ -379,6 +393,8 @@ pub(crate) const CLAIM_BYTES_MAX: usize = 768;
 pub(crate) const CLAIM_ERROR_M: f32 = 0.06;
 pub(crate) const CLAIM_STEP_SHARE: f32 = 0.3;
 pub(crate) const CLAIM_TIME_ERROR: Micros = Micros::from_millis(50);
+/// A claimed bounce may be this many steps beyond the point at which the referee's copy has turned.
+pub(crate) const BOUNCE_STEPS: f32 = 4.0;
 /// A shooter aims at a predicted pose, which may be this far off, and this far ahead.
 pub(crate) const PREDICTION_ERROR_M: f32 = 0.08;
 pub(crate) const PREDICTION_TIME_MAX: Micros = Micros::from_millis(150);
@@ -392,3 +408,13 @@ pub(crate) const STRAIGHT_SHARE: f32 = 0.8;
 pub(crate) const PAUSE_SHARE: f32 = 0.03;
 /// An engine notices a kinematic body one step after it has moved.
 pub(crate) const REPLAY_TICKS: u8 = 2;
+
+// Swept collisions.
+
+/// An engine resolves slower collisions reliably. A slower body does not stick either.
+pub(crate) const SWEPT_M_S: f32 = 3.0;
+/// An engine's bounce is kept if it differs from the computed one by less than this share.
+pub(crate) const BOUNCE_ERROR_SHARE: f32 = 0.07;
+/// Frames and ticks do not coincide, so a held thing may stand still in one tick, or make two
+/// steps. A step counts if it is within these multiples of the recent median.
+pub(crate) const EVEN_STEP_SHARES: [f32; 2] = [0.5, 1.75];

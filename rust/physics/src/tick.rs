@@ -1,5 +1,6 @@
 //! The inputs of one physics tick.
 
+use glam::Vec3;
 use synced_protocol::{
     id::{LogIndex, PlayerId},
     time::Micros,
@@ -46,6 +47,8 @@ pub(crate) struct Outlook {
     pub(crate) is_reserved: bool,
     /// Whether it can hit the body of a player, who may dodge.
     pub(crate) is_threat: bool,
+    /// The change of its velocity that makes up for the motion of that player, in m/s.
+    pub(crate) lead: Option<Vec3>,
     /// Its meeting with another body, and the seconds until that is due on this screen.
     pub(crate) meeting: Option<(Appointment, f32)>,
 }

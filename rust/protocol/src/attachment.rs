@@ -215,6 +215,15 @@ impl Mount {
         matches!(self.coupling, Coupling::Loose | Coupling::Towed)
     }
 
+    /// Whether a node that [sticks](crate::mutation::Policy::sticks) is stuck by this mount.
+    #[must_use]
+    pub const fn is_fixed_to_node(&self) -> bool {
+        matches!(
+            (self.kind, self.coupling),
+            (HolderKind::Node, Coupling::Rigid)
+        )
+    }
+
     /// Whether the hand [pulls](Coupling::Pulled) the node.
     #[must_use]
     pub fn is_pulled(&self) -> bool {

@@ -94,6 +94,8 @@ pub struct ContactClaim {
     pub target: Sighting,
     /// The point of contact.
     pub position: [f32; 3],
+    /// Whether the striker stays in the target, at the offset between their poses.
+    pub sticks: bool,
 }
 
 impl ContactClaim {

@@ -281,6 +281,9 @@ pub struct Policy {
     /// Whether players with write access may despawn an [authored](Origin::Authored) node even if
     /// they are not the host. Ignored for other origins.
     pub players_can_despawn: bool,
+    /// Whether the node sticks in what it hits, so that it needs no consent of its holder.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sticks: bool,
     /// The players who see the node, until that is [changed](Mutation::SetVisibility).
     #[serde(default, skip_serializing_if = "is_default")]
     pub visibility: Visibility,
@@ -299,6 +302,7 @@ impl Policy {
         transfer: Transfer::ByOwner,
         on_owner_left: OnOwnerLeft::Release,
         players_can_despawn: false,
+        sticks: false,
         visibility: Visibility {
             is_public: false,
             ..Visibility::OPEN
@@ -347,7 +351,8 @@ impl Policy {
 
     /// Bit 0 is set if the node is despawned when its owner leaves, and bit 2 if players can
     /// despawn it. Bit 1 is set if the visibility is not the default, and bit 3 if anything is
-    /// saved. Bit 4, which excludes bit 0, is set if the node is despawned with its maker.
+    /// saved. Bit 4, which excludes bit 0, is set if the node is despawned with its maker. Bit 5
+    /// is set if it sticks.
     #[must_use]
     pub fn flags(self) -> u8 {
         u8::from(self.on_owner_left == OnOwnerLeft::Despawn)
@@ -355,6 +360,7 @@ impl Policy {
             | u8::from(!is_default(&self.visibility)) << 1
             | u8::from(self.players_can_despawn) << 2
             | u8::from(self.saved != 0) << 3
+            | u8::from(self.sticks) << 5
     }
 }
 
@@ -415,7 +421,7 @@ impl<'de> de::Visitor<'de> for PolicyVisitor {
         } else {
             fields.next_element()?.ok_or_else(missing)?
         };
-        if flags & !0b1_1111 != 0
+        if flags & !0b11_1111 != 0
             || flags & 0b1_0001 == 0b1_0001
             || (flags & 8 == 0) != (saved == 0)
             || (flags & 2 == 0) != is_default(&visibility)
@@ -433,6 +439,7 @@ impl<'de> de::Visitor<'de> for PolicyVisitor {
             transfer,
             on_owner_left,
             players_can_despawn: flags & 4 != 0,
+            sticks: flags & 32 != 0,
             visibility,
             saved,
         })
@@ -448,6 +455,7 @@ impl Default for Policy {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            sticks: false,
             visibility: Visibility::OPEN,
             saved: 0,
         }

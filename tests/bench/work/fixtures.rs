@@ -58,6 +58,7 @@ pub(crate) fn cup(player: PlayerId, counter: u32) -> Spawn {
             transfer: Transfer::WhenFree,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            sticks: false,
             visibility: Default::default(),
             saved: 0,
         },

@@ -14,6 +14,8 @@ const SHOTS := {
 	saved_progress = [Vector3(-0.9, 2, -1.6), Vector3(0, 1.9, 0), ["Plate", "Supply", "Customer", "Progress"]],
 	gun = [Vector3(-6.6, 1.6, 1.8), Vector3(-4, 1.35, 3), ["Gun", "Target"]],
 	sword = [Vector3(-7.1, 1.8, 0.5), Vector3(-4, 1.7, 0), ["Sword1", "Sword2", "Duel"]],
+	bow = [Vector3(-7.4, 1.7, 1.2), Vector3(-4, 1.3, 2.6), ["Bow", "Target"]],
+	fists = [Vector3(-10, 1.8, -3.6), Vector3(-7, 1.7, -4), ["Bout"]],
 	vehicle = [Vector3(9.5, 2, -1.4), Vector3(5, 1.1, 1.3), ["Cart"]],
 	mechanisms = [Vector3(1.2, 1.9, -3.6), Vector3(3.7, 1.2, -8), ["Door", "Drawer", "Wheel"]],
 	shared_video = [Vector3(0.5, 1.8, -1), Vector3(0, 1.85, -6), ["Screen"]],
@@ -51,7 +53,7 @@ func take(title: String) -> void:
 	_camera.get_child(0).force_update_transform()
 	for node in scene.get_children():
 		if node is Node3D:
-			node.visible = node.name in shot[2] + ["Table", "XROrigin3D"]
+			node.visible = node.name in shot[2] + ["Table", "XROrigin3D"] or title == "bow" and node.name.begins_with("Arrow")
 	scene.get_node("SyncedAvatar").get_avatar().name_tag.show()
 	var form: Control = scene.get_node("Friends")
 	if title == "invitation":

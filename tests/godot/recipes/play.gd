@@ -25,6 +25,9 @@ func _test() -> void:
 	await _shoot(1)
 	await _shoot(2)
 	await _fence()
+	await _shoot_arrow(1)
+	await _shoot_arrow(2)
+	await _box()
 	await _open_and_turn()
 	await _race_for_seat()
 	await _ride(1, 2)
@@ -221,6 +224,49 @@ func _fence() -> void:
 	at("SyncedAvatar").animate_hands = true
 	if player < 3:
 		await tap(KEY_E)
+
+
+func _shoot_arrow(who: int) -> void:
+	var has_stuck := func() -> bool:
+		return scene.find_children("Arrow_*", "RigidBody3D", true, false).any(func(arrow: Node) -> bool:
+			return arrow.get_node("SyncedNode").get_maker_id() == who and arrow.get_node("SyncedNode").get_holder() == at("Target"))
+	if player == who:
+		await take(at("Bow"), PI)
+		await reach(Vector3(-4.2 + 0.14 * who, 0, 1.5), PI)
+		await get_tree().create_timer(0.2).timeout
+		await _attack(tap.bind(KEY_X), has_stuck)
+	await all_see("the arrow sticks in the target", has_stuck)
+	await picture("bow")
+	if player == who:
+		await stand(-7, 0)
+		await get_tree().create_timer(0.15).timeout
+		await tap(KEY_E)
+		await stand(-4, -3)
+	await all_see("the bow has fallen", func() -> bool: return at("Bow/SyncedGrab").can_grab() and at("Bow").global_position.y < 0.3)
+
+
+func _box() -> void:
+	at("SyncedAvatar").animate_hands = false
+	if player < 3:
+		await stand(-7, -3.5 if player == 1 else -4.5, 0.0 if player == 1 else PI)
+		me.right_hand.position = Vector3(0.25, 1.35, -0.25)
+		me.left_hand.position = Vector3(-0.3, 1.35, -0.25)
+	await meet()
+	var punch := func() -> void:
+		var steps := create_tween()
+		steps.tween_property(me.right_hand, "position", Vector3(0, 1.6, -0.95), 0.2)
+		steps.tween_property(me.right_hand, "position", me.right_hand.position, 0.2)
+		await steps.finished
+	for who: int in [1, 2]:
+		var before: int = await value_of(1, at("Bout").punches.get(who, 0))
+		var has_hit := func() -> bool: return at("Bout").punches.get(who, 0) > before
+		if player == who:
+			await _attack(punch, has_hit)
+		await all_see("player %d has punched" % who, has_hit)
+	if player == 2:
+		me.right_hand.position = Vector3(0.1, 1.5, -0.6)
+	await picture("fists")
+	at("SyncedAvatar").animate_hands = true
 
 
 func _race_for_seat() -> void:

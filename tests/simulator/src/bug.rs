@@ -35,6 +35,8 @@ pub enum InjectedBug {
     LostInterruption,
     /// A hit counts without the defender's view.
     IgnoredDefense,
+    /// Only the engine bounces a ball off a bat.
+    UnsweptBat,
     /// A game spawns below a node of the previous round, without declaring it for its own.
     StaleAnchor,
     /// A game goes on predicting an attachment that was refused.
@@ -46,7 +48,7 @@ pub enum InjectedBug {
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 19] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 20] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -62,6 +64,7 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 19] = [
     (InjectedBug::UnnoticedStall, "unnoticed-stall"),
     (InjectedBug::LostInterruption, "lost-interruption"),
     (InjectedBug::IgnoredDefense, "ignored-defense"),
+    (InjectedBug::UnsweptBat, "unswept-bat"),
     (InjectedBug::StaleAnchor, "stale-anchor"),
     (InjectedBug::UnheardRefusal, "unheard-refusal"),
     (InjectedBug::PooledStranger, "pooled-stranger"),

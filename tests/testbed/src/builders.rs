@@ -278,6 +278,7 @@ pub fn contact(
         striker: side(striker, role),
         target: side(target, ColliderKind::Body),
         position: [0.0; 3],
+        sticks: false,
     };
     Mutation::Contact(Box::new(Contact { claim, witness }))
 }

@@ -1,16 +1,17 @@
 //! Queries and exceptions for the collisions of a rigid body. Positions are in shared space.
 
-use glam::Vec3;
+use glam::{Mat3, Quat, Vec3};
 use godot::{
-    classes::{Node, PhysicsBody2D, PhysicsBody3D},
+    classes::{ClassDb, Node, PhysicsBody2D, PhysicsBody3D, physics_server_3d::BodyParameter},
     prelude::*,
 };
-use synced_physics::{ObjectId, PENETRATION_M};
+use synced_physics::{ObjectId, Obstruction, PENETRATION_M, Response};
+use synced_protocol::value::BodyState;
 
 use super::{
-    math::{meters, pixels, vec3, vector3},
+    math::{self, meters, pixels, vec3, vector3},
     rigid_body::RigidBody,
-    viewpoint,
+    shapes, viewpoint,
 };
 
 impl RigidBody {
@@ -52,6 +53,83 @@ impl RigidBody {
             }
         };
         self.node().call("test_move", &arguments).booleanize()
+    }
+
+    /// Returns the first collider on a straight way from the pose of a state. 3D only.
+    pub(crate) fn cast(&self, from: &BodyState, way: Vec3) -> Option<Obstruction> {
+        let (Self::Solid(body, ..), space) = (self, self.space()) else {
+            return None;
+        };
+        let from = space.state(*from);
+        let from = math::transform(from.position.into(), Quat::from_array(from.rotation))
+            .scaled_local(body.get_global_basis().get_scale());
+        let hit = ClassDb::singleton().instantiate("KinematicCollision3D");
+        let arguments = vslice![from, vector3(space.vector(way)), hit];
+        if !self.node().call("test_move", arguments).booleanize() {
+            return None;
+        }
+        let read = |method| hit.call(method, &[]).try_to().ok().map(vec3);
+        let collider: Gd<Node> = hit.call("get_collider", &[]).try_to().ok()?;
+        Some(Obstruction {
+            object: ObjectId(collider.instance_id().to_i64().cast_unsigned()),
+            layer: shapes::read(&collider, "collision_layer"),
+            share: (1.0 - read("get_remainder")?.length() / way.length()).clamp(0.0, 1.0),
+            position: space.inverse().point(read("get_position")?),
+        })
+    }
+
+    /// Returns `None` in 2D, and if either body has an exception for the other.
+    pub(crate) fn response(&self, other: Gd<Node>) -> Option<Response> {
+        let Self::Solid(body, mut server, rid) = self.clone() else {
+            return None;
+        };
+        let pair = [body.upcast(), other.try_cast::<PhysicsBody3D>().ok()?];
+        if pair[0].get_collision_exceptions().contains(&pair[1])
+            || pair[1].get_collision_exceptions().contains(&pair[0])
+        {
+            return None;
+        }
+        let [bounces, frictions] =
+            [BodyParameter::BOUNCE, BodyParameter::FRICTION].map(|parameter| {
+                pair.each_ref().map(|body| {
+                    server
+                        .body_get_param(body.get_rid(), parameter)
+                        .try_to::<f32>()
+                        .unwrap_or_default()
+                })
+            });
+        let (state, to_shared) = (server.body_get_direct_state(rid)?, self.space().inverse());
+        let tensor = state.get_inverse_inertia_tensor();
+        let tensor = Mat3::from_cols(
+            vec3(tensor.col_a()),
+            vec3(tensor.col_b()),
+            vec3(tensor.col_c()),
+        );
+        let turn = Mat3::from_quat(to_shared.rotation().unwrap_or_default());
+        // Both of Godot's engines combine materials in this way.
+        Some(Response {
+            inverse_mass: state.get_inverse_mass(),
+            inverse_inertia: turn * tensor * turn.transpose(),
+            center: to_shared.vector(vec3(state.get_center_of_mass())),
+            restitution: (bounces[0] + bounces[1]).clamp(0.0, 1.0),
+            friction: frictions[0].min(frictions[1]).abs(),
+        })
+    }
+
+    /// Emits the signals that the engine would have emitted for a collision. Runs scripts.
+    pub(crate) fn announce_collision(&self, other: &Gd<Node>) {
+        let pair = [self.node(), other.clone()];
+        for signal in ["body_entered", "body_exited"] {
+            for [own, other] in [[0, 1], [1, 0]].map(|sides| sides.map(|side| &pair[side])) {
+                if own.is_instance_valid()
+                    && other.is_instance_valid()
+                    && own.is_class("RigidBody3D")
+                    && shapes::read(own, "contact_monitor")
+                {
+                    own.clone().emit_signal(signal, &[other.to_variant()]);
+                }
+            }
+        }
     }
 
     /// Whether the body's mask includes a layer of another body.

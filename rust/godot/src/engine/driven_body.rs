@@ -2,7 +2,7 @@
 
 use glam::Vec3;
 use godot::{classes::Node, prelude::*};
-use synced_physics::{Command, EngineBody, Mode, ObjectId, Velocities};
+use synced_physics::{Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities};
 use synced_protocol::value::BodyState;
 
 use super::rigid_body::RigidBody;
@@ -105,6 +105,14 @@ impl EngineBody for DrivenBody {
 
     fn would_collide(&self, from: Vec3, to: Vec3) -> bool {
         self.body.would_collide(from, to)
+    }
+
+    fn cast(&self, from: &BodyState, way: Vec3) -> Option<Obstruction> {
+        self.body.cast(from, way)
+    }
+
+    fn response(&self, other: ObjectId) -> Option<Response> {
+        self.body.response(node_in_tree(other)?)
     }
 
     fn passes_through(&self) -> bool {

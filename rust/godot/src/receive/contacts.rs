@@ -5,7 +5,7 @@ use synced_physics::Arbiter;
 use synced_protocol::contact::{ConfirmedContact, Witness};
 
 use crate::{
-    scene::{contacts, physics::PhysicsScene},
+    scene::{attachments::sticking, contacts, physics::PhysicsScene},
     state::SessionHandle,
 };
 
@@ -18,6 +18,9 @@ pub(super) fn run(session: &SessionHandle, confirmed: &ConfirmedContact) {
             let id = side.collider.anchor;
             state.synced_node(id).is_some() || state.arbiter().remembers(id)
         });
+        if is_new {
+            sticking::confirm(state, claim);
+        }
         (is_new && is_here).then(|| contacts::describe(state, claim, claim.sides()))
     });
     if let Some(contact) = contact {

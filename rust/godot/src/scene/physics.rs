@@ -10,7 +10,7 @@ use synced_physics::{
     Mode, NodeOwnership, ObjectId, Request, Scene, SimulatorActivity, VIEW_EDGE_M,
 };
 use synced_protocol::{
-    id::{LogIndex, NodeId, PlayerId},
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
     input::Pose,
     limits::MAX_NAME_BYTES,
     message::PlayerEntry,
@@ -20,7 +20,7 @@ use synced_protocol::{
     value::Value,
     whereabouts::{LevelEntry, SceneKey},
 };
-use synced_scene::SessionQueries;
+use synced_scene::{PropertyKey, SessionQueries};
 
 use super::tree;
 use crate::{
@@ -97,6 +97,7 @@ impl Jurisdiction for PhysicsScene<'_> {
                 .filter(|above| above.owner() == node.owner() && !above.is_gift())
                 .map(|above| above.spawn().policy.visibility)
                 .any(|visibility| !visibility.is_public || visibility.radius().is_some()),
+            is_in_hand: node.attachment().is_some_and(|held| held.mount.is_hand()),
             confirms_contacts: local.map(|node| node.config().confirms_contacts),
         })
     }
@@ -185,6 +186,10 @@ impl Scene for PhysicsScene<'_> {
 
     fn policy(&self, id: NodeId) -> Option<Policy> {
         Some(self.state.scene.get(id)?.config().policy)
+    }
+
+    fn confirmed(&self, node: NodeId, property: PropertyId) -> Option<&Value> {
+        self.state.replicated.value(PropertyKey { node, property })
     }
 
     fn movable(&self) -> impl Iterator<Item = NodeId> {

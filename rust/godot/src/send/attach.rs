@@ -1,7 +1,7 @@
 //! Attaches and detaches nodes: locally at once, and for other players once confirmed.
 
 use godot::prelude::*;
-use synced_physics::BodyEvent;
+use synced_physics::{BodyEvent, Mover};
 use synced_protocol::{
     attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
@@ -158,6 +158,33 @@ pub(crate) fn to_node(
     let seq = submit(session, &nodes, caller);
     attachments::place(session, Moment::Frame);
     Ok(seq)
+}
+
+/// Attaches the bodies whose hits are confirmed, if this player moves them. Runs scripts.
+pub(crate) fn stick(session: &SessionHandle) {
+    for (id, attachment) in session.with(|state| state.attachments.confirmed_hits(clock::now())) {
+        let is_due = session.with(|state| {
+            match state
+                .scene
+                .alive(id)
+                .and_then(|node| node.mover(state.connection.me()))
+            {
+                Some(Mover::Nobody) => state.is_first_choice(id),
+                mover => mover == Some(Mover::Me),
+            }
+        });
+        if is_due {
+            propose::prepare(session, Some(id));
+            session.with(|state| {
+                let is_borrowed = is_borrowed(state, id);
+                state
+                    .attachments
+                    .entry(id)
+                    .attach(attachment, false, is_borrowed);
+            });
+            submit(session, &[id], Caller::Addon);
+        }
+    }
 }
 
 /// Returns the mount for a target.

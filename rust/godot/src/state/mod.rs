@@ -31,7 +31,7 @@ pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
 pub(crate) use link::world_saves::{DescribedScenes, HostedWorld};
 pub(crate) use nodes::arrivals::StreamDue;
-pub(crate) use nodes::attachments::{Attachments, Holder, HolderChange, Mounted};
+pub(crate) use nodes::attachments::{Attachments, Hit, Holder, HolderChange, Mounted};
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue, Chore};
 pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,

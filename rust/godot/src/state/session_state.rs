@@ -473,18 +473,16 @@ impl SessionState {
             .filter(|(_, node)| node.is_attachable())
     }
 
-    /// The player who answers for a body's contacts while `mover` moves it on this screen. The log
-    /// lacks a touch until it is confirmed.
+    /// The player who answers for a body's contacts while `mover` moves it on this screen.
     pub(crate) fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
         let Some(node) = self.replicated.get(id) else {
             return mover;
         };
-        let has_touched = if self.connection.is_mine(mover) {
-            self.contacts.has_touched(id)
-        } else {
-            mover != NodeOwnership::new(node.owner(), node.simulator()).sender()
-        };
-        if has_touched {
+        let logged = NodeOwnership::new(node.owner(), node.simulator()).sender();
+        if self
+            .contacts
+            .has_touched(id, [self.connection.me(), mover, logged])
+        {
             return mover;
         }
         let owner = self.accepted_owner(id).unwrap_or(PlayerId::SERVER);

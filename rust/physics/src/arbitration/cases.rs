@@ -167,14 +167,25 @@ impl Case {
     }
 
     /// Replaces a first report whose time or place may be forged. A forger gains by an early time.
+    /// A body sticks where the game that decides has stopped it.
     fn choose_view(&mut self, tracks: &Tracks, scene: &impl Jurisdiction) {
-        if let Some((reporter, second)) = &mut self.second
-            && !evidence::supports(tracks, scene, &self.claim)
-            && is_borne_out(tracks, scene, *reporter, second)
-            && (second.time() > self.claim.time()
-                || evidence::supports(tracks, scene, second)
-                || !is_borne_out(tracks, scene, self.reporter, &self.claim))
-        {
+        let Some((reporter, second)) = &mut self.second else {
+            return;
+        };
+        let is_preferred = if second.sticks && tracks.judge_of(second) == Some(*reporter) {
+            *reporter == scene.me() || evidence::supports(tracks, scene, second)
+        } else {
+            let has_stopped = self.claim.sticks
+                && self.reporter == scene.me()
+                && tracks.judge_of(second) == Some(scene.me());
+            !has_stopped
+                && !evidence::supports(tracks, scene, &self.claim)
+                && is_borne_out(tracks, scene, *reporter, second)
+                && (second.time() > self.claim.time()
+                    || evidence::supports(tracks, scene, second)
+                    || !is_borne_out(tracks, scene, self.reporter, &self.claim))
+        };
+        if is_preferred {
             std::mem::swap(&mut self.claim, second);
             std::mem::swap(&mut self.reporter, reporter);
         }

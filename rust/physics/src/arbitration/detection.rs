@@ -24,6 +24,9 @@ pub(super) struct Detection {
     touching: BTreeMap<Pair, Micros>,
     /// What the engine has reported of free bodies. They may bounce off within one step.
     collided: Vec<Pair>,
+    /// The free bodies whose collisions were swept in this tick, and the contacts among those.
+    swept: Vec<ObjectId>,
+    claims: Vec<(Pair, ContactClaim)>,
 }
 
 /// Whether the first collider would be the striker in a contact of the two, in a `state` of each.
@@ -42,9 +45,25 @@ pub(super) fn strikes(
         && (own.mask & other.layer) | (own.layer & other.mask) != 0
 }
 
+/// Whether this game's copy of a free body collides with a collider. Its player decides that.
+pub(super) fn is_decided_here(striker: &Track, target: &Track, me: PlayerId) -> bool {
+    let state = target.latest();
+    state.kind != ColliderKind::Free
+        && [me, PlayerId::SERVER].contains(&state.player)
+        && striker.collides_with(target)
+}
+
 impl Detection {
     pub(super) fn add_collision(&mut self, pair: Pair) {
         self.collided.push(pair);
+    }
+
+    pub(super) fn add_swept(&mut self, body: ObjectId) {
+        self.swept.push(body);
+    }
+
+    pub(super) fn add_claim(&mut self, pair: Pair, claim: ContactClaim) {
+        self.claims.push((pair, claim));
     }
 
     /// The pairs that are in contact in the tick at `now`.
@@ -58,6 +77,14 @@ impl Detection {
     /// Returns the new contacts, earliest first. Between other players, only held things are swept.
     pub(super) fn run(&mut self, tracks: &Tracks, me: PlayerId, now: Micros) -> Vec<ContactClaim> {
         let mut found = Vec::new();
+        for (pair, claim) in self.claims.drain(..) {
+            found.extend(
+                self.touching
+                    .insert(pair, now)
+                    .is_none()
+                    .then_some((0.0, claim)),
+            );
+        }
         for striker in tracks
             .present(now)
             .filter(|track| track.spec.favors.is_some())
@@ -71,7 +98,7 @@ impl Detection {
             });
             for target in targets.take(SWEPT_PAIRS_MAX) {
                 if let Some(share) = self
-                    .first_touch(striker, target)
+                    .first_touch(striker, target, me)
                     .or_else(|| self.lasts(striker, target).then_some(1.0))
                     && self
                         .touching
@@ -83,6 +110,7 @@ impl Detection {
             }
         }
         self.collided.clear();
+        self.swept.clear();
         self.touching.retain(|_, at| now.since(*at) < CONTACT_PAUSE);
         found.sort_by(|one, other| one.0.total_cmp(&other.0));
         found.into_iter().map(|(_, claim)| claim).collect()
@@ -104,11 +132,13 @@ impl Detection {
                 < PARTING_M
     }
 
-    fn first_touch(&self, striker: &Track, target: &Track) -> Option<f32> {
-        // Two free bodies have met only if they react, which the engine decides.
-        let is_swept = target.previous().kind != ColliderKind::Free
-            || striker.spec.is_area
-            || target.spec.is_area;
+    fn first_touch(&self, striker: &Track, target: &Track, me: PlayerId) -> Option<f32> {
+        // A free body has met a solid one only if it has reacted, which its collisions tell.
+        let is_swept = if target.previous().kind == ColliderKind::Free {
+            striker.spec.is_area || target.spec.is_area
+        } else {
+            !(self.swept.contains(&striker.spec.object) && is_decided_here(striker, target, me))
+        };
         let has_collided = self
             .collided
             .contains(&[striker.spec.object, target.spec.object]);
@@ -131,6 +161,7 @@ fn claim(striker: &Track, target: &Track, share: f32) -> ContactClaim {
     // A body that has bounced within the step was at its target then.
     own.pose.position =
         (Vec3::from(own.pose.position) + gap.normal * (gap.width_m - TOUCH_M).max(0.0)).into();
+    let way = striker.sweep().way() - target.sweep().way();
     let is_entry =
         target.spec.is_area && (own.kind, other.player) == (ColliderKind::Free, PlayerId::SERVER);
     ContactClaim {
@@ -142,5 +173,6 @@ fn claim(striker: &Track, target: &Track, share: f32) -> ContactClaim {
         striker: own,
         target: other,
         position: gap.position.into(),
+        sticks: striker.sticks_in(target, way.length() / striker.step_s()),
     }
 }

@@ -35,7 +35,8 @@ pub(super) fn supports(tracks: &Tracks, scene: &impl Jurisdiction, claim: &Conta
         } else {
             0.0
         };
-        (located.excess_m < allowance_m + drift_m
+        ((located.excess_m < allowance_m + drift_m
+            || track.was_about_to_reach(seen, claim.target.player))
             && track
                 .spec
                 .shape

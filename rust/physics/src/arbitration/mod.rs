@@ -8,9 +8,11 @@
 //! All times are session times.
 
 mod cases;
+mod collisions;
 mod detection;
 mod evidence;
 mod gjk;
+mod lead;
 pub(crate) mod messages;
 mod outbox;
 mod predictions;
@@ -36,6 +38,7 @@ use synced_protocol::{
     whereabouts::SceneKey,
 };
 
+pub(crate) use self::collisions::Collision;
 use self::{
     cases::Cases,
     detection::Detection,
@@ -84,7 +87,8 @@ pub struct Shot {
 }
 
 impl Arbiter {
-    /// Records a collider in the tick at `now`. A pose that is not finite is ignored.
+    /// Records a collider in the tick at `now`. A pose that is not finite is ignored. Pass a free
+    /// body without a mover only while its simulation is interrupted.
     pub fn observe(&mut self, now: Micros, spec: &Rc<ColliderSpec>, state: ColliderState) {
         if state.pose.position.is_finite() {
             self.tracks.observe(now, spec, state);
@@ -183,7 +187,8 @@ impl Arbiter {
         })
     }
 
-    /// Appends the body parts near a flying body whose players' answers arrive within its `lag`.
+    /// Appends the colliders near a flying body for which their players decide. A body part counts
+    /// only if its player's answer arrives within the body's `lag`.
     pub(crate) fn find_defenders(
         &self,
         body: ObjectId,
@@ -200,12 +205,17 @@ impl Arbiter {
         };
         let is_ahead = |target: &&Track| {
             let state = target.latest();
-            state.kind == ColliderKind::Body
-                && state.player != me
+            let is_answered = match state.kind {
+                ColliderKind::Body => state.at + lag >= self.now,
+                kind => kind == ColliderKind::Held,
+            };
+            // The tracks are a step old, and the next step is yet to come.
+            let way_m = 2.0 * (striker.sweep().way() - target.sweep().way()).length();
+            is_answered
+                && ![me, PlayerId::SERVER].contains(&state.player)
                 && !target.spec.is_area
-                && state.at + lag >= self.now
                 && state.pose.position.distance(striker.latest().pose.position)
-                    < target.spec.shape.reach_m() + striker.spec.shape.reach_m() + REACH_M
+                    < target.spec.shape.reach_m() + striker.spec.shape.reach_m() + REACH_M + way_m
                 && detection::strikes(striker, target, Track::latest)
         };
         out.extend(

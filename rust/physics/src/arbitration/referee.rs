@@ -48,6 +48,8 @@ pub struct ContactNode {
     /// Whether its scene makes the node, or an ancestor with the same owner, private or gives it a
     /// radius. Changes at run time do not count, because a previous owner may have made them.
     pub is_restricted: bool,
+    /// Whether the log has attached the node to a hand.
+    pub is_in_hand: bool,
     /// Whether the node confirms contacts, or `None` if this game's scene lacks it.
     pub confirms_contacts: Option<bool>,
 }

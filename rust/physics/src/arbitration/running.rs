@@ -4,6 +4,7 @@ use std::mem;
 
 use synced_protocol::{
     contact::{ColliderKind, ConfirmedContact, ContactClaim, ContactKind, Sighting, Witness},
+    id::PlayerId,
     input::Pose,
     mutation::Mutation,
     services::ContactMessage,
@@ -25,7 +26,10 @@ impl Arbiter {
         this.now = now;
         for claim in &this.detection.run(&this.tracks, me, now) {
             this.restraints.begin(&this.tracks, claim, me, now);
-            if claim.sides().iter().any(|side| side.player == me) {
+            // Other games have decided the flight that a stall has delayed here.
+            let is_stale = (claim.striker.kind, claim.striker.player) == (ColliderKind::Free, me)
+                && scene.is_behind();
+            if claim.sides().iter().any(|side| side.player == me) && !is_stale {
                 this.claim(scene, claim);
                 if !this.cases.expects_block(&this.tracks, claim) {
                     this.predictions.predict(claim, now);
@@ -98,6 +102,7 @@ impl Arbiter {
                 striker: shot.ray,
                 target,
                 position: bullet.from.position.lerp(shot.end, share).into(),
+                sticks: false,
             });
         if let Some(claim) = &claim {
             this.predictions.predict(claim, claim.striker.at);
@@ -121,13 +126,23 @@ impl Arbiter {
         let is_new = match confirmed.contact.witness {
             Witness::Mover { seen } => {
                 let body = scene.contact_node(claim.striker.collider.anchor);
-                // A grab that this game predicts must not make it drop what the others accept.
-                let is_own_target = scene
-                    .contact_node(claim.target.collider.anchor)
-                    .is_some_and(|target| target.ownership.sender() == confirmed.reporter);
+                let id = claim.target.collider.anchor;
+                let target = scene.contact_node(id);
+                // Each screen shows a grab at another time, so the log decides what is held.
+                let is_protected = match target {
+                    Some(target) if target.ownership.sender() == confirmed.reporter => false,
+                    Some(target) if target.is_in_hand => true,
+                    Some(target)
+                        if target.ownership.owner() == PlayerId::SERVER
+                            && scene.body(id).is_some() =>
+                    {
+                        false
+                    }
+                    _ => scene.arbiter().protects(claim),
+                };
                 body.is_some_and(|body| body.confirms_contacts == Some(true))
                     && scene.records().confirm(claim, seen, me)
-                    && (is_own_target || !scene.arbiter().protects(claim))
+                    && !is_protected
             }
             Witness::Referee { is_repetition } => {
                 let is_valid = referee::of(scene, claim) == Some(confirmed.reporter)
@@ -136,6 +151,12 @@ impl Arbiter {
                     let this = scene.arbiter();
                     this.cases.close(claim);
                     this.restraints.confirm(&this.tracks, claim);
+                    if scene.is_behind()
+                        && let Some(shared) = scene.body(claim.striker.collider.anchor)
+                    {
+                        let place = claim.striker.pose.position.into();
+                        shared.body.stop_before(place, shared.engine);
+                    }
                 }
                 is_valid && !is_repetition
             }

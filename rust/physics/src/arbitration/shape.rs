@@ -211,7 +211,7 @@ impl Sweep<'_> {
                 + NEAR_M
     }
 
-    fn way(self) -> Vec3 {
+    pub(super) fn way(self) -> Vec3 {
         self.to.position - self.from.position
     }
 

@@ -96,6 +96,7 @@ impl Jurisdiction for Room {
             level: self
                 .around
                 .unwrap_or(self.player(owner)?.whereabouts.as_ref()?.level),
+            is_in_hand: false,
             is_restricted: self.hidden.contains(&owner),
             confirms_contacts: Some(owner != VICTIM),
         })
@@ -129,6 +130,7 @@ fn contact(striker: PlayerId, kind: ColliderKind, target: PlayerId) -> ContactCl
         striker: seen(striker, kind, -0.1),
         target: seen(target, Body, 0.1),
         position: [0.0; 3],
+        sticks: false,
     }
 }
 
@@ -139,12 +141,15 @@ struct Streams {
     gap_m: f32,
     /// The speed of a vehicle, which the referee shows 0.2 s later than its riders do.
     speed_m_s: f32,
+    /// The point beside the contact at which the weapon turns back, at 30 m/s.
+    turn: Option<Vec3>,
 }
 
 const STROKE: Streams = Streams {
     kind: Held,
     gap_m: 0.0,
     speed_m_s: 0.0,
+    turn: None,
 };
 
 impl Streams {
@@ -159,9 +164,14 @@ impl Streams {
                 name: seen.collider,
                 shape: Shape::new(vec![Convex::sphere(0.1)]),
                 is_area: false,
+                stick_mask: 0,
                 favors: (seen.kind != Body).then_some(Favored::Defender),
             };
-            let pose = shape::at_point(Vec3::new(x, 0.0, z));
+            let way = self
+                .turn
+                .filter(|_| seen.kind != Body)
+                .map(|turn| turn + Vec3::NEG_X * 30e-6 * now.0.abs_diff(CONTACT_AT.0) as f32);
+            let pose = shape::at_point(Vec3::new(x, 0.0, z) + way.unwrap_or_default());
             let state = ColliderState {
                 kind: seen.kind,
                 player: seen.player,
@@ -271,6 +281,20 @@ fn riders_of_a_vehicle_who_agree_get_their_contact() {
     );
     assert_eq!(ride.judge(&[(ATTACKER, &hit)]), []);
     assert_eq!(ride.judge(&[(ATTACKER, &hit), (VICTIM, &hit)]), [hit]);
+}
+
+#[test]
+fn a_bounce_counts_on_the_course_just_beyond_the_turn_of_the_referees_copy() {
+    for (short_m, aside_m, hits) in [(0.55, 0.0, 1), (0.55, 0.1, 0), (1.3, 0.0, 0)] {
+        let streams = Streams {
+            kind: Free,
+            turn: Some(Vec3::new(-short_m, aside_m, 0.0)),
+            ..STROKE
+        };
+        let hit = contact(ATTACKER, Free, VICTIM);
+        let verdicts = streams.judge(&[(VICTIM, &hit)]);
+        assert_eq!(verdicts.len(), hits, "{short_m} m short, {aside_m} m aside");
+    }
 }
 
 #[test]

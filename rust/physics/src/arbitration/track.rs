@@ -5,6 +5,7 @@ use std::{
     rc::Rc,
 };
 
+use glam::Vec3;
 use synced_protocol::{
     contact::{ColliderKind, ContactClaim, Sighting},
     curve::rotation::angle_between,
@@ -18,8 +19,9 @@ use super::shape::{Shape, Sweep, between};
 use crate::{
     engine::ObjectId,
     thresholds::{
-        CASE_LIFETIME, CLAIM_ERROR_M, CLAIM_STEP_SHARE, FREE_SWEEP_MAX_M, HELD_SWEEP_MAX_M,
-        REWIND_MAX, UNSEEN_AIM_M_S, UNSEEN_DRIFT_M_S,
+        BOUNCE_STEPS, CASE_LIFETIME, CLAIM_ERROR_M, CLAIM_STEP_SHARE, EVEN_STEP_SHARES,
+        FREE_SWEEP_MAX_M, HELD_SWEEP_MAX_M, LONG_REACH_M, NEGLIGIBLE_M, REWIND_MAX, STEADY_TIME,
+        STEADY_TIME_MIN, SWEPT_M_S, UNSEEN_AIM_M_S, UNSEEN_DRIFT_M_S,
     },
 };
 
@@ -36,6 +38,8 @@ pub struct ColliderSpec {
     pub is_area: bool,
     /// `None` unless its node confirms contacts.
     pub favors: Option<Favored>,
+    /// The bits of the layers in which it sticks, as a fast free body.
+    pub stick_mask: u32,
 }
 
 /// Whose view decides a hit on a player.
@@ -110,7 +114,21 @@ impl Tracks {
                 .is_some_and(|track| track.spec.favors == Some(Favored::Attacker))
     }
 
-    pub(super) fn observe(&mut self, now: Micros, spec: &Rc<ColliderSpec>, state: ColliderState) {
+    pub(super) fn observe(
+        &mut self,
+        now: Micros,
+        spec: &Rc<ColliderSpec>,
+        mut state: ColliderState,
+    ) {
+        // A body whose mover has left flies on, and counts as that player's until it is taken over.
+        if (state.kind, state.player) == (ColliderKind::Free, PlayerId::SERVER) {
+            let Some(track) = self.get(spec.object).filter(|track| !track.has_ended) else {
+                return;
+            };
+            let last = track.latest();
+            (state.player, state.cause) = (last.player, last.cause);
+            state.at = last.at + now.since(track.observed_at());
+        }
         let track = self.0.entry(spec.object).or_insert_with(|| Track {
             spec: Rc::clone(spec),
             states: [(now, state)].into(),
@@ -217,6 +235,71 @@ impl Track {
         }
     }
 
+    /// The way of a point of the collider in the last tick, both in the collider's frame. That
+    /// frame turns with a swing, in which the way is then constant.
+    pub(super) fn step_of(&self, point: Vec3) -> Vec3 {
+        let mut ways = [Vec3::ZERO; 3];
+        let steps = self
+            .states
+            .iter()
+            .rev()
+            .zip(self.states.iter().rev().skip(1));
+        for (way, ((_, to), (_, from))) in ways.iter_mut().zip(steps) {
+            let place = |pose: Pose| pose.position + pose.orientation * point;
+            let frame = between(from.pose, to.pose, 0.5).orientation;
+            *way = frame.inverse() * (place(to.pose) - place(from.pose));
+        }
+        let sweep = self.sweep();
+        let is_teleported = sweep.from != self.previous().pose;
+        let last = if is_teleported { Vec3::ZERO } else { ways[0] };
+        ways.sort_by(|one, other| one.length_squared().total_cmp(&other.length_squared()));
+        let (median, [least, most]) = (ways[1], EVEN_STEP_SHARES);
+        let is_even = (least..most).contains(&(last.length() / median.length()));
+        if is_even || median.length() < NEGLIGIBLE_M {
+            last
+        } else {
+            median
+        }
+    }
+
+    /// The velocity that the collider has kept recently, in m/s. `None` if the track is too short.
+    pub(super) fn steady_velocity(&self) -> Option<Vec3> {
+        let to = self.latest().at;
+        let span = to.since(self.states[0].1.at).min(STEADY_TIME);
+        if span < STEADY_TIME_MIN {
+            return None;
+        }
+        let half = Micros(span.0 / 2);
+        let [start, middle, end] =
+            [span, half, Micros::ZERO].map(|ago| self.pose_at(to.since(ago)).position);
+        // A dodge or a teleport does not last for both halves.
+        let direction = (end - start).normalize_or_zero();
+        let way_m = (middle - start)
+            .dot(direction)
+            .min((end - middle).dot(direction));
+        Some(direction * way_m.max(0.0) / half.as_secs_f64() as f32)
+    }
+
+    /// Whether the collider would stick in a target that it meets at this speed.
+    pub(super) fn sticks_in(&self, target: &Self, speed_m_s: f32) -> bool {
+        self.spec.stick_mask & target.latest().layer != 0
+            && self.collides_with(target)
+            && speed_m_s >= SWEPT_M_S
+    }
+
+    /// Whether the collider is a free body whose course the target changes.
+    pub(super) fn collides_with(&self, target: &Self) -> bool {
+        self.latest().kind == ColliderKind::Free
+            && self.latest().mask & target.latest().layer != 0
+            && !(self.spec.is_area || target.spec.is_area)
+    }
+
+    /// The length of the last tick, in seconds.
+    pub(super) fn step_s(&self) -> f32 {
+        let before = self.states[self.states.len() - 2].0;
+        self.observed_at().since(before).as_secs_f64() as f32
+    }
+
     /// Describes the collider after a share of the last tick. A touch may have given it another
     /// player since.
     pub(super) fn sighting(&self, share: f32) -> Sighting {
@@ -314,6 +397,38 @@ impl Track {
             })
             .chain(self.locate_after_end(seen))
             .min_by(|one, other| one.excess_m.total_cmp(&other.excess_m))
+    }
+
+    /// Whether a free body's course led to a sighting at the collider of a `target` player. A copy
+    /// turns as it reaches another game's bounce, so its track lacks the last steps to that place.
+    pub(super) fn was_about_to_reach(&self, seen: &Sighting, target: PlayerId) -> bool {
+        let steps = || {
+            self.steps()
+                .filter(|(_, from, to)| {
+                    [from.kind, to.kind, seen.kind] == [ColliderKind::Free; 3]
+                        && to.at.0.abs_diff(seen.at.0) < REWIND_MAX.0
+                })
+                .map(|(_, from, to)| (to.pose.position, to.pose.position - from.pose.position))
+                .filter(|(_, way)| way.length() < FREE_SWEEP_MAX_M)
+        };
+        // A flight shortens the steps in which the copy loses time.
+        let step_m = steps().map(|(_, way)| way.length()).fold(0.0, f32::max);
+        // A third player's takeover ends the copy's lag, so it turns earlier.
+        let is_taken = self.steps().any(|(_, from, to)| {
+            from.player == seen.player && ![seen.player, target].contains(&to.player)
+        });
+        let reach_m = (BOUNCE_STEPS * step_m.min(HELD_SWEEP_MAX_M)).max(if is_taken {
+            LONG_REACH_M
+        } else {
+            0.0
+        });
+        steps().any(|(end, way)| {
+            let (rest, direction) = (
+                Vec3::from(seen.pose.position) - end,
+                way.normalize_or_zero(),
+            );
+            rest.distance(direction * rest.dot(direction).clamp(0.0, reach_m)) < CLAIM_ERROR_M
+        })
     }
 
     /// Continues the course of a despawned collider. A despawn overtakes the stream, which is shown

@@ -23,6 +23,8 @@ pub struct AttachmentState {
     logged_at: Micros,
     /// This player's last request. It counts as granted until it is decided.
     request: Option<Request>,
+    /// The attachment that a hit is expected to cause.
+    foreseen: Option<Box<Attachment>>,
     hold: Hold,
     events: VecDeque<HoldEvent>,
     shown: Option<Attachment>,
@@ -253,7 +255,7 @@ impl AttachmentState {
     /// [provisional](Self::make_provisional) unless it is for a hand.
     pub fn reset(&mut self, kept: Option<Attachment>) {
         let is_borrowed = self.is_borrowed().unwrap_or(true);
-        (self.logged, self.logged_at, self.request) = Default::default();
+        (self.logged, self.logged_at, self.request, self.foreseen) = Default::default();
         if !kept.as_ref().is_some_and(|kept| kept.mount.is_hand()) {
             self.open_hand();
             self.hold = Hold::Free;
@@ -297,12 +299,22 @@ impl AttachmentState {
             releases,
             delivery: Delivery::Unsent,
         });
-        self.due = Due::Now;
+        (self.foreseen, self.due) = (None, Due::Now);
     }
 }
 
 // The session's events.
 impl AttachmentState {
+    /// Shows a node without a holder as stuck, until the log or a request gives it a holder. `None`
+    /// ends that.
+    pub fn foresee(&mut self, attachment: Option<Attachment>) {
+        let is_free = self.logged.attachment().is_none() && self.request.is_none();
+        let foreseen = attachment.filter(|_| is_free).map(Box::new);
+        if foreseen.is_some() || self.foreseen.is_some() {
+            (self.foreseen, self.due) = (foreseen, Due::Now);
+        }
+    }
+
     /// Applies the log's attachment, which was committed at about the time `at`.
     pub fn confirm(&mut self, attachment: Option<Attachment>, at: Micros) {
         let due = match (&attachment, &self.shown) {
@@ -318,6 +330,7 @@ impl AttachmentState {
         if self.due != Due::Now {
             self.due = due;
         }
+        self.foreseen.take_if(|_| attachment.is_some());
         self.logged = attachment.map_or(Logged::Free, Logged::Attached);
         self.logged_at = at;
     }
@@ -436,7 +449,7 @@ impl AttachmentState {
             Some(Wish::LetGo | Wish::TakeOff) => {
                 confirmed?.without(me).filter(|left| left.mount.is_hand())
             }
-            None => confirmed.cloned(),
+            None => confirmed.or(self.foreseen()).cloned(),
         }
     }
 }
@@ -449,11 +462,18 @@ impl AttachmentState {
         self.shown.as_ref()
     }
 
-    /// The confirmed attachment of a node that is still shown without one.
+    /// The attachment that is [foreseen](Self::foresee).
+    #[must_use]
+    pub fn foreseen(&self) -> Option<&Attachment> {
+        self.foreseen.as_deref()
+    }
+
+    /// The confirmed or foreseen attachment of a node that is still shown without one.
     #[must_use]
     pub fn upcoming(&self) -> Option<&Attachment> {
         self.logged
             .lasting()
+            .or(self.foreseen())
             .filter(|_| self.shown.is_none() && self.request.is_none())
     }
 
@@ -496,7 +516,10 @@ impl AttachmentState {
     /// Whether the node is still shown with a holder that it is known to have left.
     #[must_use]
     pub const fn is_ending(&self) -> bool {
-        self.shown.is_some() && self.request.is_none() && self.logged.lasting().is_none()
+        self.shown.is_some()
+            && self.request.is_none()
+            && self.logged.lasting().is_none()
+            && self.foreseen.is_none()
     }
 
     /// Whether a change is waiting to be shown.
@@ -509,6 +532,7 @@ impl AttachmentState {
     pub fn is_idle(&self) -> bool {
         matches!((&self.logged, self.hold), (Logged::Free, Hold::Free))
             && self.request.is_none()
+            && self.foreseen.is_none()
             && self.shown.is_none()
             && self.events.is_empty()
     }

@@ -53,14 +53,9 @@ impl Body {
         })
     }
 
-    /// Lets a flying body pass through the colliders for which another game decides: the body parts
-    /// of `defenders`, and its partner in a meeting.
+    /// Lets a flying body pass through the colliders for which another game decides: those of
+    /// `defenders`, and its partner in a meeting.
     pub(crate) fn leave_to_others(&mut self, defenders: &[ObjectId], step: &mut Step<'_>) {
-        let defenders = if matches!(self.mover, Mover::Owner(_)) {
-            &[]
-        } else {
-            defenders
-        };
         let partner = step
             .outlook
             .meeting

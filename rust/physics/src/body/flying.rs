@@ -14,9 +14,11 @@ use crate::{
     correction::BodyOffset,
     engine::{Command, Mode, speed},
     flight::{Flight, FlightStep, Prospect},
+    ownership::Mover,
     received_motion::BodyMotion,
     thresholds::{
-        CREEP_M_S, FAST_M_S, PASS_THROUGH_M, PASS_THROUGH_TIME, REWIND_MAX, THROW_ERROR_MAX_M,
+        CREEP_M_S, FAST_M_S, LAUNCH_TIME, PASS_THROUGH_M, PASS_THROUGH_TIME, REWIND_MAX,
+        THROW_ERROR_MAX_M,
     },
     tick::Step,
 };
@@ -30,6 +32,27 @@ enum Intake {
 }
 
 impl Body {
+    /// Records whether this tick may give the body a course that this player has aimed.
+    pub(super) fn note_launch(&mut self, step: &Step<'_>) {
+        if self.mover_changed_at == step.tick.now
+            || self
+                .last_state()
+                .is_none_or(|state| speed(state) < FAST_M_S)
+            || step.contacts.has_stroke()
+            || step.contacts.has_collision_with(Party::Me)
+        {
+            self.launched_at = Some(step.tick.now);
+        }
+    }
+
+    /// Whether this player has just launched the body, which may still need a lead on its target.
+    pub(crate) fn is_launching(&self, now: Micros) -> bool {
+        self.mover == Mover::Me
+            && self
+                .launched_at
+                .is_some_and(|at| now.since(at) < LAUNCH_TIME)
+    }
+
     /// Paces a body that this player simulates, if it is in flight.
     pub(super) fn lead_flight(&mut self, flight: Option<Box<Flying>>, step: &mut Step<'_>) {
         if !self.can_fly(step) {
@@ -62,12 +85,18 @@ impl Body {
         if is_touched {
             flying.filter.keep_pace();
         }
+        let is_launched = self.launched_at.is_some_and(|at| at < step.tick.now);
+        let lead = step.outlook.lead.filter(|_| is_launched);
+        if let Some(change) = lead {
+            flying.filter.turn(change);
+        }
         restore_collisions(Some(&mut flying), step);
         self.apply_deflection(&mut flying, step);
         let change = flying
             .filter
             .step(0.0, &step.surroundings.around(step.engine));
         if let Some(change) = change {
+            self.launched_at.take_if(|_| lead.is_some());
             self.continue_flight(flying, &local, change, step);
         }
     }
@@ -251,8 +280,7 @@ fn begin(
     filter.set_prospect(prospect);
     // A copy that has missed the start of a throw catches up, instead of jumping.
     let local = engine.state();
-    let is_late = prospect.is_threat
-        && speed(&local) < FAST_M_S
+    let is_late = speed(&local) < FAST_M_S
         && BodyOffset::between(&local, state).distance.length() > THROW_ERROR_MAX_M;
     let is_needed = is_late
         || filter.shift_to_meeting().is_some()

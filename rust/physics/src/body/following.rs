@@ -11,7 +11,6 @@ use crate::{
     engine::{Command, Mode, Velocities, speed},
     ownership::Mover,
     received_motion::BodyMotion,
-    thresholds::THROW_ERROR_MAX_M,
     tick::Step,
 };
 
@@ -47,10 +46,11 @@ impl Body {
                 let remote = self.ride(remote, step);
                 let was_held = self.holder == Some(Holder::Stream) && !self.correction.is_jointed();
                 let local = self.accept(&remote, step);
-                let offset = BodyOffset::between(&local, &remote);
-                if was_held && self.is_dynamic() && offset.distance.length() > THROW_ERROR_MAX_M {
-                    self.jump_to(&remote, offset, step);
-                } else if !self.pushes.is_undecided() && !nearly_rests_alike(&local, &remote) {
+                if was_held {
+                    // The player has seen the body in the hand, so it must not jump.
+                    self.correction.moved();
+                }
+                if !self.pushes.is_undecided() && !nearly_rests_alike(&local, &remote) {
                     self.correction.aim(&local, &remote);
                     self.set_velocities(&remote, step);
                 }

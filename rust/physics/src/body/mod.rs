@@ -4,6 +4,7 @@
 //! and then takes one step: it simulates, follows or rests.
 
 mod claims;
+mod collisions;
 mod deflections;
 mod dormancy;
 mod flying;
@@ -31,7 +32,7 @@ use crate::{
     attachments::Role,
     contacts::{Action, ImpactMeter, LocalPushes},
     correction::{BodyCorrection, BodyOffset},
-    engine::{Command, EngineBody, Mode, Velocities, speed},
+    engine::{Command, EngineBody, Mode, ObjectId, Velocities, speed},
     ownership::Mover,
     received_motion::{BodyMotion, ReceivedMotion},
     rest_detector::RestDetector,
@@ -129,6 +130,8 @@ pub struct Body {
     holder: Option<Holder>,
     mover: Mover,
     mover_changed_at: Micros,
+    /// The local time of this player's last throw or stroke, until its course has got a lead.
+    launched_at: Option<Micros>,
     /// Whether the body is unowned, and this player is its authority.
     is_governed: bool,
     /// Whether the local motion continues from before a stall of this game.
@@ -174,6 +177,8 @@ struct Sensed {
     /// The strongest action that is not listed yet, from before the engine's step and after it.
     early_action: Option<Action>,
     action: Option<Action>,
+    /// The collider that a sweep has found in the last step, and that is not listed yet.
+    swept: Option<ObjectId>,
 }
 
 /// The velocities that a body has unless a script pushes it.
@@ -206,6 +211,7 @@ impl Body {
             holder: None,
             mover: Mover::Nobody,
             mover_changed_at: Micros::ZERO,
+            launched_at: None,
             is_governed: false,
             is_stale: false,
             is_arriving: false,
@@ -216,6 +222,7 @@ impl Body {
                 baseline: Baseline::Unwatched,
                 early_action: None,
                 action: None,
+                swept: None,
             },
             pushes: LocalPushes::default(),
             rivalry: Rivalry::default(),
@@ -398,6 +405,7 @@ impl Body {
 
     /// Moves the body on by one tick, after it was sensed.
     pub(crate) fn step(&mut self, step: &mut Step<'_>) -> Option<Need> {
+        self.note_launch(step);
         let mover = self.mover;
         let need = match mover {
             _ if self.holder == Some(Holder::Seat) => {
@@ -536,6 +544,11 @@ impl Body {
     #[must_use]
     pub fn is_pulled(&self) -> bool {
         self.holder == Some(Holder::Seat) && self.correction.is_jointed()
+    }
+
+    /// Whether the copy has missed a motion, and is still on its way to the confirmed pose.
+    pub(crate) fn awaits_placement(&self) -> bool {
+        self.motion.is_misplaced() && !self.is_fast()
     }
 
     /// Whether the body may have flights. Their shifts would take it off a joint.

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     contacts::{Action, Contact, Impact, ImpactMeter, Party, PushContext},
     correction::{BodyOffset, is_discontinuous},
-    engine::{AreaEntry, Command, EngineBody, Mode, Velocities},
+    engine::{AreaEntry, Command, EngineBody, Mode, ObjectId, Velocities},
     ownership::{Mover, NodeOwnership},
     tick::Tick,
 };
@@ -64,10 +64,12 @@ impl Body {
         };
         let (is_awake, is_reported) = (self.is_awake(), self.config.confirms_contacts);
         let is_listed = (is_awake && (is_decisive || is_reported)) || (was_awake && is_reported);
-        let listed = is_listed.then(|| list_collisions(engine, contacts));
+        let swept = self.sensed.swept.take();
+        let listed = is_listed.then(|| list_collisions(engine, swept, contacts));
         if let Some((before, after)) = states.filter(|_| self.mover == Mover::Me) {
-            let is_touching =
-                || is_awake && listed.unwrap_or_else(|| list_collisions(engine, contacts)) > 0;
+            let is_touching = || {
+                is_awake && listed.unwrap_or_else(|| list_collisions(engine, swept, contacts)) > 0
+            };
             self.detect_teleport(&before, &after, tick, is_touching);
         }
         contacts.extend(self.sensed.action.take().map(Contact::Action));
@@ -252,8 +254,13 @@ impl Body {
 }
 
 /// Appends each collider once, and returns their number.
-fn list_collisions(engine: &dyn EngineBody, contacts: &mut Vec<Contact>) -> usize {
+fn list_collisions(
+    engine: &dyn EngineBody,
+    swept: Option<ObjectId>,
+    contacts: &mut Vec<Contact>,
+) -> usize {
     let first = contacts.len();
+    contacts.extend(swept.map(|object| Contact::Collision(object, Party::Nobody)));
     engine.colliders(&mut |object| {
         let collision = Contact::Collision(object, Party::Nobody);
         if !contacts[first..].contains(&collision) {

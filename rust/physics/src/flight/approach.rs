@@ -6,8 +6,8 @@ use synced_protocol::{id::PlayerId, value::BodyState};
 use crate::{
     engine::ObjectId,
     thresholds::{
-        BEHIND_M, ESCORT_SPEED_SHARE, FAST_M_S, HEIGHT_SHARE, HORIZON_S, LIKELY_SHARE,
-        LONG_REACH_M, MEETING_M, REACH_DISTANCE_SHARE, REACH_M, VEHICLE_M,
+        BEHIND_M, ESCORT_SPEED_SHARE, FAST_M_S, HEIGHT_SHARE, HORIZON_S, INTERCEPTION_M,
+        LIKELY_SHARE, LONG_REACH_M, MEETING_M, REACH_DISTANCE_SHARE, REACH_M, VEHICLE_M,
     },
 };
 
@@ -51,8 +51,11 @@ pub(crate) struct Approach {
     pub(crate) seconds: f32,
     /// The distance at which the body passes, in meters.
     pub(crate) miss_m: f32,
-    /// Whether another player is the likeliest to touch the body.
+    /// The player who is the likeliest to touch the body, and whether that is another one.
+    pub(crate) player: PlayerId,
     pub(crate) is_remote: bool,
+    /// Whether the body would fly on into the reach of another player.
+    pub(crate) is_interception: bool,
     /// The lag that the body should have by then, in seconds.
     pub(crate) lag_s: f32,
 }
@@ -85,11 +88,16 @@ impl Course {
         (point - self.position).dot(self.velocity) / self.velocity.length_squared().max(1e-4)
     }
 
-    /// Returns the seconds until the curved course is nearest to a point, if it gets near it.
-    pub(crate) fn seconds_to_reach(self, point: Vec3) -> Option<f32> {
-        let seconds = (0..5).fold(0.0, |seconds, _| {
+    /// Returns the seconds until the curved course is nearest to a point.
+    pub(crate) fn seconds_to_nearest(self, point: Vec3) -> f32 {
+        (0..5).fold(0.0, |seconds, _| {
             seconds + self.after(seconds).seconds_to(point)
-        });
+        })
+    }
+
+    /// The same, if the course gets near the point.
+    pub(crate) fn seconds_to_reach(self, point: Vec3) -> Option<f32> {
+        let seconds = self.seconds_to_nearest(point);
         (self.after(seconds).position.distance(point) < MEETING_M).then_some(seconds)
     }
 
@@ -102,11 +110,13 @@ impl Course {
     /// Returns the next possible touch. `lag_at` gives the lag that is due at an anchor after so
     /// many seconds, or `None` to ignore that anchor.
     ///
-    /// The lags of all players within reach are blended, so the result changes smoothly when
-    /// another player becomes the likeliest.
+    /// A player who could intercept the body after `reaction_s` hides the players behind. The lags
+    /// of the others within reach are blended, so the result changes smoothly when another player
+    /// becomes the likeliest.
     pub(crate) fn approach(
         self,
         anchors: &[Anchor],
+        reaction_s: f32,
         lag_at: impl Fn(&Anchor, f32) -> Option<f32>,
     ) -> Option<Approach> {
         let is_weightless =
@@ -132,10 +142,26 @@ impl Course {
             Some(Approach {
                 seconds,
                 miss_m,
+                player: anchor.player,
                 is_remote,
+                is_interception: false,
                 lag_s,
             })
         });
+        let first = candidates
+            .clone()
+            .filter(|candidate| candidate.miss_m < REACH_M && candidate.seconds > reaction_s)
+            .min_by(|a, b| a.seconds.total_cmp(&b.seconds));
+        let is_hidden = |candidate: &Approach| {
+            first.is_some_and(|first| {
+                candidate.player != first.player
+                    && candidate.seconds > first.seconds + INTERCEPTION_M / speed
+            })
+        };
+        let is_interception = candidates
+            .clone()
+            .any(|candidate| is_hidden(&candidate) && candidate.miss_m < REACH_M);
+        let candidates = candidates.filter(|candidate| !is_hidden(candidate));
         let likeliest = candidates
             .clone()
             .max_by(|a, b| a.weight().total_cmp(&b.weight()))?;
@@ -149,6 +175,7 @@ impl Course {
         }
         Some(Approach {
             seconds,
+            is_interception,
             lag_s: lags / weights,
             ..likeliest
         })

@@ -16,10 +16,9 @@ use crate::{
     contacts::Contacts,
     correction::BodyOffset,
     thresholds::{
-        ANSWER_TICKS, CORRECTED_SHARE, DEVIATION_MIN_M, FOLLOW_THROUGH_S, GAIN_MAX_SHARE,
-        IDLE_SHIFT_SHARE, JOIN_MAX_M, LAG_MAX_S, LEAD_MAX_S, LINGER_S, LOSS_MAX_SHARE, NEAR_M,
-        NEAR_TICKS, REACTION_LOSS_MAX_S, REWIND_MAX_S, SHIFT_MAX_M, STRAYS_MAX, SWING_S,
-        THREAT_SHIFT_MAX_M,
+        ANSWER_TICKS, ASIDE_MAX_M, CORRECTED_SHARE, DEVIATION_MIN_M, DRIFT_MAX_M, FOLLOW_THROUGH_S,
+        GAIN_MAX_SHARE, IDLE_SHIFT_SHARE, LAG_MAX_S, LEAD_MAX_S, LINGER_S, LOSS_MAX_SHARE, NEAR_M,
+        NEAR_TICKS, REACTION_S, REWIND_MAX_S, SHIFT_MAX_M, STRAYS_MAX, SWING_S,
     },
 };
 
@@ -49,7 +48,7 @@ pub(crate) struct Prospect {
     /// Whether other players can neither take the body over nor report a bounce. The copy then
     /// collides with their colliders, so it must have exactly their time.
     pub(crate) is_unanswerable: bool,
-    /// Whether the body can hit players, who then keep most of their time to react.
+    /// Whether the body can hit players, who then keep all their time to react.
     pub(crate) is_threat: bool,
     /// The place at which the copy meets another body, and the seconds until it must be there.
     pub(crate) meeting: Option<(Vec3, f32)>,
@@ -71,6 +70,8 @@ pub(crate) struct Flight {
     /// The time of flight since the last stroke, and that of the last impact.
     flown_s: f32,
     impact_s: f32,
+    /// The last player who could have intercepted the copy, and the time of flight until then.
+    passed: Option<(PlayerId, f32)>,
     /// The part of the corrections that is still to be applied.
     error: BodyOffset,
     must_jump: bool,
@@ -132,6 +133,11 @@ impl Flight {
         Some(gain_s * self.tick_s / (due_s - self.near_s()).max(self.tick_s))
     }
 
+    /// Changes the velocity, in m/s.
+    pub(crate) fn turn(&mut self, change: Vec3) {
+        self.state.linear_velocity = (self.course().velocity + change).into();
+    }
+
     /// Leaves the copy its natural speed in this tick.
     pub(crate) const fn keep_pace(&mut self) {
         self.fixed_gain_s = Some(0.0);
@@ -184,10 +190,12 @@ impl Flight {
         let (course, seconds) = (self.course(), self.course().seconds_to(place));
         let aside = place - course.after(seconds).position;
         let is_ahead =
-            seconds > steps * self.tick_s && seconds < self.lag_s && aside.length() < JOIN_MAX_M;
+            seconds > steps * self.tick_s && seconds < self.lag_s && aside.length() < ASIDE_MAX_M;
         if is_ahead {
-            self.fixed_gain_s
-                .get_or_insert((seconds - (steps + 1.0) * self.tick_s).max(0.0));
+            // The last step ends at the place, and not inside the collider.
+            let last_s = (seconds - self.tick_s).min(0.0);
+            let gain_s = seconds - (steps + 1.0) * self.tick_s;
+            self.fixed_gain_s.get_or_insert(gain_s.max(0.0) + last_s);
         }
         is_ahead
     }
@@ -201,7 +209,7 @@ impl Flight {
         space: &impl Airspace,
     ) {
         if std::mem::replace(&mut self.sender, sender) != sender {
-            (self.sender_lag_s, self.flown_s) = (0.0, 0.0);
+            (self.sender_lag_s, self.flown_s, self.passed) = Default::default();
         }
         let (here, course) = (self.course().position, self.course_of(remote));
         let age_s = age_s + self.sender_lag_s;
@@ -219,7 +227,7 @@ impl Flight {
         let target = course.after(seconds).position;
         let distance = here.distance(target);
         self.must_jump =
-            distance > JOIN_MAX_M || (distance > NEAR_M && space.is_blocked(here, target));
+            distance > DRIFT_MAX_M || (distance > NEAR_M && space.is_blocked(here, target));
         if self.must_jump {
             seconds = seconds.max(0.0);
         }
@@ -263,37 +271,56 @@ impl Flight {
         true
     }
 
-    /// Returns the next possible touch.
+    /// Returns the next possible touch. A player who must react to the body, to dodge it or to
+    /// intercept it, loses no time for that.
     pub(crate) fn approach(&self, space: &impl Airspace) -> Option<Approach> {
         let sender_delay_s = space
             .anchors()
             .iter()
             .find(|anchor| anchor.player == self.sender)
             .and_then(|anchor| anchor.delay_s);
-        let lag_at = |anchor: &Anchor, seconds: f32| {
-            let ticks = if self.prospect.is_unanswerable {
-                0.0
-            } else {
-                ANSWER_TICKS
+        let find = |must_react: bool| {
+            let lag_at = |anchor: &Anchor, seconds| {
+                let kept_s = sender_delay_s.or(anchor.delay_s).filter(|_| must_react);
+                self.lag_at(anchor, seconds, kept_s.unwrap_or(0.0))
             };
-            let answer_s = anchor
-                .delay_s
-                .map_or(0.0, |delay_s| delay_s + ticks * self.tick_s);
-            if anchor.player == self.sender {
-                return (self.flown_s > FOLLOW_THROUGH_S && seconds > 0.0).then_some(answer_s);
-            }
-            // The other player's copy began as late, and may not reach the present in a short
-            // flight. The answer is then later by the rest.
-            let way_s = (self.flown_s + seconds - self.near_s()).max(0.0);
-            let gained_s = way_s * self.gain_max() / (1.0 + self.gain_max());
-            let kept_s = sender_delay_s
-                .or(anchor.delay_s)
-                .filter(|_| self.prospect.is_threat)
-                .map_or(0.0, |delay_s| delay_s - REACTION_LOSS_MAX_S);
-            Some((answer_s + (answer_s - gained_s).max(kept_s).max(0.0)).min(LAG_MAX_S))
+            self.course()
+                .approach(space.anchors(), REACTION_S - self.flown_s, lag_at)
         };
-        let approach = self.course().approach(space.anchors(), lag_at);
-        approach.filter(|approach| !space.meets_body(self.course(), approach.seconds))
+        let approach = find(self.prospect.is_threat)?;
+        let approach = if approach.is_interception {
+            find(true)?
+        } else {
+            approach
+        };
+        (!space.meets_body(self.course(), approach.seconds)).then_some(approach)
+    }
+
+    /// Returns the lag that is due at an anchor after so many `seconds`, if that player's own copy
+    /// keeps a lag of `kept_s`. Returns `None` for a hand that only swings on.
+    fn lag_at(&self, anchor: &Anchor, seconds: f32, kept_s: f32) -> Option<f32> {
+        let ticks = if self.prospect.is_unanswerable {
+            0.0
+        } else {
+            ANSWER_TICKS
+        };
+        let answer_s = anchor
+            .delay_s
+            .map_or(0.0, |delay_s| delay_s + ticks * self.tick_s);
+        if anchor.player == self.sender {
+            return (self.flown_s > FOLLOW_THROUGH_S && seconds > 0.0).then_some(answer_s);
+        }
+        // The other player's copy began as late, or has waited for an interceptor. It may not reach
+        // the present in the rest of a short flight, which delays the answer.
+        let (since_s, late_s) = match self.passed {
+            Some((player, at_s)) if player != anchor.player => {
+                (at_s, answer_s + anchor.delay_s.unwrap_or(0.0))
+            }
+            _ => (0.0, answer_s),
+        };
+        let way_s = (self.flown_s + seconds - since_s - self.near_s()).max(0.0);
+        let gained_s = way_s * self.gain_max() / (1.0 + self.gain_max());
+        Some((answer_s + (late_s - gained_s).max(kept_s)).min(LAG_MAX_S))
     }
 
     /// Returns the change to the copy, or `None` if the flight has ended. It ends when no touch is
@@ -307,6 +334,9 @@ impl Flight {
         let approach = self.approach(space);
         self.is_aimed_at = self.prospect.meeting.is_none()
             && approach.is_some_and(|approach| !approach.is_remote && approach.seconds < SWING_S);
+        if let Some(first) = approach.filter(|approach| approach.is_interception) {
+            self.passed = Some((first.player, self.flown_s + first.seconds));
+        }
         self.fixed_gain_s = self.fixed_gain_s.or_else(|| self.shift_to_meeting());
         let wanted_s = match approach {
             _ if self.fixed_gain_s.is_some() => self.fixed_gain_s.unwrap_or_default(),
@@ -325,8 +355,9 @@ impl Flight {
         let is_jump = std::mem::take(&mut self.must_jump);
         let correction = self.take_correction(is_jump);
         let spare = (1.0 - correction.distance.length() / SHIFT_MAX_M).max(0.0);
+        // Behind its start, the body would meet the hand or the bow that has launched it.
         let seconds = wanted_s.clamp(
-            -LOSS_MAX_SHARE * self.tick_s,
+            -self.flown_s.clamp(0.0, LOSS_MAX_SHARE * self.tick_s),
             spare * self.gain_max() * self.tick_s,
         );
         self.state = correction.applied_to(&self.state);
@@ -391,12 +422,7 @@ impl Flight {
     }
 
     fn gain_max(&self) -> f32 {
-        let shift_m = if self.prospect.is_threat {
-            THREAT_SHIFT_MAX_M
-        } else {
-            SHIFT_MAX_M
-        };
-        GAIN_MAX_SHARE.min(shift_m / (self.course().velocity.length() * self.tick_s))
+        GAIN_MAX_SHARE.min(SHIFT_MAX_M / (self.course().velocity.length() * self.tick_s))
     }
 
     fn near_s(&self) -> f32 {
@@ -527,8 +553,29 @@ mod tests {
     }
 
     #[test]
+    fn a_copy_that_must_lose_time_never_moves_behind_its_start() {
+        let start = thrown(60.0);
+        let mut flight = Flight::new(THROWER, start, GRAVITY, TICK_S);
+        let step = flight.step(0.0, &seen_by(THROWER)).unwrap();
+        assert_eq!(step.state.position, start.position);
+    }
+
+    #[test]
+    fn the_catchers_copy_waits_for_the_answer_of_a_player_in_the_way() {
+        let (mut space, start) = (seen_by(CATCHER), thrown(8.0));
+        space.0[2].position = Vec3::new(3.5, 0.0, 0.6);
+        let mut flight = Flight::new(THROWER, start, GRAVITY, TICK_S);
+        flight.join(THROWER, &start, DELAY_S, &space);
+        while flight.state.position[0] < 3.5 {
+            let step = flight.step(DELAY_S, &space).unwrap();
+            observe(&mut flight, simulate(step.state));
+        }
+        assert!(flight.lag_s > DELAY_S + TICK_S, "{}", flight.lag_s);
+    }
+
+    #[test]
     fn a_late_answer_turns_the_copy_smoothly_and_a_very_late_one_moves_it_once() {
-        for (past_m, jumps) in [(0.8, 0), (4.0, 1)] {
+        for (past_m, jumps) in [(0.8, 0), (3.0, 0), (7.0, 1)] {
             let at = |x, speed| BodyState {
                 position: [x, 0.0, 0.0],
                 linear_velocity: [speed, 0.0, 0.0],
@@ -537,7 +584,7 @@ mod tests {
             let space = seen_by(THROWER);
             let mut flight = Flight::new(THROWER, at(DISTANCE_M + past_m, 10.0), GRAVITY, TICK_S);
             flight.join(CATCHER, &at(DISTANCE_M, -10.0), 0.2, &space);
-            let steps = (0..20).filter(|_| {
+            let steps = (0..30).filter(|_| {
                 let step = flight.step(DELAY_S, &space).unwrap();
                 observe(&mut flight, simulate(step.state));
                 step.is_jump
@@ -572,6 +619,7 @@ mod tests {
                 Flight::new(THROWER, thrown(10.0), GRAVITY, TICK_S),
             );
             space.0[0].velocity = Vec3::X * hand_m_s;
+            observe(&mut flight, simulate(thrown(10.0)));
             flight.step(0.0, &space).unwrap();
             assert_eq!(flight.lag() > Micros::ZERO, is_slowed);
         }

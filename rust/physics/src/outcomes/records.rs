@@ -34,9 +34,13 @@ pub struct ContactRecords {
 }
 
 impl ContactRecords {
-    /// Whether this player has touched a body since it began to move it.
+    /// Whether `mover` has touched a body since it began to move it on the screen of `me`. The log,
+    /// which names the `logged` mover, lacks a touch until it is confirmed.
     #[must_use]
-    pub fn has_touched(&self, id: NodeId) -> bool {
+    pub fn has_touched(&self, id: NodeId, [me, mover, logged]: [PlayerId; 3]) -> bool {
+        if mover != me {
+            return mover != logged;
+        }
         let record = self.bodies.get(&id);
         record.is_some_and(|record| record.local.has_touched())
     }

@@ -12,7 +12,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::{PhysicsPass, SensedBody};
+use super::{PhysicsPass, SensedBody, SweptCollision};
 use crate::{
     contacts::Contact,
     flight::Projectile,
@@ -23,7 +23,7 @@ use crate::{
 };
 
 impl PhysicsPass {
-    /// Also lists the body parts ahead for which their players decide.
+    /// Also lists the colliders ahead for which their players decide.
     pub(super) fn look_ahead(
         &mut self,
         scene: &mut impl Scene,
@@ -49,7 +49,9 @@ impl PhysicsPass {
             };
         };
         let (object, owner) = (shared.engine.id(), shared.ownership.owner());
-        if let Some(lag) = shared.body.lag() {
+        let (lag, is_launching) = (shared.body.lag(), shared.body.is_launching(tick.now));
+        let launch = is_launching.then(|| shared.body.course(tick, || shared.engine.gravity()));
+        if let Some(lag) = lag {
             scene
                 .arbiter()
                 .find_defenders(object, tick.me, lag, &mut self.defenders);
@@ -60,6 +62,11 @@ impl PhysicsPass {
                     .policy(id)
                     .is_some_and(|policy| policy.transfer != Transfer::Always),
             is_threat: scene.arbiter().is_threat(object),
+            lead: launch.flatten().and_then(|course| {
+                scene
+                    .arbiter()
+                    .lead(object, course, lag.unwrap_or_default())
+            }),
             meeting,
         }
     }
@@ -152,7 +159,7 @@ impl PhysicsPass {
             let is_own = scene
                 .body(id)
                 .is_some_and(|shared| shared.ownership.mover(tick.me) == Mover::Me);
-            if let Some(claim) = describe(scene, tick, id, onset)
+            if let Some(claim) = describe(scene, tick, id, onset, &self.collisions)
                 && scene.records().meet(&claim)
                 && (is_own || claim.kind != ContactKind::Touch)
             {
@@ -174,9 +181,15 @@ impl PhysicsPass {
     }
 }
 
-/// Describes a contact that the engine has reported. An engine lists no point for an area or a
-/// push, so the body's position stands for it.
-fn describe(scene: &mut impl Scene, tick: &Tick, id: NodeId, onset: Onset) -> Option<ContactClaim> {
+/// Describes a contact in a body's list. The body's position stands for the point of contact,
+/// unless one of the `swept` collisions has that.
+fn describe(
+    scene: &mut impl Scene,
+    tick: &Tick,
+    id: NodeId,
+    onset: Onset,
+    swept: &[SweptCollision],
+) -> Option<ContactClaim> {
     let shared = scene.body(id)?;
     let (state, mover) = (shared.engine.state(), shared.ownership.mover(tick.me));
     let (kind, object) = match onset {
@@ -191,6 +204,9 @@ fn describe(scene: &mut impl Scene, tick: &Tick, id: NodeId, onset: Onset) -> Op
     let (at, position, rotation) = (tick.session_time, state.position, state.rotation);
     let name = object.and_then(|object| scene.path_of(object));
     let pose = object.and_then(|object| scene.pose_of(object));
+    let swept = swept
+        .iter()
+        .find(|swept| (swept.node, Some(swept.other)) == (id, object));
     let claim = ContactClaim {
         kind,
         striker: Sighting {
@@ -206,7 +222,8 @@ fn describe(scene: &mut impl Scene, tick: &Tick, id: NodeId, onset: Onset) -> Op
             at,
             pose.unwrap_or_default().into(),
         ),
-        position,
+        position: swept.map_or(position, |swept| swept.position.into()),
+        sticks: swept.is_some_and(|swept| swept.sticks),
     };
     claim.is_well_formed().then_some(claim)
 }

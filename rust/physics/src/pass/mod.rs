@@ -6,6 +6,7 @@
 //! ```
 
 mod anchors;
+mod collisions;
 mod dormant;
 mod encounters;
 mod notices;
@@ -14,6 +15,7 @@ mod takeovers;
 
 use std::{collections::BTreeMap, mem, ops::Range};
 
+use glam::Vec3;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::Mutation,
@@ -57,10 +59,28 @@ pub struct Deferred {
     pub dormant: Vec<NodeId>,
 }
 
+/// A collision whose result is the sweep's, and not the engine's.
+#[derive(Debug, Clone, Copy)]
+pub struct SweptCollision {
+    /// The body's node.
+    pub node: NodeId,
+    /// What it has hit.
+    pub other: ObjectId,
+    /// The move that the caller has to make before [`PhysicsPass::run`], without drawing the way.
+    pub offset: BodyOffset,
+    /// Whether the engine has not reported the collision.
+    pub is_missed: bool,
+    /// The point of contact in shared space, in meters.
+    pub position: Vec3,
+    /// Whether the body has stopped, and stays in the other collider.
+    pub sticks: bool,
+}
+
 /// The work on the active bodies, and its reusable buffers.
 ///
-/// A tick calls [`Self::run`], [`Self::before_scripts`] and [`Self::after_scripts`], and then the
-/// engine takes its step. [`Self::after_steps`] follows the last tick of a frame.
+/// A tick calls [`Self::collide`], [`Self::run`], [`Self::before_scripts`] and
+/// [`Self::after_scripts`], and then the engine takes its step. [`Self::after_steps`] follows the
+/// last tick of a frame.
 #[derive(Debug, Default)]
 pub struct PhysicsPass {
     clock: TickClock,
@@ -72,6 +92,7 @@ pub struct PhysicsPass {
     ids: Vec<NodeId>,
     dormant: DormantBodies,
     sensed: Vec<SensedBody>,
+    collisions: Vec<SweptCollision>,
     contacts: Vec<Contact>,
     parties: Parties,
     anchors: Anchors,

@@ -34,7 +34,7 @@ impl Parties {
     }
 }
 
-fn party_of(collider: Collider, scene: &impl Scene) -> Party {
+pub(super) fn party_of(collider: Collider, scene: &impl Scene) -> Party {
     let ownership = match collider {
         Collider::Own => return Party::Me,
         Collider::Other => None,

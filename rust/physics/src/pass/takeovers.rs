@@ -1,17 +1,20 @@
 //! Claims the bodies that move, or would fall, without a working simulator.
 
+use glam::Vec3;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     simulation::SimulationClaim,
     time::Micros,
+    value::Value,
 };
 
 use crate::{
     body::Need,
-    engine::Command,
+    engine::{Command, speed},
     ownership::Mover,
     scene::{BodyMut, Scene},
     takeover::takes_over,
+    thresholds::{FAST_M_S, NEAR_M},
     tick::Tick,
 };
 
@@ -32,17 +35,39 @@ pub(super) fn claim(
         Mover::Simulator(from) if body.depends_on_stream() && ownership.announcer().is_none() => {
             replace_silent(scene, from)
         }
-        Mover::Nobody if is_interrupted => resume(scene, id, tick.now),
+        Mover::Nobody if is_interrupted && !body.awaits_placement() => resume(scene, id, tick.now),
         _ => None,
     };
     if claim.is_none() && need == Some(Need::Simulator) {
         claim = adopt(scene, id, tick.now, misplaced);
     }
     if claim.is_some() && is_interrupted {
-        // The body may be asleep at a confirmed pose in mid-air.
-        scene.body(id)?.engine.execute(Command::Wake);
+        wake(scene, id);
     }
     claim
+}
+
+/// Continues an interrupted motion. A copy that has not yet shown the throw is asleep at the
+/// confirmed pose in mid-air, and takes the velocities that were confirmed with it.
+fn wake(scene: &mut impl Scene, node: NodeId) {
+    let Some(property) = scene.body(node).map(|shared| shared.body.config().property) else {
+        return;
+    };
+    let confirmed = match scene.confirmed(node, property) {
+        Some(Value::Body(state)) if state.is_plausible() => Some(*state),
+        _ => None,
+    };
+    let Some(BodyMut { engine, .. }) = scene.body(node) else {
+        return;
+    };
+    let local = engine.state();
+    engine.execute(Command::Wake);
+    if let Some(confirmed) = confirmed
+        && speed(&local) < FAST_M_S
+        && Vec3::from(local.position).distance(confirmed.position.into()) < NEAR_M
+    {
+        engine.execute(Command::SetVelocities((&confirmed).into()));
+    }
 }
 
 /// Claims a body whose simulator has sent nothing for too long.

@@ -17,7 +17,7 @@ pub struct Format(u8);
 
 impl Format {
     /// The first format that every later release reads and writes. `scripts/move-baseline` sets it.
-    pub const BASELINE: Self = Self(20);
+    pub const BASELINE: Self = Self(22);
     /// The format of a new service, and of the files that a game writes.
     pub const NEWEST: Self = if IS_BASELINE {
         Self::BASELINE

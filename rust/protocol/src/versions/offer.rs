@@ -3,7 +3,7 @@
 use super::{Features, IS_BASELINE};
 
 /// The oldest protocol version of any release. `scripts/move-baseline` sets it.
-pub const BASELINE_PROTOCOL: u16 = 34;
+pub const BASELINE_PROTOCOL: u16 = 36;
 /// The newest protocol version that this program speaks.
 pub const PROTOCOL_VERSION: u16 = BASELINE_PROTOCOL + if IS_BASELINE { 0 } else { 1 };
 

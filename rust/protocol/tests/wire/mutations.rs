@@ -37,6 +37,7 @@ pub(crate) fn cup() -> Spawn {
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            sticks: false,
             visibility: Default::default(),
             saved: 0,
         },
@@ -192,6 +193,7 @@ fn each_policy_option_matches_golden_bytes() {
             transfer: transfers[index],
             on_owner_left: partings[index % 2],
             players_can_despawn: false,
+            sticks: false,
             visibility: Default::default(),
             saved: 0,
         };
@@ -207,6 +209,7 @@ fn each_policy_option_matches_golden_bytes() {
         transfer: Transfer::Role(role),
         on_owner_left: OnOwnerLeft::Release,
         players_can_despawn: true,
+        sticks: false,
         visibility: Default::default(),
         saved: 0,
     };

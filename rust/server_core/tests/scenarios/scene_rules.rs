@@ -25,6 +25,7 @@ const OPEN_TO_ALL: Policy = Policy {
     transfer: Transfer::Always,
     on_owner_left: synced_protocol::mutation::OnOwnerLeft::Release,
     players_can_despawn: true,
+    sticks: false,
     visibility: synced_protocol::view::Visibility::OPEN,
     saved: 0,
 };

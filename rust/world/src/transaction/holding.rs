@@ -68,6 +68,10 @@ impl TransactionExecutor<'_> {
             let is_personal = self.get(node)?.policy().on_owner_left == OnOwnerLeft::Despawn;
             return is_personal.then_some(()).ok_or(Rejection::OutOfReach(node));
         }
+        // Its mover could throw such a node at any holder, so a refusal would protect nobody.
+        if mount.is_fixed_to_node() && self.get(node)?.policy().sticks {
+            return Ok(());
+        }
         if mount.is_hand() {
             proposer.may_govern(holder)?;
         } else {

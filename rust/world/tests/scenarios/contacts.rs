@@ -1,19 +1,20 @@
 //! Who may report a contact, and whom it names.
 
 use synced_protocol::{
+    attachment::{Attachment, Coupling, HolderKind, Mount},
     contact::{
         ContactKind::{self, Hit, Shot, Touch},
         Witness,
     },
     id::{LogIndex, NodeId, PlayerId},
-    mutation::{Lane, Mutation, Rejection},
+    mutation::{Lane, Mutation, OnOwnerLeft, Policy, Rejection},
     simulation::SimulationClaim,
     value::{BodyState, Value},
 };
 use synced_testbed::builders::{contact, property};
 use synced_world::Effect;
 
-use crate::common::{A, B, HOST, OWNED, SERVER, Session, despawn, give, instance, steps};
+use crate::common::{A, B, HOST, OWNED, SERVER, Session, despawn, give, instance, steps, under};
 
 const BALL: NodeId = NodeId::spawned(HOST, 1);
 const MOVER: Witness = Witness::Mover {
@@ -91,4 +92,39 @@ fn a_verdict_outlives_its_nodes_and_its_player() {
         session.effects[..],
         [Effect::Contacted { node: None, .. }]
     ));
+}
+
+#[test]
+fn only_a_node_that_sticks_is_fixed_to_another_players_avatar_and_never_loosely() {
+    for (sticks, coupling, is_admitted) in [
+        (true, Coupling::Rigid, true),
+        (true, Coupling::Loose, false),
+        (false, Coupling::Rigid, false),
+    ] {
+        let personal = Policy {
+            on_owner_left: OnOwnerLeft::Despawn,
+            ..OWNED
+        };
+        let (avatar, arrow) = (
+            instance(B, 1, personal),
+            instance(A, 1, Policy { sticks, ..OWNED }),
+        );
+        let mount = Mount {
+            coupling,
+            ..Mount::new(under(avatar.node), HolderKind::Node, A)
+        };
+        let attach = Mutation::Attach {
+            node: arrow.node,
+            attachment: Box::new(Attachment::new(mount)),
+            beside: SERVER,
+        };
+        let mut session = Session::with_players();
+        session.must(B, Mutation::Spawn(avatar));
+        session.must(A, Mutation::Spawn(arrow));
+        assert_eq!(
+            session.propose(A, attach).is_ok(),
+            is_admitted,
+            "{sticks}, {coupling:?}"
+        );
+    }
 }

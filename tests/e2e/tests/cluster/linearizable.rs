@@ -201,6 +201,7 @@ fn spawn(node: NodeId, owner: &Bot) -> Spawn {
             transfer: Transfer::Always,
             on_owner_left: OnOwnerLeft::Release,
             players_can_despawn: false,
+            sticks: false,
             visibility: Default::default(),
             saved: 0,
         },

@@ -17,3 +17,12 @@ fn a_contact_outlasts_its_weapon_and_its_player_and_a_prediction_can_fail() -> O
         "outlasting",
     )
 }
+
+#[test]
+fn an_arrow_sticks_at_one_place_in_walls_enemies_shields_and_players() -> Outcome {
+    play_in(
+        &avatar_project("combat-sticking")?,
+        "tests/godot/combat",
+        "sticking",
+    )
+}

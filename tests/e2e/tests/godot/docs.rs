@@ -92,7 +92,7 @@ fn spawned_things_can_be_unowned_and_a_call_changes_what_another_player_holds() 
         block("spawning", "func add_crate")?.replace("res://crate", "res://things/thing"),
         block("hands", "func pick_up")?
     );
-    let cup_code = block("calls", "func cut")? + &block("attachments", "func stick_in")?;
+    let cup_code = block("calls", "func cut")?;
     let build = format!("var cup_code := {}\n{KITCHEN_SCENE}", literal(&cup_code));
     let [mut ann, mut ben] = play("kitchen", &script, &build)?;
     let (main, cup) = ("world.get_node('Main')", "world.get_node('Main/Cup')");
@@ -103,8 +103,6 @@ fn spawned_things_can_be_unowned_and_a_call_changes_what_another_player_holds() 
         ))?;
     }
 
-    ann.run(&format!("{cup}.stick_in({main})"))?;
-    ben.until(&format!("synced('Main/Cup').get_holder() == {main}"))?;
     ben.run(&format!("{cup}.cut()"))?;
     ben.until(&format!("{cup}.cuts == 1"))?;
     let cut_in_hand = |holder: &mut Player, cutter: &mut Player| {

@@ -45,6 +45,7 @@ pub fn spawn_own(
             transfer: Transfer::ByOwner,
             on_owner_left: OnOwnerLeft::Despawn,
             players_can_despawn: false,
+            sticks: false,
             visibility: Default::default(),
             saved: 0,
         },

@@ -109,6 +109,7 @@ impl StaticWorld {
                 transfer: Transfer::WhenFree,
                 on_owner_left: OnOwnerLeft::Release,
                 players_can_despawn: false,
+                sticks: false,
                 visibility: Default::default(),
                 saved: 0,
             },

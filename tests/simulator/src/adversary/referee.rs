@@ -411,7 +411,7 @@ impl Actor<'_> {
                 && old.policy().on_owner_left == OnOwnerLeft::Despawn;
             let is_burden = before
                 .node(anchor)
-                .filter(|_| !holds_on)
+                .filter(|_| !(holds_on || old.policy().sticks && mount.is_fixed_to_node()))
                 .is_some_and(|holder| {
                     let is_open = matches!(mount.kind, HolderKind::Socket | HolderKind::Rack)
                         && holder.policy().on_owner_left != OnOwnerLeft::Despawn;

@@ -13,6 +13,8 @@ use super::{
 };
 use crate::plan::PhysicsGame;
 
+/// The name of the action that gives a ball an invalid velocity.
+pub(super) const FUMBLE: &str = "invalid velocities";
 const HAND_M_S: f32 = 4.0;
 /// A script strikes or grabs a ball at this distance from the paddle, just before they collide.
 const REACH_M: f32 = 0.45;
@@ -83,7 +85,7 @@ impl Bot {
             && std::mem::take(&mut self.fumbles)
         {
             game.strike(ball.id, Vec3::NAN);
-            return Some((ball.id, "invalid velocities"));
+            return Some((ball.id, FUMBLE));
         }
         let home = place(self.seat, self.seats);
         let loose = game

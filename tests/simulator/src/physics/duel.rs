@@ -12,6 +12,7 @@ use synced_testbed::Random;
 use super::{
     engine::{GRAVITY, RADIUS_M},
     game::{Game, HAND, HEAD, Shown},
+    referee::JUMP_MAX_M,
 };
 use crate::checker::{Invariant, Violation, ensure};
 
@@ -21,7 +22,10 @@ const PAUSE_S: f32 = 1.2;
 const THRUST_M_S: f32 = 2.4;
 const REACTION_M_S: f32 = 5.0;
 const FLIGHT_S: f32 = 0.6;
-const JUMP_MAX_M: f32 = 0.3;
+const RUN_M_S: f32 = 3.0;
+/// A bat makes a step of more than its diameter.
+const BAT_M_S: f32 = 24.0;
+const SLEEP: Micros = Micros::from_millis(600);
 
 /// What happens in a round. In a forged move, the cheater's stream shows it standing still.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +39,24 @@ enum Exchange {
     /// A forged dodge, whose reports are also held back until after the deadline.
     DelayedDodge,
     Skeet,
+    /// The attacker leads a runner by what its screen shows.
+    Run,
+    /// That runner stops on seeing the ball.
+    Stop,
+    Bat,
+    /// The attacker despawns its ball before the hit is confirmed.
+    Despawn,
+    /// The attacker sleeps while its ball flies.
+    Sleep,
+    /// The attacker leaves while its ball flies, which ends the duel.
+    Leave,
+}
+
+/// What a player does to its whole game.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Exit {
+    Sleep(Micros),
+    Leave,
 }
 
 /// The confirmed contacts of a round.
@@ -49,6 +71,8 @@ struct Outcome {
 struct Round {
     exchange: Exchange,
     owns_balls: bool,
+    /// The time after the throw at which a sleep or a departure begins, in seconds.
+    exit_s: f32,
 }
 
 /// One player's progress in the present round.
@@ -58,8 +82,10 @@ struct Fighter {
     /// The time in the round at which the attack has come near on this screen, in seconds.
     alarm_s: Option<f32>,
     has_thrown: bool,
-    /// Whether this screen has shown the flying target leave its course.
+    has_exited: bool,
+    /// Whether this screen has shown the flying target leave its course, or the ball leave the bat.
     is_deflected: bool,
+    is_out: bool,
     /// The number of confirmed contacts before the round.
     confirmed: usize,
 }
@@ -82,11 +108,12 @@ impl Duel {
         seats: [usize; 2],
     ) -> Self {
         use Exchange::{
-            Block, DelayedDodge, Dodge, ForgedBlock, ForgedDodge, ForgedHit, Skeet, Stand,
+            Bat, Block, DelayedDodge, Despawn, Dodge, ForgedBlock, ForgedDodge, ForgedHit, Leave,
+            Run, Skeet, Sleep, Stand, Stop,
         };
-        let is_ranged = random.below(2) == 0;
+        let is_ranged = random.below(3) != 0;
         let exchanges: &[_] = match (is_ranged, seats.contains(&0)) {
-            (true, _) => &[Stand, Block, Dodge, Skeet],
+            (true, _) => &[Stand, Block, Dodge, Skeet, Run, Stop, Bat, Despawn, Sleep],
             // Nobody checks the referee.
             (false, true) => &[Stand, Block, Dodge],
             (false, false) => &[
@@ -99,10 +126,16 @@ impl Duel {
                 DelayedDodge,
             ],
         };
-        let rounds = (0..rounds)
-            .map(|_| Round {
-                exchange: random.pick(exchanges),
+        let leaves_in = (is_ranged && random.below(3) == 0).then_some(rounds);
+        let rounds = (1..=rounds)
+            .map(|number| Round {
+                exchange: if leaves_in == Some(number) {
+                    Leave
+                } else {
+                    random.pick(exchanges)
+                },
                 owns_balls: random.below(2) == 0,
+                exit_s: 0.1 + 0.5 * random.unit() as f32,
             })
             .collect();
         Self {
@@ -114,6 +147,13 @@ impl Duel {
         }
     }
 
+    /// Makes the next player in a seat a spectator.
+    pub(super) fn vacate(&mut self, seat: usize) {
+        self.seats = self
+            .seats
+            .map(|own| if own == seat { usize::MAX } else { own });
+    }
+
     /// Plays one tick of a seat, and checks each round at its end.
     pub(super) fn play(
         &mut self,
@@ -121,14 +161,14 @@ impl Duel {
         game: &mut Game,
         now: Micros,
         count: impl FnOnce(&'static str),
-    ) -> Result<(), Violation> {
+    ) -> Result<Option<Exit>, Violation> {
         let Some(role) = self
             .seats
             .iter()
             .position(|other| *other == seat)
             .filter(|_| now >= self.starts_at)
         else {
-            return Ok(());
+            return Ok(None);
         };
         let elapsed = (now - self.starts_at).0;
         let (number, seconds) = (
@@ -136,8 +176,10 @@ impl Duel {
             (elapsed % ROUND.0) as f32 / 1e6 - PAUSE_S,
         );
         if self.fighters[role].round != Some(number) {
+            // A sleeper may still be returning. Its contacts are compared at the end of the run.
             if let Some(round) = self.fighters[role]
                 .round
+                .filter(|_| !self.fighters[role].has_exited)
                 .and_then(|last| self.rounds.get(last))
             {
                 count(self.check(role, *round, game)?);
@@ -145,7 +187,7 @@ impl Duel {
             self.prepare(role, number, game);
         }
         let Some(round) = self.rounds.get(number).copied() else {
-            return Ok(());
+            return Ok(None);
         };
         if seconds < 0.0 {
             self.fighters[role].confirmed = game.confirmed().len();
@@ -155,21 +197,40 @@ impl Duel {
         );
         if number % 2 == role {
             self.attack(role, round.exchange, seconds, game)
+        } else if matches!(round.exchange, Exchange::Run | Exchange::Stop) {
+            self.run(role, round.exchange, seconds, game)
+        } else if round.exchange == Exchange::Bat {
+            self.bat(role, seconds, game)
         } else {
             self.defend(role, round.exchange, seconds, game)
         }
+        let (fighter, attacks) = (&mut self.fighters[role], number % 2 == role);
         for ball in game.balls().filter(|_| seconds > 0.0) {
-            let is_target = (ball.id.spawner() == Some(game.me())) != (number % 2 == role);
-            self.fighters[role].is_deflected |= is_target && ball.velocity.x.abs() > 0.2;
-            let is_smooth = ball.jump.length() < JUMP_MAX_M;
+            let is_target = (ball.id.spawner() == Some(game.me())) != attacks;
+            fighter.is_deflected |= is_target && ball.velocity.x.abs() > 0.2
+                || round.exchange == Exchange::Bat && ball.velocity.z.abs() > 0.2;
+            // A batted ball reaches the wall within a round trip, and is then out of play.
+            fighter.is_out |=
+                round.exchange == Exchange::Bat && ball.position.abs().max_element() > 3.0;
+            // Nobody sees a sleeper's screen, and the copies of an owned ball return to its owner.
+            let is_unseen = fighter.has_exited
+                || round.exchange == Exchange::Sleep && round.owns_balls
+                || fighter.is_out;
             ensure!(
-                is_smooth,
+                ball.jump.length() < JUMP_MAX_M || is_unseen,
                 SmoothMotion,
                 "{} sees {ball:?} in {round:?}",
                 game.me()
             );
         }
-        Ok(())
+        let exit = match round.exchange {
+            Exchange::Sleep => Exit::Sleep(SLEEP),
+            Exchange::Leave => Exit::Leave,
+            _ => return Ok(None),
+        };
+        let is_due =
+            attacks && seconds > round.exit_s && !std::mem::replace(&mut fighter.has_exited, true);
+        Ok(is_due.then_some(exit))
     }
 
     /// Returns the name of the round's outcome.
@@ -183,13 +244,21 @@ impl Duel {
         // A ball is out of play once it has hit the floor or a wall.
         for signal in &game.confirmed()[fighter.confirmed..] {
             match &signal.contact {
-                ReportedContact::Hit(target) if is(target.anchor, HEAD) => found.hits += 1,
+                ReportedContact::Hit(target) if is(target.anchor, HEAD) => {
+                    ensure!(
+                        signal.ball.spawner() == Some(signal.cause),
+                        FairContacts,
+                        "{signal:?} in {round:?}"
+                    );
+                    found.hits += 1;
+                }
                 ReportedContact::Hit(target) if is(target.anchor, HAND) => found.blocks += 1,
                 ReportedContact::Hit(target) if game.ownership(target.anchor).is_some() => {
                     found.meetings += 1
                 }
                 ReportedContact::Hit(_)
-                    if found != Outcome::default() || round.exchange == Exchange::Dodge =>
+                    if found != Outcome::default()
+                        || matches!(round.exchange, Exchange::Dodge | Exchange::Stop) =>
                 {
                     break;
                 }
@@ -204,6 +273,12 @@ impl Duel {
             Exchange::ForgedBlock | Exchange::ForgedDodge => ("refused defenses", [1, 0, 0]),
             Exchange::DelayedDodge => ("unanswered hits", [1, 0, 0]),
             Exchange::Skeet => ("flying targets", [0, 0, 1]),
+            Exchange::Run => ("hits on a runner", [1, 0, 0]),
+            Exchange::Stop => ("runners who stop", [0, 0, 0]),
+            Exchange::Bat => ("batted balls", [0, 1, 0]),
+            Exchange::Despawn => ("hits by a despawned ball", [1, 0, 0]),
+            Exchange::Sleep => ("hits by a sleeping thrower", [1, 0, 0]),
+            Exchange::Leave => ("hits by a thrower who has left", [1, 0, 0]),
         };
         ensure!(
             found
@@ -212,7 +287,7 @@ impl Duel {
                     blocks,
                     meetings
                 }
-                && fighter.is_deflected == (meetings > 0),
+                && fighter.is_deflected == (meetings > 0 || round.exchange == Exchange::Bat),
             FairContacts,
             "{} gets {found:?} in {round:?}, ranged: {}, seats: {:?}, {fighter:?}",
             game.me(),
@@ -272,6 +347,16 @@ impl Duel {
                 hand
             },
         );
+        let target = match (exchange, game.rival(HEAD)) {
+            (Exchange::Run | Exchange::Stop, Some(shown)) => shown + Vec3::Z * RUN_M_S * FLIGHT_S,
+            _ => target,
+        };
+        if let Some(ball) = ball_of(game, true)
+            && exchange == Exchange::Despawn
+            && ball.position.distance(target) < 3.0 * RADIUS_M
+        {
+            game.despawn(ball.id);
+        }
         match ball_of(game, false) {
             Some(clay) if clay.position.y > 1.2 && seconds > 0.0 => {
                 self.throw(role, game, |from| {
@@ -325,6 +410,40 @@ impl Duel {
         if seconds > -0.3 {
             self.throw(role, game, |_| Vec3::new(0.0, 7.0, -2.0));
         }
+    }
+
+    fn run(&mut self, role: usize, exchange: Exchange, seconds: f32, game: &mut Game) {
+        let alarm_s = &mut self.fighters[role].alarm_s;
+        if exchange == Exchange::Stop
+            && seconds > 0.0
+            && ball_of(game, false).is_some_and(|ball| ball.position.y > 0.5)
+        {
+            alarm_s.get_or_insert(seconds);
+        }
+        let stops_s = alarm_s.map_or(1.0, |since| since + 0.2);
+        let z = RUN_M_S * (seconds.min(stops_s) + 0.6).abs() - RUN_M_S * 0.6;
+        let head = self.head(role).with_z(z.min(3.5));
+        game.move_node(HEAD, head, head);
+        game.move_node(HAND, head + Vec3::Y, head + Vec3::Y);
+    }
+
+    /// Swings across the ball's course, timed by the ball on this screen.
+    fn bat(&mut self, role: usize, seconds: f32, game: &mut Game) {
+        let head = self.head(role);
+        let place = head.move_towards(self.head(1 - role), 0.9).with_y(1.22);
+        let due_s = &mut self.fighters[role].alarm_s;
+        if let Some(ball) = ball_of(game, false).filter(|ball| ball.position.y > 0.5)
+            && seconds > 0.0
+            && due_s.is_none_or(|due_s| due_s > seconds + 0.04)
+        {
+            *due_s = Some(seconds + (place.x - ball.position.x) / ball.velocity.x);
+        }
+        let z = due_s.map_or(1.0, |due_s| {
+            BAT_M_S * (due_s - seconds - game.length().as_secs_f64() as f32) + RADIUS_M
+        });
+        let hand = place.with_z(z.clamp(-0.5, 1.0));
+        game.move_node(HEAD, head, head);
+        game.move_node(HAND, hand, hand);
     }
 
     fn throw(&mut self, role: usize, game: &mut Game, velocity: impl FnOnce(Vec3) -> Vec3) {

@@ -2,8 +2,10 @@
 //! matters here: sleep, freezing, shifts that appear only in the next step, and a notification of
 //! movement, which a push causes only with the next step.
 
-use glam::Vec3;
-use synced_physics::{Command, EngineBody, Mode, ObjectId, PENETRATION_M, Velocities};
+use glam::{Mat3, Vec3};
+use synced_physics::{
+    Command, EngineBody, Mode, ObjectId, Obstruction, PENETRATION_M, Response, Velocities,
+};
 use synced_protocol::value::BodyState;
 
 pub(super) const GRAVITY: Vec3 = Vec3::new(0.0, -9.8, 0.0);
@@ -248,6 +250,32 @@ impl EngineBody for Sphere {
             .iter()
             .any(|(normal, distance)| to.dot(*normal) + distance < RADIUS_M - PENETRATION_M)
             || self.solid().any(meets)
+    }
+
+    fn cast(&self, from: &BodyState, way: Vec3) -> Option<Obstruction> {
+        let from = Vec3::from(from.position);
+        let planes = (1..)
+            .zip(PLANES)
+            .filter_map(|(number, (normal, distance))| {
+                let share = (from.dot(normal) + distance - RADIUS_M).max(0.0) / -way.dot(normal);
+                (way.dot(normal) < 0.0 && share < 1.0).then(|| Obstruction {
+                    object: ObjectId(number),
+                    layer: 1,
+                    share,
+                    position: from + way * share - normal * RADIUS_M,
+                })
+            });
+        planes.min_by(|one, other| one.share.total_cmp(&other.share))
+    }
+
+    fn response(&self, other: ObjectId) -> Option<Response> {
+        (!self.ignored.contains(&other)).then_some(Response {
+            inverse_mass: 1.0,
+            inverse_inertia: Mat3::ZERO,
+            center: Vec3::ZERO,
+            restitution: BOUNCE,
+            friction: 0.0,
+        })
     }
 
     fn passes_through(&self) -> bool {

@@ -204,6 +204,7 @@ impl Forgery {
             striker,
             target,
             position: position.into(),
+            sticks: false,
         }
     }
 

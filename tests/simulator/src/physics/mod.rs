@@ -2,7 +2,7 @@
 //!
 //! The server, the sessions and the bodies' state machines are the shipped ones. A run checks that
 //! - a body has one mover, and every screen soon shows its holder;
-//! - no screen shows a step above the bound, except for jumps after late news;
+//! - no screen shows a step above the bound, except for jumps after a conflict or a fault;
 //! - all copies come to rest at the confirmed pose;
 //! - all players get the same confirmed contacts;
 //! - each attack of a duel ends as it does offline, also with the seats exchanged;
@@ -18,7 +18,7 @@ mod referee;
 use glam::Vec3;
 use synced_client::{NetworkSession, Session, SessionConfig, session_channel};
 use synced_consensus::RaftConfig;
-use synced_physics::{Mover, PhysicsPass, Scene};
+use synced_physics::{Jurisdiction, Mover, PhysicsPass, Scene};
 use synced_protocol::{
     game_server::Ticket,
     id::{ReplicaId, ServerId},
@@ -34,7 +34,7 @@ use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, in
 
 use self::{
     bot::Bot,
-    duel::Duel,
+    duel::{Duel, Exit},
     engine::RADIUS_M,
     forgery::{FORGERS, Forgery, Host},
     game::Game,
@@ -61,6 +61,7 @@ struct Player {
     /// The virtual time of the next frame, and of the first one after the join or the last stall.
     frame_at: Micros,
     running_since: Option<Micros>,
+    is_suspended: bool,
 }
 
 struct Match<'a> {
@@ -116,6 +117,7 @@ impl<'a> Match<'a> {
             loss_ppm: 10_000 * random.between(plan.loss_percent) as u32,
             ..NetworkConditions::CALM
         };
+        let has_loss = conditions.loss_ppm > 0;
         let mut net = EventLoop::new(
             config.seed,
             conditions,
@@ -149,7 +151,7 @@ impl<'a> Match<'a> {
             random,
             players: Vec::new(),
             former: Vec::new(),
-            referee: Referee::default(),
+            referee: Referee::new(has_loss),
             duel: None,
             forgery: None,
             ticket: None,
@@ -242,6 +244,7 @@ impl<'a> Match<'a> {
             bot: Bot::new(self.plan.game, seat, self.seats, now + WARM_UP),
             frame_at: now + Micros(self.random.below(self.tick.0)),
             running_since: None,
+            is_suspended: false,
         }
     }
 
@@ -266,15 +269,26 @@ impl<'a> Match<'a> {
             0 => (0..self.seats).for_each(|seat| self.replace(seat, report)),
             1..=2 => self.replace(seat, report),
             3 => self.players[seat].bot.fumble(),
-            _ => {
-                self.interrupt(seat);
-                let (player, longest_ms) =
-                    (&mut self.players[seat], self.random.pick(&[400, 5_000]));
-                player.frame_at =
-                    self.net.now() + Micros::from_millis(self.random.between([50, longest_ms]));
-                player.running_since = player.running_since.and(Some(player.frame_at));
-                report.count("stalls");
+            kind => {
+                let longest_ms = self.random.pick(&[400, 5_000]);
+                let time = Micros::from_millis(self.random.between([50, longest_ms]));
+                let is_sleep = kind == 4;
+                self.pause(seat, time, is_sleep);
+                report.count(if is_sleep { "sleeps" } else { "stalls" });
             }
+        }
+    }
+
+    /// Stops a game's frames. A sleep is announced, and a stall is not.
+    fn pause(&mut self, seat: usize, time: Micros, is_sleep: bool) {
+        self.interrupt(seat);
+        let player = &mut self.players[seat];
+        player.frame_at = self.net.now() + time;
+        player.running_since = player.running_since.and(Some(player.frame_at));
+        if is_sleep {
+            player.is_suspended = true;
+            player.game.set_suspended(true);
+            self.wake(seat);
         }
     }
 
@@ -308,10 +322,16 @@ impl<'a> Match<'a> {
                 .map(|player| player.frame_at)
                 .fold(self.net.now(), Micros::max);
             self.run_until(resumed_at + Micros::from_secs(1), report)?;
+            let first = &self.players[0].game;
+            // The last ball of a duel remains if its thrower has left.
+            let balls = self
+                .duel
+                .as_ref()
+                .map_or(self.balls, |_| first.balls().count());
             rest = self
                 .players
                 .iter()
-                .try_for_each(|player| check_rest(&player.game, &self.players[0].game, self.balls));
+                .try_for_each(|player| check_rest(&player.game, first, balls));
             if rest.is_ok() {
                 break;
             }
@@ -369,8 +389,12 @@ impl<'a> Match<'a> {
             bot,
             frame_at,
             running_since,
+            is_suspended,
         } = &mut self.players[seat];
-        let (now, mut result) = (self.net.now(), Ok(()));
+        if std::mem::take(is_suspended) {
+            game.set_suspended(false);
+        }
+        let (now, mut result) = (self.net.now(), Ok(None));
         *frame_at = now + self.tick;
         game.frame(pass, self.net.client_time(*client), |game| {
             if let Some(duel) = &mut self.duel {
@@ -392,15 +416,27 @@ impl<'a> Match<'a> {
             game.trace(now);
             result = self
                 .referee
-                .check_steps(game, bot.paddle(), since, now, report);
+                .check_steps(game, bot.paddle(), since, now, report)
+                .map(|()| None);
             if now >= self.ends_at {
                 bot.retire(game);
             } else if let Some((ball, action)) = bot.play(game, now, &mut self.random) {
-                self.referee.disturb(ball, now);
+                self.referee.touch(ball, game.me(), now);
+                if action == bot::FUMBLE {
+                    self.referee.disturb(ball, now);
+                }
                 report.count(action);
             }
         });
-        result
+        match result? {
+            Some(Exit::Sleep(time)) => self.pause(seat, time, true),
+            Some(Exit::Leave) => {
+                self.duel.iter_mut().for_each(|duel| duel.vacate(seat));
+                self.replace(seat, report);
+            }
+            None => {}
+        }
+        Ok(())
     }
 
     /// Lets a player's network thread take the commands of its game.

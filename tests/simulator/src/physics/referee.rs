@@ -22,16 +22,24 @@ use crate::{
 const NEWS_TIME: Micros = Micros::from_millis(1_500);
 /// The most that a tick may move a ball beyond the range between standing still and its own step.
 const STEP_MAX_M: f32 = 0.1;
+/// The largest jump after a touch.
+pub(super) const JUMP_MAX_M: f32 = 0.3;
+/// Two players who touch a ball within this time may not know of each other.
+const CONFLICT_TIME: Micros = Micros::from_millis(400);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Referee {
     balls: BTreeMap<NodeId, Record>,
+    /// Whether one jump after a touch is still allowed, because lost packets can delay the news.
+    excuses_jump: bool,
 }
 
 #[derive(Debug, Default)]
 struct Record {
-    /// The last time at which a player, a fault or another ball may have changed the course.
+    /// The last time at which a conflict, a fault or another ball may have changed the course.
     disturbed_at: Micros,
+    /// The last player who may have touched the ball, and the time of that.
+    touch: (PlayerId, Micros),
     /// The last time at which the ball had one mover, or needed none.
     agreed_at: Micros,
     /// For how long each running game has shown another holder than its copy of the log has.
@@ -39,9 +47,29 @@ struct Record {
 }
 
 impl Referee {
+    pub(super) const fn new(has_loss: bool) -> Self {
+        Self {
+            balls: BTreeMap::new(),
+            excuses_jump: has_loss,
+        }
+    }
+
     /// Records that one screen has learned of something that the others cannot know yet.
     pub(super) fn disturb(&mut self, ball: NodeId, now: Micros) {
-        self.balls.entry(ball).or_default().disturbed_at = now;
+        let new = || Record {
+            agreed_at: now,
+            ..Record::default()
+        };
+        self.balls.entry(ball).or_insert_with(new).disturbed_at = now;
+    }
+
+    /// Records that a player may have changed a ball's course.
+    pub(super) fn touch(&mut self, ball: NodeId, player: PlayerId, now: Micros) {
+        let record = self.balls.entry(ball).or_default();
+        let (former, at) = std::mem::replace(&mut record.touch, (player, now));
+        if former != player && now.since(at) < CONFLICT_TIME {
+            record.disturbed_at = now;
+        }
     }
 
     /// Checks one tick on the screen of a game that has run without a pause `since` some time.
@@ -63,9 +91,21 @@ impl Referee {
             let meets_ball = game.balls().any(|other| {
                 other.id != ball.id && other.velocity != ball.velocity && is_near(other.position)
             });
-            // Each screen has a rival's paddle at another time, so only some see a ball graze it.
-            let meets_paddle = is_near(paddle) || game.rivals().any(is_near);
-            if meets_paddle || meets_ball || game.held() == Some(ball.id) {
+            if is_near(paddle) || game.held() == Some(ball.id) {
+                self.touch(ball.id, game.me(), now);
+            }
+            // A copy jumps past what is in its way, because a glide would count as a touch.
+            let is_in_way = |other: Vec3| {
+                let share = (ball.position - other).dot(ball.jump) / ball.jump.length_squared();
+                let nearest = ball.position - ball.jump * share.clamp(0.0, 1.0);
+                nearest.distance(other) < 2.0 * RADIUS_M
+            };
+            let others = game.balls().filter(|other| other.id != ball.id);
+            let mut obstacles = game
+                .rivals()
+                .chain([paddle])
+                .chain(others.map(|other| other.position));
+            if meets_ball || obstacles.any(is_in_way) {
                 self.disturb(ball.id, now);
             }
             // In a rally, a ball gets this far only on a screen that learns of a stroke too late.
@@ -82,10 +122,22 @@ impl Referee {
                 (ball.shift + own_step * slowed).length(),
                 ball.jump.length(),
             );
-            let is_late_news =
-                now.since(self.balls.entry(ball.id).or_default().disturbed_at) < NEWS_TIME;
-            let is_bounded =
-                shift_m <= STEP_MAX_M && (jump_m <= STEP_MAX_M || is_late_news || !is_informed);
+            let record = self.balls.entry(ball.id).or_default();
+            let jump_max_m = if !is_informed || now.since(record.disturbed_at) < NEWS_TIME {
+                f32::INFINITY
+            } else if now.since(record.touch.1) < NEWS_TIME {
+                JUMP_MAX_M
+            } else {
+                STEP_MAX_M
+            };
+            let is_lost_news = jump_max_m == JUMP_MAX_M
+                && jump_m > jump_max_m
+                && std::mem::take(&mut self.excuses_jump);
+            if is_lost_news {
+                record.disturbed_at = now;
+                report.count("jumps after a touch");
+            }
+            let is_bounded = shift_m <= STEP_MAX_M && (jump_m <= jump_max_m || is_lost_news);
             ensure!(is_bounded, SmoothMotion, "{} sees {ball:?}", game.me());
             if jump_m > STEP_MAX_M && is_informed {
                 report.count("jumps after late news");

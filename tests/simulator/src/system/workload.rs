@@ -129,6 +129,7 @@ fn policy(random: &mut Random) -> Policy {
             OnOwnerLeft::Despawn
         },
         players_can_despawn: false,
+        sticks: false,
         visibility: Default::default(),
         saved: 0,
     }

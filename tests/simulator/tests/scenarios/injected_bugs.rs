@@ -106,6 +106,11 @@ fn a_hit_that_ignores_the_defender_is_unfair() {
 }
 
 #[test]
+fn a_ball_that_only_the_engine_bounces_misses_a_fast_bat() {
+    assert_found("duel", InjectedBug::UnsweptBat, &[Invariant::FairContacts]);
+}
+
+#[test]
 fn a_spawn_below_a_node_of_the_previous_round_is_lost() {
     assert_found("trees", InjectedBug::StaleAnchor, &[Invariant::WholeRounds]);
 }

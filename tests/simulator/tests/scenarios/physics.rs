@@ -27,6 +27,7 @@ fn players_who_throw_hit_stall_leave_and_join_agree_on_their_bodies() {
             "ticks of a flight into a hand",
             "invalid velocities",
             "stalls",
+            "sleeps",
             "players replaced",
             "confirmed contacts",
         ],
@@ -75,6 +76,12 @@ fn duels_end_as_they_do_offline_whoever_hosts() {
             "refused hits",
             "refused defenses",
             "unanswered hits",
+            "hits on a runner",
+            "runners who stop",
+            "batted balls",
+            "hits by a despawned ball",
+            "hits by a sleeping thrower",
+            "hits by a thrower who has left",
         ],
     );
     assert!(!counts.contains(&0), "{counts:?}");

@@ -127,6 +127,15 @@ pub(crate) struct SyncedNode {
     #[export]
     favor_attacker: bool,
 
+    /// The physics layers in which this [RigidBody3D] sticks when it hits them at 3 m/s or more,
+    /// like an arrow. It stops at once, and is then attached there for every player, also to
+    /// another player's shield or body. A grab or [method detach] frees it.
+    ///
+    /// Any layer implies [member confirm_contacts]. The body's collision mask must include the
+    /// layers too. Set it before the node enters the tree.
+    #[export(flags_3d_physics)]
+    stick_mask: u32,
+
     /// If `true`, this player receives the controller samples and live properties that the node's
     /// owner streams. If `false`, they are not sent to this player, and the node is updated only
     /// when it comes to rest. Disable it for nodes that the player cannot see, to save bandwidth.
@@ -591,7 +600,8 @@ impl SyncedNode {
             rest_time: Micros((self.rest_time_msec.clamp(0.0, 60_000.0) * 1e3) as u64),
             polls_changes: self.poll_changes,
             hides_latency: self.hide_latency,
-            confirms_contacts: self.confirm_contacts,
+            confirms_contacts: self.confirm_contacts || self.stick_mask != 0,
+            stick_mask: self.stick_mask,
             favors_attacker: self.favor_attacker,
             is_grabbable: self.is_grabbable(),
         }
@@ -627,6 +637,7 @@ impl SyncedNode {
                 OnOwnerLeft::Release
             },
             players_can_despawn: self.players_can_despawn,
+            sticks: self.stick_mask != 0,
             visibility: self.authored_visibility(properties),
             saved: self.saved_mask(properties),
         }

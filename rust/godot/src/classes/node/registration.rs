@@ -6,7 +6,7 @@ use godot::{
 };
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    mutation::Access,
+    mutation::Lane,
 };
 use synced_scene::LifeEvent;
 
@@ -24,12 +24,13 @@ use crate::{
 };
 
 /// The settings that are read only when the node enters the tree.
-const FIXED_SETTINGS: [&str; 14] = [
+const FIXED_SETTINGS: [&str; 15] = [
     "confirmed_properties",
     "live_properties",
     "hide_latency",
     "confirm_contacts",
     "favor_attacker",
+    "stick_mask",
     "saved",
     "saved_properties",
     "write_access",
@@ -338,8 +339,13 @@ fn contacts_fault(config: &ReplicationConfig, is_tracker: bool) -> Option<&'stat
         None
     } else if !is_tracker && !config.has_live_position() {
         Some("confirm_contacts needs a tracker, or the transform as a live property.")
-    } else if config.policy.call != Access::Anyone {
-        Some("confirm_contacts sends calls from every player. Set call_access to Anyone.")
+    } else if config.stick_mask != 0
+        && !config
+            .properties
+            .iter()
+            .any(|(path, lane)| *lane == Lane::Body && path.ends_with("transform"))
+    {
+        Some("stick_mask needs a RigidBody3D as the root, with its transform as a live property.")
     } else {
         None
     }

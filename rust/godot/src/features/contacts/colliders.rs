@@ -17,7 +17,7 @@ use synced_protocol::{
 
 use crate::{
     engine::{driven_body::object_id, math, shapes, space},
-    scene::attachments::holders,
+    scene::attachments::{holders, sticking},
     state::{SceneNode, SessionState},
 };
 
@@ -209,6 +209,9 @@ pub(super) fn classify(state: &SessionState, id: NodeId) -> Option<(ColliderKind
     if owner.is_some() && is_character(node) {
         return Some((ColliderKind::Body, owner?));
     }
+    if sticking::is_stuck(state, id) {
+        return None;
+    }
     if let Some(player) = state
         .attachments
         .chain(id, &state.replicated)
@@ -224,9 +227,12 @@ pub(super) fn classify(state: &SessionState, id: NodeId) -> Option<(ColliderKind
     }
     match node.body() {
         _ if !node.config().confirms_contacts => None,
-        Some(_) => Some((ColliderKind::Free, node.mover(me)?.player(me)))
-            .filter(|(_, player)| *player != PlayerId::SERVER),
-
+        Some(_) => {
+            let ownership = node.ownership()?;
+            let player = ownership.mover(me).player(me);
+            (player != PlayerId::SERVER || ownership.is_interrupted())
+                .then_some((ColliderKind::Free, player))
+        }
         None => Some((ColliderKind::Held, owner.unwrap_or(PlayerId::SERVER))),
     }
 }
@@ -280,7 +286,7 @@ impl Watched {
                     .iter()
                     .find(|old| old.spec.object == object_id(&next));
                 self.colliders
-                    .extend(Collider::new(next, name, favors, old));
+                    .extend(Collider::new(next, name, (favors, config.stick_mask), old));
             }
         }
     }
@@ -290,7 +296,7 @@ impl Collider {
     fn new(
         node: Gd<Node>,
         name: ParentRef,
-        favors: Option<Favored>,
+        (favors, stick_mask): (Option<Favored>, u32),
         old: Option<&Self>,
     ) -> Option<Self> {
         let (object, node) = (object_id(&node), node.try_cast::<Node3D>().ok()?);
@@ -329,6 +335,7 @@ impl Collider {
             shape,
             is_area: node.is_class("Area3D"),
             favors,
+            stick_mask,
         };
         Some(Self {
             switches: spec
@@ -371,7 +378,8 @@ impl Collider {
         let pose = self.pose()?;
         let kind = if self.solid.is_none() {
             ColliderKind::Ray
-        } else if self.is_hit_shape {
+        // A fist strikes and guards like a held thing.
+        } else if self.is_hit_shape && (kind != ColliderKind::Held || self.spec.favors.is_none()) {
             ColliderKind::Body
         } else {
             kind

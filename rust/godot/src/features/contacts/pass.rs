@@ -8,6 +8,7 @@ use super::{Colliders, shots};
 use crate::{
     engine::{error_log, math, pose, space},
     scene::{contacts, physics::PhysicsScene},
+    send::attach,
     state::{SessionHandle, Shared},
 };
 
@@ -23,6 +24,7 @@ pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
         Arbiter::run(&mut PhysicsScene::new(state), now)
     });
     contacts::forecast(session, &news);
+    attach::stick(session);
     shots::report_unconfirmed(session);
     report_unopened_level(session);
     displace(session);

@@ -1,16 +1,18 @@
 //! Runs the bodies' state machines, and then executes the commands that may run scripts.
 
 use synced_physics::{AreaEntry, Deferred, PhysicsPass};
-use synced_protocol::{id::NodeId, time::Micros, value::BodyState};
+use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros, value::BodyState};
 use synced_transport::clock;
 
 use super::{areas::AreaListener, rest};
 use crate::{
     engine::{
+        driven_body::node_in_tree,
         raw::tick_length,
+        rigid_body::RigidBody,
         space::root::{self, RootPose},
     },
-    scene::{last_values, listeners, physics::PhysicsScene, report},
+    scene::{attachments::sticking, last_values, listeners, physics::PhysicsScene, report},
     state::SessionHandle,
 };
 
@@ -18,6 +20,7 @@ use crate::{
 pub(crate) struct BodyPass {
     logic: PhysicsPass,
     deferred: Deferred,
+    stuck: Vec<(NodeId, Attachment)>,
     /// `None` until a body confirms its contacts.
     areas: Option<AreaListener>,
     entries: Vec<AreaEntry>,
@@ -41,6 +44,7 @@ impl BodyPass {
         if let Some(areas) = &self.areas {
             areas.take(&mut self.entries);
         }
+        self.collide(session, simulated);
         session.with(|state| {
             let (now, is_replaying) = (clock::now(), state.connection.is_replaying());
             if state.connection.is_joined() && !is_replaying {
@@ -60,6 +64,7 @@ impl BodyPass {
                 PhysicsPass::follow_recording(&mut PhysicsScene::new(state));
             }
         });
+        self.stick(session);
         self.jump(session);
         rest::confirm(session, &mut self.deferred);
         for id in self.deferred.misplaced.drain(..) {
@@ -77,6 +82,43 @@ impl BodyPass {
         session.with(|state| PhysicsPass::before_scripts(&mut PhysicsScene::new(state)));
     }
 
+    /// Moves the bodies whose collisions the engine has missed or misjudged. Runs scripts.
+    fn collide(&mut self, session: &SessionHandle, simulated: Micros) {
+        let collisions = session.with(|state| {
+            let is_live = state.connection.is_joined() && !state.connection.is_replaying();
+            let simulated = if is_live { simulated } else { Micros::ZERO };
+            self.logic
+                .collide(&mut PhysicsScene::new(state), simulated)
+                .to_vec()
+        });
+        for collision in collisions {
+            let (Some(mut body), Some(other)) = (
+                engine_body(session, collision.node),
+                node_in_tree(collision.other),
+            ) else {
+                continue;
+            };
+            body.jump(&collision.offset);
+            if collision.sticks {
+                session.with(|state| {
+                    self.stuck
+                        .extend(sticking::here(state, collision.node, collision.other))
+                });
+            }
+            if collision.is_missed && body.is_alive() && other.is_instance_valid() {
+                body.announce_collision(&other);
+            }
+        }
+    }
+
+    /// Seats the bodies that have stuck, now that their steps have told the other players.
+    fn stick(&mut self, session: &SessionHandle) {
+        for (id, attachment) in self.stuck.drain(..) {
+            self.deferred.jumps.retain(|(other, _)| *other != id);
+            sticking::predict(session, id, attachment);
+        }
+    }
+
     fn restore_lost_motion(&mut self, session: &SessionHandle, simulated: Micros) {
         session.with(|state| {
             state.scene.for_each_active_body(|id, node| {
@@ -91,13 +133,15 @@ impl BodyPass {
 
     fn jump(&mut self, session: &SessionHandle) {
         for (id, offset) in self.deferred.jumps.drain(..) {
-            if let Some(mut body) =
-                session.with(|state| Some(state.scene.alive(id)?.body()?.engine_body()))
-            {
+            if let Some(mut body) = engine_body(session, id) {
                 body.jump(&offset);
             }
         }
     }
+}
+
+fn engine_body(session: &SessionHandle, id: NodeId) -> Option<RigidBody> {
+    session.with(|state| Some(state.scene.alive(id)?.body()?.engine_body()))
 }
 
 fn report_invalid(session: &SessionHandle, id: NodeId) {

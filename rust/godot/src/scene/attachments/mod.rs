@@ -6,6 +6,7 @@ mod mounting;
 mod placement;
 mod requests;
 pub(crate) mod rescue;
+pub(crate) mod sticking;
 
 pub(crate) use mounting::{drop_from_hand, update, update_node};
 pub(crate) use placement::{Moment, grip, grips, place, receive};

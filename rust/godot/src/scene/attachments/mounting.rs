@@ -87,6 +87,9 @@ pub(crate) fn drop_from_hand(session: &SessionHandle, id: NodeId) {
 
 /// Advances a node's state machine. Returns whether it shows another attachment now.
 fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
+    if flies_to_hit(state, id) == Some(true) {
+        return Some(false);
+    }
     let (me, is_flying) = (state.connection.me(), approach(state, id) == Some(true));
     let is_live = state
         .replicated
@@ -156,6 +159,19 @@ fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
             .mounted(id)
             .is_some_and(|mounted| mounted.root.instance_id_unchecked() == root.instance_id());
     (is_requested || is_known && !state.lives.is_ending(id)).then_some(root)
+}
+
+/// Whether a body is about to reach the place at which it has stuck in another game. The log is
+/// ahead of the stream that moves it here.
+fn flies_to_hit(state: &SessionState, id: NodeId) -> Option<bool> {
+    let mount = &state.attachments.get(id)?.upcoming()?.mount;
+    let node = state
+        .scene
+        .get(id)
+        .filter(|node| node.config().policy.sticks && mount.is_fixed_to_node())?;
+    let holder = holders::resolve(state, mount, &holders::root(state, id)?)?;
+    let place = (space::root::shared_pose(&holder) * mount.offset.into()).position;
+    Some(node.body()?.logic().flies_to(place))
 }
 
 /// Steers a body that another player has caught. Returns whether it is still flying here.

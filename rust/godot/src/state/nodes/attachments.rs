@@ -118,6 +118,14 @@ impl HolderChange {
     }
 }
 
+/// The hit by which a body is foreseen to stick.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Hit {
+    /// The local time at which the body falls off.
+    pub until: Micros,
+    pub is_confirmed: bool,
+}
+
 /// All nodes that are attached, or about to be.
 #[derive(Debug, Default)]
 pub(crate) struct Attachments {
@@ -135,6 +143,7 @@ pub(crate) struct Attachments {
     bound: BTreeMap<NodeId, bool>,
     /// Whether the action of a node in another player's hand was pressed or released.
     actions: VecDeque<(NodeId, bool)>,
+    hits: BTreeMap<NodeId, Hit>,
 }
 
 impl Attachments {
@@ -331,6 +340,34 @@ impl Attachments {
         states
             .filter(|state| state.is_provisional())
             .for_each(|state| state.reset(None));
+    }
+
+    /// Shows a body as stuck, unless it has a holder.
+    pub(crate) fn foresee(&mut self, id: NodeId, attachment: Attachment, hit: Hit) {
+        self.entry(id).foresee(Some(attachment));
+        self.hits.insert(id, hit);
+    }
+
+    /// Forgets the hits that are settled or overdue at the local time `now`. Returns the confirmed
+    /// ones, which the log has yet to attach.
+    pub(crate) fn confirmed_hits(&mut self, now: Micros) -> Vec<(NodeId, Attachment)> {
+        let mut confirmed = Vec::new();
+        self.hits.retain(|id, hit| {
+            let Some(state) = self.states.get_mut(id) else {
+                return false;
+            };
+            if now >= hit.until {
+                state.foresee(None);
+            }
+            confirmed.extend(
+                state
+                    .foreseen()
+                    .filter(|_| hit.is_confirmed)
+                    .map(|held| (*id, held.clone())),
+            );
+            state.foreseen().is_some()
+        });
+        confirmed
     }
 
     pub(crate) fn add_action(&mut self, id: NodeId, is_pressed: bool) {

@@ -49,6 +49,7 @@ pub(crate) struct ReplicationConfig {
     pub hides_latency: bool,
     pub confirms_contacts: bool,
     pub favors_attacker: bool,
+    pub stick_mask: u32,
     /// Whether players pick the root up, and own it only while they hold it.
     pub is_grabbable: bool,
 }

@@ -392,6 +392,7 @@ fn policy() -> impl Strategy<Value = Policy> {
     ];
     (access(), access(), transfer, left, any::<bool>()).prop_map(
         |(write, call, transfer, on_owner_left, players_can_despawn)| Policy {
+            sticks: false,
             write,
             call,
             transfer,

@@ -36,6 +36,7 @@ pub const OPEN: Policy = Policy {
     transfer: Transfer::Always,
     on_owner_left: OnOwnerLeft::Release,
     players_can_despawn: true,
+    sticks: false,
     visibility: Visibility::OPEN,
     saved: 0,
 };
@@ -45,6 +46,7 @@ pub const OWNED: Policy = Policy {
     transfer: Transfer::WhenFree,
     on_owner_left: OnOwnerLeft::Release,
     players_can_despawn: true,
+    sticks: false,
     visibility: Visibility::OPEN,
     saved: 0,
 };

@@ -349,6 +349,7 @@ fn a_verdict_names_no_collider_through_the_anchor_of_another_node() -> Outcome {
                 striker: side(weapon, "", ColliderKind::Ray),
                 target: side(scene_node(anchor), path, ColliderKind::Body),
                 position: [0.0; 3],
+                sticks: false,
             },
             witness: Witness::Referee {
                 is_repetition: false,

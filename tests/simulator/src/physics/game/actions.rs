@@ -88,6 +88,12 @@ impl Game {
             .and_modify(|ball| ball.sphere.set_velocity(velocity));
     }
 
+    /// Tells the session that the application is being suspended, or runs again.
+    pub(in crate::physics) fn set_suspended(&mut self, is_suspended: bool) {
+        self.channel.set_suspended(is_suspended);
+        self.channel.flush();
+    }
+
     pub(in crate::physics) fn leave(&mut self) {
         self.channel.leave();
         self.channel.flush();

@@ -48,9 +48,13 @@ impl Game {
         } else {
             Favored::Defender
         };
+        let is_interrupted = |id: &NodeId| {
+            let ball = self.balls.get(id);
+            ball.is_some_and(|ball| ball.ownership.is_interrupted())
+        };
         for (id, kind, player, position) in paddles
             .chain(balls)
-            .filter(|(_, _, player, _)| *player != PlayerId::SERVER)
+            .filter(|(id, _, player, _)| *player != PlayerId::SERVER || is_interrupted(id))
         {
             let spec = ColliderSpec {
                 name: ParentRef::at(id),
@@ -58,6 +62,7 @@ impl Game {
                 shape: Shape::new(vec![Convex::sphere(RADIUS_M)]),
                 is_area: false,
                 favors: (kind != ColliderKind::Body).then_some(favored),
+                stick_mask: 0,
             };
             let at = if player == self.me {
                 now

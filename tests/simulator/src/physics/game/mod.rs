@@ -163,6 +163,15 @@ impl Game {
             }
             self.balls
                 .activate_where(|ball| ball.sphere.take_notification());
+            let is_swept = self.bug != Some(InjectedBug::UnsweptBat);
+            let swept = if is_swept { length } else { Micros::ZERO };
+            for collision in pass.collide(self, swept).to_vec() {
+                let ball = self.balls.visit().entry(collision.node);
+                ball.and_modify(|ball| {
+                    ball.sphere
+                        .move_to(ball.sphere.position() + collision.offset.distance)
+                });
+            }
             pass.run(self, now, length, length, &[], &mut deferred);
             self.execute(&deferred);
             PhysicsPass::before_scripts(self);
@@ -278,15 +287,15 @@ impl Game {
         let seconds = self.length.as_secs_f64() as f32;
         let paddles = self.paddles.iter_mut().map(|(id, paddle)| {
             let moved = paddle.position - std::mem::replace(&mut paddle.before, paddle.position);
-            // A paddle that jumps after a stall is teleported, and does not strike.
-            let velocity = if moved.length() < 0.2 {
-                moved / seconds
+            // A paddle that jumps, like a fast bat, arrives after the step and does not strike.
+            let (position, velocity) = if moved.length() < 0.2 {
+                (paddle.position, moved / seconds)
             } else {
-                Vec3::ZERO
+                (paddle.position - moved, Vec3::ZERO)
             };
             Obstacle {
                 id: ObjectId(id.0),
-                position: paddle.position,
+                position,
                 velocity,
                 firmness: 1.0,
             }

@@ -6,7 +6,8 @@ use synced_physics::{
     NodeOwnership, ObjectId, Request, Scene, SimulatorActivity,
 };
 use synced_protocol::{
-    id::{LogIndex, NodeId, PlayerId},
+    contact,
+    id::{LogIndex, NodeId, PlayerId, PropertyId},
     input::Pose,
     message::PlayerEntry,
     mutation::{Mutation, ParentRef, Policy},
@@ -15,6 +16,7 @@ use synced_protocol::{
     whereabouts::{LevelEntry, SceneKey},
 };
 use synced_scene::Game as _;
+use synced_scene::PropertyKey;
 use synced_testbed::builders;
 
 use super::{Ball, Game, HEAD, Pending, shown_at};
@@ -33,7 +35,7 @@ impl Jurisdiction for Game {
     }
 
     fn players(&self) -> impl Iterator<Item = PlayerId> {
-        self.tree.roster().players().keys().copied()
+        self.tree.roster().simulators()
     }
 
     fn player(&self, id: PlayerId) -> Option<&PlayerEntry> {
@@ -48,13 +50,14 @@ impl Jurisdiction for Game {
         let ownership = *self.ownership(id)?;
         let is_head =
             self.paddles.contains_key(&id) && id == NodeId::spawned(ownership.owner(), HEAD);
-        let path = &self.tree.replicated().get(id)?.spawn().parent.path;
-        let path = Some(path).filter(|path| !path.is_empty());
+        let node = self.tree.replicated().get(id)?;
+        let path = Some(&node.spawn().parent.path).filter(|path| !path.is_empty());
         Some(ContactNode {
             ownership,
             level: path.map(|path| SceneKey::of(path)).unwrap_or_default(),
             is_accepted: ownership.owner() != PlayerId::SERVER,
             is_restricted: false,
+            is_in_hand: node.attachment().is_some_and(|held| held.mount.is_hand()),
             confirms_contacts: Some(!is_head),
         })
     }
@@ -149,8 +152,18 @@ impl Scene for Game {
         None
     }
 
-    fn cause(&self, _: NodeId, mover: PlayerId) -> PlayerId {
-        mover
+    fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
+        let untouched = self.tree.replicated().get(id).filter(|node| {
+            let logged = NodeOwnership::new(node.owner(), node.simulator()).sender();
+            !self.records.has_touched(id, [self.me, mover, logged])
+        });
+        untouched.map_or(mover, |node| {
+            contact::cause(id, node.owner(), node.last_toucher())
+        })
+    }
+
+    fn confirmed(&self, node: NodeId, property: PropertyId) -> Option<&Value> {
+        self.tree.replicated().value(PropertyKey { node, property })
     }
 
     fn is_public(&self, _: NodeId) -> bool {
