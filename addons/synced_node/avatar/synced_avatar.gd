@@ -247,7 +247,8 @@ func wave() -> void:
 ## Makes this player hold on to another with [param own_hand], until [method let_go]. Each hand is
 ## the [code]left_hand[/code] or the [code]right_hand[/code] of an avatar. The [XROrigin3D] or the
 ## camera then moves so that the hands keep their present distance, however large, or its
-## [CharacterBody3D] if it is in one.
+## [CharacterBody3D] if it is in one. Walls and floors do not stop it. Afterward, such a body is left
+## to the game's gravity, and a bare origin returns to the holder's floor. The holder is never moved.
 ## Returns [code]false[/code] if the other player has not enabled [member can_be_held], is hidden,
 ## or holds on to this one. In every game, the avatar's [method SyncedNode.get_holder] returns
 ## [param other_hand].

@@ -14,6 +14,7 @@ public record SyncedAvatar(Node Native) : SyncedSpawner(Native)
     public bool AnimateHands { get => Native.Get("animate_hands").As<bool>(); set => Native.Set("animate_hands", value); }
     public double PersonalSpace { get => Native.Get("personal_space").As<double>(); set => Native.Set("personal_space", value); }
     public long HitLayer { get => Native.Get("hit_layer").As<long>(); set => Native.Set("hit_layer", value); }
+    public bool CanPunch { get => Native.Get("can_punch").As<bool>(); set => Native.Set("can_punch", value); }
     public bool CanBeHeld { get => Native.Get("can_be_held").As<bool>(); set => Native.Set("can_be_held", value); }
     public Array<PackedScene> Models { get => Native.Get("models").As<Array<PackedScene>>(); set => Native.Set("models", value); }
     public long ModelIndex { get => Native.Get("model_index").As<long>(); set => Native.Set("model_index", value); }
@@ -164,6 +165,7 @@ public record SyncedNode(Node Native)
     public bool HideLatency { get => Native.Get("hide_latency").As<bool>(); set => Native.Set("hide_latency", value); }
     public bool ConfirmContacts { get => Native.Get("confirm_contacts").As<bool>(); set => Native.Set("confirm_contacts", value); }
     public bool FavorAttacker { get => Native.Get("favor_attacker").As<bool>(); set => Native.Set("favor_attacker", value); }
+    public long StickMask { get => Native.Get("stick_mask").As<long>(); set => Native.Set("stick_mask", value); }
     public bool ReceiveLive { get => Native.Get("receive_live").As<bool>(); set => Native.Set("receive_live", value); }
     public bool CarryOver { get => Native.Get("carry_over").As<bool>(); set => Native.Set("carry_over", value); }
     public bool Saved { get => Native.Get("saved").As<bool>(); set => Native.Set("saved", value); }

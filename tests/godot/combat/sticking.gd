@@ -15,6 +15,8 @@ func _test() -> void:
 	var nameless := _add(StaticBody3D.new(), "", Vector3(-4, 1, -2))
 	var npc := _add(CharacterBody3D.new(), "Npc", Vector3(-6, 1, -2))
 	var shield := _add(RigidBody3D.new(), "Shield", Vector3(2, 1, 0))
+	if player == 2:
+		scene.get_node("Camera").position = Vector3(8, 1.6, 9)
 	await _place(2, Vector3(8, 1, 8), Basis.IDENTITY)
 	await _place(3, shield.position, Basis.IDENTITY)
 	if player == 3:

@@ -24,6 +24,7 @@ pub(super) fn run(session: &SessionHandle, confirmed: &ConfirmedContact) {
         (is_new && is_here).then(|| contacts::describe(state, claim, claim.sides()))
     });
     if let Some(contact) = contact {
+        contacts::forecast(session, &session.with(|state| state.arbiter().take_news()));
         session.emit("contact_confirmed", vslice![contact]);
         let is_refereed = matches!(confirmed.contact.witness, Witness::Referee { .. });
         contacts::announce(session, "contact_confirmed", claim, is_refereed);

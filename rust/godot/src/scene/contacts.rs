@@ -88,6 +88,7 @@ pub(crate) fn describe(
             "position",
             math::vector3(space::root::pose().spatial.point(claim.position.into())).to_variant(),
         ),
+        ("sticks", claim.sticks.to_variant()),
         ("time_usec", claim.time().0.cast_signed().to_variant()),
     ] {
         contact.set(key, &value);

@@ -126,7 +126,9 @@ impl Jurisdiction for PhysicsScene<'_> {
                     .iter()
                     .any(|class| node.is_class(*class))
         };
-        let node = node_in_tree(ray).and_then(|ray| ray.try_cast().ok());
+        let node = node_in_tree(ray)
+            .filter(|ray| ray.is_class("RayCast3D"))
+            .and_then(|ray| ray.try_cast().ok());
         let ray = node
             .as_ref()
             .map_or(shapes::Ray::Freed(mask), shapes::Ray::Node);

@@ -275,12 +275,11 @@ pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
 /// Takes a node off its holder, unless that is another player's hand. Runs scripts.
 pub(crate) fn detach(session: &SessionHandle, id: NodeId, caller: Caller) -> Option<ClientSeq> {
     session.with(|state| {
-        let (is_hand, releases) = (
-            state.attachments.shown(id)?.mount.is_hand(),
-            is_borrowed(state, id),
-        );
+        state.attachments.get(id)?;
+        let releases = is_borrowed(state, id);
         let machine = state.attachments.entry(id);
-        if is_hand {
+        machine.foresee(None);
+        if machine.shown()?.mount.is_hand() {
             machine.let_go(releases)
         } else {
             machine.take_off(releases)

@@ -5,7 +5,7 @@
 
 use glam::Vec3;
 use synced_protocol::{
-    contact::{ContactClaim, ContactKind, Sighting},
+    contact::{ColliderKind, ContactClaim, ContactKind, Sighting},
     id::PlayerId,
     input::Pose,
     value::BodyState,
@@ -90,8 +90,12 @@ impl Arbiter {
             },
         };
         let targets = self.tracks.present(self.now).filter(|target| {
+            // A serve is no contact between players, but needs the bounce too.
+            let is_bat = target.latest().kind == ColliderKind::Held
+                && target.spec.favors.is_some()
+                && striker.spec.stick_mask == 0;
             detection::is_decided_here(striker, target, me)
-                && detection::strikes(striker, target, Track::latest)
+                && (is_bat || detection::strikes(striker, target, Track::latest))
                 && own.is_near(target.sweep())
         });
         let collisions = targets.filter_map(|target| {
@@ -115,6 +119,14 @@ impl Arbiter {
             })
         });
         collisions.min_by(|one, other| one.share.total_cmp(&other.share))
+    }
+
+    /// Whether a collider is a part of a player, or something that a player holds.
+    pub(crate) fn is_on_player(&self, object: ObjectId) -> bool {
+        let state = self.tracks.get(object).map(Track::latest);
+        state.is_some_and(|state| {
+            state.kind != ColliderKind::Free && state.player != PlayerId::SERVER
+        })
     }
 
     /// The bits of the layers in which a body sticks.

@@ -21,7 +21,14 @@ use crate::{
 impl Arbiter {
     /// Returns the change of a body's velocity in m/s, or `None` while the players' motion is
     /// unknown. The copy on this `course` is already behind the present by its `lag`.
-    pub(crate) fn lead(&self, body: ObjectId, course: Course, lag: Micros) -> Option<Vec3> {
+    /// `is_hidden` tells whether a wall in the layers of a mask hides a position from the body.
+    pub(crate) fn lead(
+        &self,
+        body: ObjectId,
+        course: Course,
+        lag: Micros,
+        is_hidden: impl Fn(u32, Vec3) -> bool,
+    ) -> Option<Vec3> {
         let striker = self
             .tracks
             .get(body)
@@ -48,7 +55,10 @@ impl Arbiter {
             // A throw that would hit without the turn gets it too, or the target would be wider.
             let reach_m =
                 target.spec.shape.reach_m() + striker.spec.shape.reach_m() + AIM_M + way.length();
-            if (0.0..HORIZON_S).contains(&seconds) && miss_m < reach_m.min(best.0) {
+            if (0.0..HORIZON_S).contains(&seconds)
+                && miss_m < reach_m.min(best.0)
+                && !is_hidden(striker.latest().mask, state.pose.position)
+            {
                 let turn = way.reject_from(course.velocity) / seconds.max(1e-3);
                 best = (
                     miss_m,
@@ -122,7 +132,9 @@ mod tests {
                     velocity: (aim - position) / FLIGHT_S,
                     acceleration: Vec3::ZERO,
                 };
-                course.velocity += arbiter.lead(ObjectId(1), course, Micros::ZERO).unwrap();
+                course.velocity += arbiter
+                    .lead(ObjectId(1), course, Micros::ZERO, |_, _| false)
+                    .unwrap();
                 // The runner is ahead of its picture by one delay, and gets the body after another.
                 course.position -= RUN * 2.0 * delay_ms as f32 / 1e3;
                 course.velocity -= RUN;

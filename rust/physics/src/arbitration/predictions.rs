@@ -61,9 +61,12 @@ impl Predictions {
         }
     }
 
-    /// Records a contact of the log.
-    pub(super) fn confirm(&mut self, claim: &ContactClaim, now: Micros) {
-        self.pair(claim, now, [Stage::Unseen, Stage::Predicted]);
+    /// Records a contact of the log. If it `is_own` and unseen, it is predicted now, so that
+    /// scripts can play all sounds from predictions.
+    pub(super) fn confirm(&mut self, claim: &ContactClaim, is_own: bool, now: Micros) {
+        if self.pair(claim, now, [Stage::Unseen, Stage::Predicted]) && is_own {
+            self.news.push((Forecast::Predicted, claim.clone()));
+        }
     }
 
     /// Returns the contacts that were predicted or have failed since the last call.

@@ -163,7 +163,9 @@ impl Arbiter {
         };
         if is_new {
             let this = scene.arbiter();
-            this.predictions.confirm(claim, this.now);
+            let is_own = matches!(confirmed.contact.witness, Witness::Referee { .. })
+                && claim.sides().iter().any(|side| side.player == me);
+            this.predictions.confirm(claim, is_own, this.now);
         }
         is_new
     }

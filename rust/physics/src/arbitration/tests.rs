@@ -442,16 +442,22 @@ fn each_prediction_is_confirmed_or_fails_once() {
     let at = Micros::from_millis;
     let [hit, dodged, early] = [VICTIM, GUEST, HOST].map(|id| contact(ATTACKER, Held, id));
     let mut predictions = Predictions::default();
-    predictions.confirm(&early, at(0));
+    predictions.confirm(&early, false, at(0));
     for (claim, time) in [(&hit, 0), (&hit, 50), (&dodged, 100), (&early, 300)] {
         predictions.predict(claim, at(time));
     }
-    predictions.confirm(&hit, at(400));
-    let predicted = [hit, dodged.clone()].map(|claim| (Forecast::Predicted, claim));
+    predictions.confirm(&hit, true, at(400));
+    let predicted = [hit.clone(), dodged.clone()].map(|claim| (Forecast::Predicted, claim));
     assert_eq!(predictions.take_news(at(1_000)), predicted);
     assert_eq!(
         predictions.take_news(at(1_100)),
         [(Forecast::Failed, dodged)]
     );
     assert_eq!(predictions.take_news(at(5_000)), []);
+    predictions.confirm(&hit, true, at(6_000));
+    predictions.predict(&hit, at(6_010));
+    assert_eq!(
+        predictions.take_news(at(6_020)),
+        [(Forecast::Predicted, hit)]
+    );
 }

@@ -9,7 +9,7 @@ use crate::{
     engine::{Command, EngineBody, Mode, ObjectId, Velocities, speed},
     flight::Course,
     ownership::Mover,
-    thresholds::{LAG_MAX_S, PUSH_MIN_M_S, SWEPT_M_S},
+    thresholds::{LAG_MAX_S, PASS_THROUGH_TIME, PUSH_MIN_M_S, SWEPT_M_S},
 };
 
 impl Body {
@@ -63,6 +63,17 @@ impl Body {
         let is_pushed = stepped.distance(engine.velocities().linear) > PUSH_MIN_M_S;
         (!is_pushed && !is_discontinuous(&before, &after, length, || true))
             .then_some([before, after])
+    }
+
+    /// Lets the body pass through a bat that has struck it. The engine has the bat a step ahead,
+    /// and would let the body hit it again from behind.
+    pub(crate) fn leave_bat(&mut self, bat: ObjectId, engine: &mut dyn EngineBody) {
+        engine.execute(Command::PassThrough {
+            root: bat,
+            center: Vec3::ZERO,
+            radius_m: f32::INFINITY,
+        });
+        self.passing = PASS_THROUGH_TIME;
     }
 
     /// Replaces the result of that step by the `state` after a collision with `other`. The caller

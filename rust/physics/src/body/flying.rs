@@ -90,7 +90,7 @@ impl Body {
         if let Some(change) = lead {
             flying.filter.turn(change);
         }
-        restore_collisions(Some(&mut flying), step);
+        self.restore_collisions(Some(&mut flying), step);
         self.apply_deflection(&mut flying, step);
         let change = flying
             .filter
@@ -108,7 +108,7 @@ impl Body {
         if !self.can_fly(step) {
             return false;
         }
-        restore_collisions(flight.as_deref_mut(), step);
+        self.restore_collisions(flight.as_deref_mut(), step);
         let fed = match flight {
             Some(flying) => {
                 let mut flying = self.observe(flying, step);
@@ -136,6 +136,17 @@ impl Body {
             }
         };
         self.continue_flight(flying, &local, change, step)
+    }
+
+    /// Ends the passing through colliders, unless a flight or a swept collision still needs it.
+    pub(super) fn restore_collisions(&self, flying: Option<&mut Flying>, step: &mut Step<'_>) {
+        match flying {
+            _ if self.passing > Micros::ZERO => return,
+            Some(flying) if step.tick.now <= flying.passes_until => return,
+            Some(flying) => flying.passed = None,
+            None => {}
+        }
+        step.engine.execute(Command::RestoreCollisions);
     }
 
     fn can_fly(&self, step: &Step<'_>) -> bool {
@@ -317,13 +328,4 @@ pub(super) fn pass_through(
             });
         }
     }
-}
-
-fn restore_collisions(flying: Option<&mut Flying>, step: &mut Step<'_>) {
-    match flying {
-        Some(flying) if step.tick.now <= flying.passes_until => return,
-        Some(flying) => flying.passed = None,
-        None => {}
-    }
-    step.engine.execute(Command::RestoreCollisions);
 }

@@ -132,6 +132,8 @@ pub struct Body {
     mover_changed_at: Micros,
     /// The local time of this player's last throw or stroke, until its course has got a lead.
     launched_at: Option<Micros>,
+    /// For how long the body still passes through the collider of a swept collision.
+    passing: Micros,
     /// Whether the body is unowned, and this player is its authority.
     is_governed: bool,
     /// Whether the local motion continues from before a stall of this game.
@@ -212,6 +214,7 @@ impl Body {
             mover: Mover::Nobody,
             mover_changed_at: Micros::ZERO,
             launched_at: None,
+            passing: Micros::ZERO,
             is_governed: false,
             is_stale: false,
             is_arriving: false,
@@ -432,8 +435,9 @@ impl Body {
             }
             _ => self.rest(step),
         };
+        self.passing = self.passing.since(step.tick.length);
         if self.motion.flight().is_none() && step.engine.passes_through() {
-            step.engine.execute(Command::RestoreCollisions);
+            self.restore_collisions(None, step);
         }
         need
     }
@@ -481,6 +485,8 @@ impl Body {
             engine.execute(Command::Wake);
         }
         match mover {
+            // The stroke that has won the body is not over yet.
+            Mover::Me if self.passing > Micros::ZERO => {}
             Mover::Me | Mover::Nobody => self.thaw(engine),
             // The owner held the body still, and has nothing to stream if it stays at rest.
             Mover::Simulator(_) if !self.motion.is_moving() => self.thaw(engine),

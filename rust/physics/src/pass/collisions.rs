@@ -8,7 +8,7 @@ use crate::{
     arbitration::Collision,
     contacts::Party,
     correction::BodyOffset,
-    engine::{EngineBody, Velocities, speed},
+    engine::{EngineBody, Obstruction, Velocities, speed},
     scene::Scene,
     thresholds::{BOUNCE_ERROR_SHARE, HARD_IMPACT_M_S, SWEPT_M_S},
 };
@@ -57,6 +57,9 @@ fn collide(scene: &mut impl Scene, node: NodeId, length: Micros) -> Option<Swept
             .body
             .collide(collision.other, &state, length, shared.engine);
     }
+    if !collision.sticks && collision.surface_velocity.length() >= SWEPT_M_S {
+        shared.body.leave_bat(collision.other, shared.engine);
+    }
     scene.arbiter().add_collision(body, &collision);
     (!is_kept).then(|| SweptCollision {
         node,
@@ -85,7 +88,9 @@ fn find(
         let mask = arbiter.stick_mask(body);
         let is_cast = swept.is_none() && mask != 0 && speed(before) >= SWEPT_M_S;
         let wall = is_cast.then(|| engine.cast(before, way)).flatten();
-        (swept, wall.filter(|wall| wall.layer & mask != 0))
+        let sticks =
+            |wall: &Obstruction| wall.layer & mask != 0 && !arbiter.is_on_player(wall.object);
+        (swept, wall.filter(sticks))
     });
     *scene.arbiter() = arbiter;
     let (swept, wall) = found?;

@@ -63,9 +63,12 @@ impl PhysicsPass {
                     .is_some_and(|policy| policy.transfer != Transfer::Always),
             is_threat: scene.arbiter().is_threat(object),
             lead: launch.flatten().and_then(|course| {
-                scene
-                    .arbiter()
-                    .lead(object, course, lag.unwrap_or_default())
+                let arbiter = mem::take(scene.arbiter());
+                let lead = arbiter.lead(object, course, lag.unwrap_or_default(), |mask, target| {
+                    scene.has_wall(object, mask, course.position, target)
+                });
+                *scene.arbiter() = arbiter;
+                lead
             }),
             meeting,
         }

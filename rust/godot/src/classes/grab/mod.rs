@@ -26,8 +26,10 @@ use super::node::SyncedNode;
 /// fitted to the hand's most recent samples. A [member SyncedNode.tracker] provides a thousand
 /// samples per second.
 ///
-/// A body on a [Joint3D], such as a door or its knob, stays on the joint. The hand pulls it with a
-/// limited force, and lets go 0.5 m from its grip. Several hands can pull at once.
+/// A body on a [Joint3D], such as a door or its knob, stays on the joint. The hand pulls it with at
+/// most 500 N, and lets go 0.5 m from its grip. Several hands can pull at once. A pulled body
+/// enters no socket, and stays in its level. If the joints lead to nothing fixed, a hand carries the
+/// heaviest part and pulls the lighter ones.
 ///
 /// This node also works without a session, and then accepts a hand that nobody owns.
 #[derive(GodotClass)]
@@ -78,6 +80,11 @@ pub(crate) struct SyncedGrab {
     /// it until the round ends in the level where it lies. A spawned node is despawned then, and a
     /// scene node with confirmed properties stays. A game that does not have the result of a
     /// [member SyncedSpawner.spawn_function] cannot build it in another level.
+    ///
+    /// A scene node that leaves its level becomes a spawned node, with a new
+    /// [method SyncedNode.get_synced_id] and possibly another name. It keeps
+    /// [member SyncedNode.players_can_despawn], and cannot be pooled. With
+    /// [member SyncedNode.saved], it outlasts restarts, and its level stays without it.
     #[export]
     stay_in_level: bool,
 

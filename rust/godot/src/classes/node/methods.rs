@@ -189,6 +189,10 @@ impl SyncedNode {
     /// mods do not see it. It still goes through the log if the node is private or has a radius, or
     /// while its spawn, owner, parent or visibility is pending.
     ///
+    /// A call from a timer, a tween or a deferred call may count as a part of the next frame. A
+    /// value that refers to a node from the same frame arrives after that node's spawn, even if it
+    /// has also changed before an earlier call.
+    ///
     /// If `immediate` is `true`, the caller's game runs the method at once, even without
     /// `"call_local"`. Use it for effects that must not wait, such as the sound of a shot:
     /// ```gdscript

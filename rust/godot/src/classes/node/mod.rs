@@ -117,6 +117,10 @@ pub(crate) struct SyncedNode {
     /// player, and can [method shoot]. A rigid body with a live position reports everything that it
     /// meets. Any other 3D node that moves reports only other players and their things.
     ///
+    /// A referee that is a guest, or a host without host rights, may lack a node that is private or
+    /// has a [member visibility_radius]. If that node is an owned weapon with that setting in its
+    /// scene, each player decides its hits on their own body and shield.
+    ///
     /// Each contact is an entry of the log. Set it to the same value for all players, before the
     /// node enters the tree.
     #[export]
@@ -395,6 +399,7 @@ impl SyncedNode {
     ///
     /// It also has this node's `collider`, `player_id` and `transform`, the `other_collider`,
     /// `other_player_id` and `other_transform`, the `position`, and the session time `time_usec`.
+    /// `sticks` is `true` if the body has stuck by its [member stick_mask].
     /// A collider is `null` if this game lacks it, or if its name is generated, like `@Area3D@2`.
     /// The transforms and the position are global, and those of that moment. They are valid only in
     /// 3D. For a body and a wall or an area, the position is the body's.

@@ -338,8 +338,11 @@ impl SyncedSession {
     pub(crate) fn level_authority_changed(level: GString, player_id: i64);
 
     /// Emitted when the nodes of a level that this game has opened are synced, so that the game can
-    /// end its fade. A large level takes several frames. The signal is also emitted after
-    /// [signal session_joined], after a restart of the level, and without a session.
+    /// end its fade. The signal is also emitted after [signal session_joined], after a restart of
+    /// the level, and without a session.
+    ///
+    /// A level with more than 128 synced nodes takes several frames, and shows the values of its
+    /// scene until then. A node that a script writes, calls or frees in that time keeps the change.
     #[signal]
     pub(crate) fn level_ready(level: GString);
 

@@ -1,6 +1,6 @@
 //! Runs the bodies' state machines, and then executes the commands that may run scripts.
 
-use synced_physics::{AreaEntry, Deferred, PhysicsPass};
+use synced_physics::{AreaEntry, Deferred, ObjectId, PhysicsPass};
 use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros, value::BodyState};
 use synced_transport::clock;
 
@@ -21,6 +21,8 @@ pub(crate) struct BodyPass {
     logic: PhysicsPass,
     deferred: Deferred,
     stuck: Vec<(NodeId, Attachment)>,
+    /// The collisions for which the engine emits no signal.
+    missed: Vec<(NodeId, ObjectId)>,
     /// `None` until a body confirms its contacts.
     areas: Option<AreaListener>,
     entries: Vec<AreaEntry>,
@@ -66,6 +68,7 @@ impl BodyPass {
         });
         self.stick(session);
         self.jump(session);
+        self.announce_missed(session);
         rest::confirm(session, &mut self.deferred);
         for id in self.deferred.misplaced.drain(..) {
             if !session.with(|state| last_values::is_left_behind(state, id)) {
@@ -92,10 +95,7 @@ impl BodyPass {
                 .to_vec()
         });
         for collision in collisions {
-            let (Some(mut body), Some(other)) = (
-                engine_body(session, collision.node),
-                node_in_tree(collision.other),
-            ) else {
+            let Some(mut body) = engine_body(session, collision.node) else {
                 continue;
             };
             body.jump(&collision.offset);
@@ -105,7 +105,16 @@ impl BodyPass {
                         .extend(sticking::here(state, collision.node, collision.other))
                 });
             }
-            if collision.is_missed && body.is_alive() && other.is_instance_valid() {
+            if collision.is_missed {
+                self.missed.push((collision.node, collision.other));
+            }
+        }
+    }
+
+    /// Runs scripts, which may despawn a body. Its contact must have been reported by then.
+    fn announce_missed(&mut self, session: &SessionHandle) {
+        for (id, other) in self.missed.drain(..) {
+            if let (Some(body), Some(other)) = (engine_body(session, id), node_in_tree(other)) {
                 body.announce_collision(&other);
             }
         }
