@@ -87,7 +87,7 @@ impl From<RequestError> for ApiError {
             _ if failed.leader.is_some() => Self::unavailable(message),
             (_, Some(ErrorKind::NotFound)) => Self::not_found(message),
             (_, Some(ErrorKind::Exists)) => Self::new(StatusCode::CONFLICT, message),
-            (_, Some(ErrorKind::Unknown) | None) => {
+            (_, Some(ErrorKind::NoQuorum | ErrorKind::Unknown) | None) => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
             }
         }

@@ -13,6 +13,8 @@
 //!   that a quorum has acknowledged. It ends before a leader transfer. After a restart, a replica
 //!   grants no votes until any lease based on its earlier responses has expired. This assumes that
 //!   no clock runs more than 1% faster than another, or stops while its server runs.
+//! - **A closed port** ([`Consensus::peer_port_closed`]) starts elections at the first missing
+//!   ping. A false notice can end a lease early, so reads use [`Consensus::confirm_leadership`].
 //! - **Heartbeats** of all groups to one server share a datagram and never wait for a disk.
 //! - **Quiescence**: an established group runs no ticks and sends no heartbeats, even while it
 //!   commits. One ping per pair of servers renews the leases and detects failures for all their

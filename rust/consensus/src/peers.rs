@@ -244,6 +244,15 @@ impl PeerTable {
 
     /// Sends a ping or a pong to a server, if it is connected.
     pub(crate) fn send_datagram(&mut self, to: ServerId, message: &Message) {
+        self.send_datagram_with(to, Some(message));
+    }
+
+    /// Sends a datagram without messages, which a running server ignores.
+    pub(crate) fn send_probe(&mut self, to: ServerId) {
+        self.send_datagram_with(to, None);
+    }
+
+    fn send_datagram_with(&mut self, to: ServerId, message: Option<&Message>) {
         let header = self.peers.get(&to).and_then(|peer| {
             peer.header(
                 self.own,
@@ -254,7 +263,9 @@ impl PeerTable {
         if let Some(header) = header {
             self.ping.clear();
             header.put(&mut self.ping);
-            message.put(&mut self.ping);
+            if let Some(message) = message {
+                message.put(&mut self.ping);
+            }
             self.datagrams.send(to, PeerLane::Datagram, &self.ping);
             self.flush_frame(to);
         }

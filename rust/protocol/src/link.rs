@@ -99,6 +99,12 @@ pub enum Measurement {
         /// The time, without that in which the thread did not run.
         time: Micros,
     },
+    /// The server's machine has answered a recent packet with "port unreachable", so the server has
+    /// probably crashed (clients only). The connection stays open.
+    PortClosed {
+        /// The connection that has sent the packet.
+        connection: ConnectionId,
+    },
     /// The process has not run for so long that its connections have timed out (clients only).
     /// Local time may have stood still meanwhile.
     Slept,

@@ -34,6 +34,12 @@ pub enum PeerEvent {
         /// The server that can no longer be reached.
         server: ServerId,
     },
+    /// A server's machine has answered a recent packet with "port unreachable", so the server has
+    /// probably crashed. The notice may be late or false, and the connection stays open.
+    PortClosed {
+        /// The server that the packet was sent to.
+        server: ServerId,
+    },
     /// A frame from the ordered lane of the connection.
     Frame {
         /// The authenticated server that has sent the frame.

@@ -18,7 +18,7 @@ use synced_protocol::{
 use synced_world::World;
 
 use crate::{
-    admin::{self, Admin, status},
+    admin::{self, Admin, PendingRequest, status},
     cluster::{
         Cluster, PeerMessage,
         config::{ClusterConfig, HANDOVER_MAX},
@@ -283,15 +283,17 @@ impl Server {
     ///
     /// # Errors
     /// Fails unless this server leads the room. The error may name another server, or ask for a
-    /// retry.
+    /// retry. While it [awaits a quorum](RequestError::awaits_quorum), repeat the call with the
+    /// local time of the first one as `asked_at`.
     pub fn watch(
         &mut self,
         now: Micros,
+        asked_at: Micros,
         room: &RoomRef,
     ) -> Result<(GroupId, Follower), RequestError> {
         self.cluster.record_time(now);
         let (rooms, _, mut io) = self.split(now);
-        let watched = admin::watch(room, rooms, &mut io);
+        let watched = admin::watch(room, asked_at, rooms, &mut io);
         self.process_log(now);
         watched
     }
@@ -480,6 +482,15 @@ impl Server {
         }
     }
 
+    /// Tries the requests again that wait for a quorum.
+    fn retry_requests(&mut self, now: Micros) {
+        for pending in self.admin.take_waiting() {
+            let (rooms, Handlers { lobby, admin, .. }, mut io) = self.split(now);
+            admin.respond(pending, rooms, lobby, &mut io);
+            self.process_log(now);
+        }
+    }
+
     fn follow_directory(&mut self, now: Micros) {
         let mut events = self.directory.take_events();
         events.dedup();
@@ -547,7 +558,8 @@ impl Logic for Server {
         if !self.advance_to(now) {
             return;
         }
-        if matches!(event, Event::Woken) {
+        let is_woken = matches!(event, Event::Woken);
+        if is_woken {
             self.cluster.tick(now);
             self.directory.tick(now, &mut self.cluster, &self.config);
         }
@@ -561,7 +573,7 @@ impl Logic for Server {
                 | Measurement::Path { connection, .. }
                 | Measurement::Unsent { connection, .. },
             ) => io.port.room_of(*connection),
-            Event::Measured(Measurement::Slept) => return,
+            Event::Measured(Measurement::Slept | Measurement::PortClosed { .. }) => return,
             Event::Measured(Measurement::Load { busy_percent }) => {
                 io.port.on_load(*busy_percent);
                 return io.cluster.set_overloaded(io.port.refuses_players());
@@ -607,6 +619,9 @@ impl Logic for Server {
             (_, event) => lobby.handle(event, rooms, &mut io),
         }
         self.process_log(now);
+        if is_woken {
+            self.retry_requests(now);
+        }
     }
 
     fn poll_output(&mut self) -> Option<Output> {
@@ -645,12 +660,19 @@ impl PeerLogic for Server {
                 io.cluster.on_peer_down(now, server);
                 rooms.for_each(&mut io, |room, io| room.on_peer_down(server, io));
             }
+            PeerEvent::PortClosed { server } => {
+                io.cluster.consensus_mut().peer_port_closed(now, server)
+            }
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }
             | PeerEvent::Datagram { server, bytes } => self.on_peer_message(now, server, &bytes),
             PeerEvent::Request { request, bytes } => {
-                let response = admin.respond(&bytes, rooms, lobby, &mut io);
-                io.cluster.respond(request, response);
+                let pending = PendingRequest {
+                    id: request,
+                    bytes,
+                    arrived_at: now,
+                };
+                admin.respond(pending, rooms, lobby, &mut io);
             }
             PeerEvent::Loaded { group, stored } if admin.cuts().is_reading(group) => {
                 admin.cuts().on_read(group, stored.ok())
@@ -663,6 +685,7 @@ impl PeerLogic for Server {
             PeerEvent::StoreFailed { reason } => io.cluster.on_store_failed(now, reason),
         }
         self.process_log(now);
+        self.retry_requests(now);
     }
 
     fn poll_peer_output(&mut self) -> Option<PeerOutput> {

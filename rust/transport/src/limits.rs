@@ -113,6 +113,14 @@ pub const STALL_MIN: Micros = Micros::from_millis(100);
 pub const PACKETS_RECEIVED_AFTER_STALL: usize = 8_192;
 /// The number of sent packets after which a connection waits for the next turn.
 pub const PACKETS_SENT_PER_TURN: usize = 64;
+/// The number of ICMP errors that one turn reads, so that a flood of them delays nothing.
+pub const ICMP_ERRORS_PER_TURN: usize = 32;
+/// After this many ICMP errors within a second, a socket ignores all errors for a second.
+pub const ICMP_ERRORS_PER_SECOND: usize = 1_024;
+/// An ICMP error counts only if it quotes one of this many last packets of a connection.
+pub const QUOTED_PACKETS_MAX: usize = 64;
+/// That packet must not be older than this.
+pub const QUOTED_PACKET_AGE_MAX: Duration = Duration::from_secs(1);
 /// The number of frames per turn that the connections of an endpoint share, with at least one each.
 /// Further frames wait in QUIC, whose flow control slows the senders down.
 pub const FRAMES_PER_TURN: usize = 64;

@@ -30,7 +30,8 @@ VARIABLES
   role,         \* "follower", "candidate", "leader", or "lost" if its disk is gone for good
   commit,       \* the commit index
   quiet,        \* ticks until the replica may vote again
-  beat,         \* a leader's heartbeat: its remaining ticks, and the replicas that responded
+  beat,         \* a leader's heartbeat: its remaining ticks, the replicas that responded, and
+                \* the number of entries that were published when it was sent
   (* History of messages *)
   asked,        \* vote requests
   ballots,      \* votes
@@ -96,6 +97,10 @@ MayCommit(i, k) == log[i][k].term = term[i]
 QuietAtNewTerm(i) == quiet[i]
 Replaceable == {i \in Replicas : role[i] = "lost"}
 
+ReadFrom(i) == beat[i].from
+(* Bounds with notices replace this. *)
+Notices == FALSE
+
 Lost == {i \in Replicas : role[i] = "lost"}
 Up(i) == role[i] # "lost"
 (* The leader's first entry is committed, and therefore all earlier entries are. *)
@@ -104,7 +109,7 @@ Leased(i) == beat[i].left > 0 /\ IsQuorum(beat[i].got, Members(i))
 Serving(i) == Open(i) /\ Leased(i)
 
 -----------------------------------------------------------------------------
-NoBeat == [left |-> 0, got |-> {}]
+NoBeat == [left |-> 0, got |-> {}, from |-> 0]
 
 Init ==
   /\ term = [i \in Replicas |-> 0]
@@ -232,7 +237,8 @@ Commit(i, k) ==
 
 Heartbeat(i) ==
   /\ role[i] = "leader" /\ Lease > 0 /\ MayHeartbeat(i)
-  /\ beat' = [beat EXCEPT ![i] = [left |-> Lease, got |-> {i}]]
+  /\ beat' = [beat EXCEPT ![i] = [left |-> Lease, got |-> {i},
+                                  from |-> IF Notices THEN Len(shown) ELSE 0]]
   /\ UNCHANGED <<disk, role, commit, quiet, words, shown>>
 
 Answer(i, j) ==
@@ -251,6 +257,13 @@ HandOver(i) ==
   /\ handed' = handed \cup {term[i]}
   /\ beat' = [beat EXCEPT ![i] = NoBeat]
   /\ UNCHANGED <<disk, role, commit, quiet, asked, ballots, said, acked, shown>>
+
+(* A notice of a closed port ends a replica's promise. It may come at any time, so it may be *)
+(* true, late or false.                                                                      *)
+Notice(i) ==
+  /\ Notices /\ quiet[i] > 0
+  /\ quiet' = [quiet EXCEPT ![i] = 0]
+  /\ UNCHANGED <<disk, role, commit, beat, words, shown>>
 
 Tick ==
   /\ quiet' = [i \in Replicas |-> Max(quiet[i], 1) - 1]
@@ -319,7 +332,7 @@ Next ==
   \/ Tick
   \/ \E i \in Replicas :
        \/ Campaign(i, FALSE) \/ Campaign(i, TRUE) \/ Lead(i) \/ Store(i) \/ Heartbeat(i) \/ HandOver(i)
-       \/ Propose(i) \/ Leave(i) \/ Lose(i)
+       \/ Propose(i) \/ Leave(i) \/ Lose(i) \/ Notice(i)
        \/ \E request \in asked : Grant(i, request)
        \/ \E t \in Terms : Learn(i, t)
        \/ \E t \in Terms : \E k \in 1..Len(said[t].log) : \E c \in CommitsSaid(t, k) : Receive(i, t, k, c)
@@ -330,6 +343,7 @@ Spec == Init /\ [][Next]_vars
 
 (* The initial voters have no rank here, so they are symmetric. *)
 Symmetry == Permutations(Founders)
+Yes == TRUE
 
 (* The state without the messages that no replica can receive or use any more. *)
 Heard(t) == \E i \in Replicas \ Lost : term[i] <= t
@@ -363,6 +377,10 @@ OneServes == \A i, j \in Replicas : Serving(i) /\ Serving(j) => i = j
 
 (* A serving leader knows all published entries. *)
 NoStaleRead == \A i \in Replicas : Serving(i) => commit[i] >= Len(shown)
+
+(* A read that waits for a quorum's responses to a later heartbeat sees all entries that were *)
+(* published before it. Unlike the last two properties, this one holds with false notices.    *)
+NoStaleQuorumRead == \A i \in Replicas : Serving(i) => commit[i] >= ReadFrom(i)
 
 (* Each operation is in the log at most once, and after its predecessor. *)
 Ops(l) == SelectSeq(l, LAMBDA entry : entry.kind = "op")

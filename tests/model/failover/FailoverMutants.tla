@@ -15,6 +15,7 @@ AnyTermCommits(i, k) == TRUE
 ProposeAtOnce(i) == TRUE
 ServeAtOnce(i) == role[i] = "leader"
 ForgetLog(i) == {<<>>}
+TrustLease(i) == Len(shown)
 Anyone == Replicas
 SingleStep(l, upto) ==
   LET joint == Last(Places(l, upto, "joint"))

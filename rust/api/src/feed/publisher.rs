@@ -14,6 +14,8 @@ use crate::{
 
 /// How often watched rooms are kept in memory, and ended subscriptions are removed.
 const RENEWAL_INTERVAL: Micros = Micros::from_millis(500);
+/// How often a request is tried that waits for a quorum.
+const RETRY_INTERVAL: Micros = Micros::from_millis(1);
 
 /// What a subscriber asks for, and with which token.
 #[derive(Debug, Clone, Copy)]
@@ -37,6 +39,9 @@ pub(super) type Items = mpsc::UnboundedReceiver<(FeedItem, OwnedSemaphorePermit)
 #[derive(Debug)]
 pub struct FeedPublisher {
     requests: mpsc::UnboundedReceiver<Request>,
+    /// The requests that wait for a quorum, each with the time of its first attempt.
+    waiting: Vec<(Request, Micros)>,
+    retries_at: Micros,
     subscribers: Vec<Subscriber>,
     /// The rooms that the server watches for the subscribers.
     watched: Vec<GroupId>,
@@ -56,6 +61,8 @@ impl FeedPublisher {
     pub(super) const fn new(requests: mpsc::UnboundedReceiver<Request>) -> Self {
         Self {
             requests,
+            waiting: Vec::new(),
+            retries_at: Micros::ZERO,
             subscribers: Vec::new(),
             watched: Vec::new(),
             renews_at: Micros::ZERO,
@@ -66,8 +73,11 @@ impl FeedPublisher {
     /// empty.
     pub fn on_woken(&mut self, now: Micros, server: &mut Server) {
         // A request copies the index of a world, so commits get their turn between two of them.
-        if let Ok(Request { interest, reply }) = self.requests.try_recv() {
-            let _ = reply.send(self.subscribe(now, interest, server));
+        if let Ok(request) = self.requests.try_recv() {
+            self.answer(now, now, request, server);
+        } else if self.retries_at <= now && !self.waiting.is_empty() {
+            let (request, asked_at) = self.waiting.remove(0);
+            self.answer(now, asked_at, request, server);
         }
         if !self.watched.is_empty() && self.renews_at <= now {
             self.renews_at = now + RENEWAL_INTERVAL;
@@ -98,7 +108,9 @@ impl FeedPublisher {
     #[must_use]
     pub fn deadline(&self) -> Option<Micros> {
         if self.requests.is_empty() {
-            (!self.watched.is_empty()).then_some(self.renews_at)
+            let renewal = (!self.watched.is_empty()).then_some(self.renews_at);
+            let retry = (!self.waiting.is_empty()).then_some(self.retries_at);
+            renewal.into_iter().chain(retry).min()
         } else {
             Some(Micros::ZERO)
         }
@@ -111,9 +123,20 @@ impl FeedPublisher {
             .retain(|subscriber| subscriber.room != event.room || subscriber.send(&event.item));
     }
 
+    fn answer(&mut self, now: Micros, asked_at: Micros, request: Request, server: &mut Server) {
+        match self.subscribe(now, asked_at, request.interest, server) {
+            Err(error) if error.awaits_quorum(now.since(asked_at)) => {
+                self.waiting.push((request, asked_at));
+                self.retries_at = now + RETRY_INTERVAL;
+            }
+            result => drop(request.reply.send(result)),
+        }
+    }
+
     fn subscribe(
         &mut self,
         now: Micros,
+        asked_at: Micros,
         interest: Interest,
         server: &mut Server,
     ) -> Result<(Follower, Items), RequestError> {
@@ -125,7 +148,7 @@ impl FeedPublisher {
             );
             return Err(RequestError::temporary(&error));
         }
-        let (room, follower) = server.watch(now, &interest.room.0.into())?;
+        let (room, follower) = server.watch(now, asked_at, &interest.room.0.into())?;
         if !self.watched.contains(&room) {
             self.watched.push(room);
         }

@@ -464,6 +464,7 @@ impl Logic for Session {
                 self.upstream.limit_rate(self.now, limit);
                 self.messenger.limit_rate(self.now, limit);
             }
+            Event::Measured(Measurement::PortClosed { connection }) => self.port_closed(connection),
             Event::Measured(Measurement::Slept) => self.on_slept(),
             Event::Frame { .. } | Event::Datagram { .. } | Event::Woken | Event::Measured(_) => {}
         }

@@ -142,6 +142,22 @@ impl Session {
         }
     }
 
+    /// Gives up a connection whose server has probably crashed, if another one is up. The notice
+    /// may be false, so it never ends a session's last connection.
+    pub(super) fn port_closed(&mut self, connection: ConnectionId) {
+        let has_other =
+            (self.connections.iter()).any(|(other, entry)| other != connection && entry.is_up);
+        if !has_other || !self.is_up(connection) || self.is_leaving() {
+            return;
+        }
+        if self.is_current(connection) && self.is_served() {
+            self.abandon_server();
+        } else {
+            self.connection_failed(connection);
+            self.abort_connection(connection, CloseCode::HandshakeTimeout);
+        }
+    }
+
     pub(super) fn server_stats(&self) -> KnownServersStats {
         let server = self.reported_server.unwrap_or_default();
         let watched = self

@@ -18,7 +18,7 @@ use synced_client::{
 use synced_protocol::{
     control::{decode, encode, encode_first},
     id::{LogIndex, ServerId, Term},
-    link::{CloseCode, CloseReason, ConnectionId, Event, Output, Target},
+    link::{CloseCode, CloseReason, ConnectionId, Event, Measurement, Output, Target},
     message::{ClientMessage, Leader, Refusal, ServerEntry, ServerMessage, SnapshotPart, Welcome},
 };
 
@@ -116,6 +116,11 @@ impl ScriptedCluster {
 
     fn close(&mut self, connection: ConnectionId, reason: CloseReason) {
         self.script.event(Event::Closed { connection, reason });
+    }
+
+    fn port_closed(&mut self, connection: ConnectionId) {
+        self.script
+            .event(Event::Measured(Measurement::PortClosed { connection }));
     }
 
     /// Whether the session has sent a hello over a connection since the last call.
@@ -218,6 +223,29 @@ fn a_standby_connection_takes_over_without_another_handshake() {
     assert_eq!((game.nodes.len(), game.joins.len()), (1, 1));
     assert_eq!(game.leaders.last(), Some(&(ServerId(2), Term(4))));
     assert_eq!(game.attempts, [] as [u32; 0]);
+}
+
+#[test]
+fn a_closed_port_moves_the_player_to_a_standby_connection_at_once() {
+    let mut cluster = ScriptedCluster::up();
+    let (own, [second, _]) = (cluster.leader, cluster.standbys);
+    cluster.port_closed(own);
+    assert_eq!(cluster.closed(), [(own, CloseCode::Done)]);
+    assert!(cluster.sent_hello(second));
+}
+
+#[test]
+fn a_closed_port_never_ends_the_last_connection() {
+    let mut cluster = ScriptedCluster::up();
+    let (own, [second, third]) = (cluster.leader, cluster.standbys);
+    for connection in [second, third, own] {
+        cluster.port_closed(connection);
+    }
+    let closed = cluster
+        .closed()
+        .into_iter()
+        .map(|(connection, _)| connection);
+    assert_eq!(Vec::from_iter(closed), [second, third]);
 }
 
 #[test]

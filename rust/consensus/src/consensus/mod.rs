@@ -201,6 +201,13 @@ impl Consensus {
         self.reset_pair(server);
     }
 
+    /// Handles a notice that a peer's port is closed. The groups that it leads hold elections as
+    /// soon as one ping is missing, unless the peer is heard again. A false notice is safe.
+    pub fn peer_port_closed(&mut self, now: Micros, server: ServerId) {
+        self.set_now(now);
+        self.liveness.watcher_mut(server).record_closed_port();
+    }
+
     /// Handles bytes from a peer, from any lane. `now` must be read from the clock after they
     /// arrived.
     ///
@@ -218,6 +225,7 @@ impl Consensus {
         bytes: Bytes,
     ) -> Result<(), DecodeError> {
         self.set_now(now);
+        self.liveness.watcher_mut(from).record_message();
         let received = self.read(from, &bytes);
         self.rejected_messages += u64::from(received.is_err());
         received
@@ -405,8 +413,18 @@ impl Consensus {
             .is_some_and(Group::is_changing_members)
     }
 
-    /// Whether this server holds the leader lease at local time `now`, which guarantees that no
-    /// other leader has been elected.
+    /// Whether a quorum has confirmed this server as the leader since the local time `since`, so
+    /// that it has all entries that were committed by then. If not, a leader asks its followers:
+    /// call this again after their messages. Linearizable reads need it (Ongaro, "Consensus:
+    /// Bridging Theory and Practice", 2014, section 6.4).
+    pub fn confirm_leadership(&mut self, group: GroupId, now: Micros, since: Micros) -> bool {
+        self.set_now(now);
+        self.with_group(group, |group, io| group.confirm_leadership(io, since)) == Some(true)
+    }
+
+    /// Whether this server holds the leader lease at local time `now`. No other leader has then
+    /// been elected, except after [false notices](Self::peer_port_closed). Nothing that must be
+    /// safe may rely on it: see [`Consensus::confirm_leadership`].
     #[must_use]
     pub fn holds_lease(&self, group: GroupId, now: Micros) -> bool {
         self.groups

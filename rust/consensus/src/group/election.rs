@@ -175,6 +175,9 @@ impl Group {
 
     /// The time until which this replica has promised a leader not to vote.
     fn sticks_until(&self, io: &GroupIo<'_>) -> Micros {
+        if self.has_leader_crashed(io) {
+            return Micros::ZERO;
+        }
         let promised = self.watcher(io).map(Watcher::promised_until);
         (self.election.sticks_until(io)).max(promised.unwrap_or_default())
     }
@@ -185,6 +188,9 @@ impl Group {
 
     /// The time until which this replica grants no pre-votes.
     fn no_pre_votes_until(&self, io: &GroupIo<'_>) -> Micros {
+        if self.has_leader_crashed(io) {
+            return Micros::ZERO;
+        }
         let recent = match self.watcher(io).filter(|_| self.is_quiescent_follower()) {
             Some(watcher) => watcher.recent_until(),
             None => self.election.recent_until(io),

@@ -158,6 +158,10 @@ impl ElectionTimer {
         self.no_votes_until.max(after_contact.unwrap_or_default())
     }
 
+    pub(super) const fn last_leader(&self) -> Option<ReplicaId> {
+        self.last_leader
+    }
+
     pub(super) const fn last_contact(&self) -> Option<Micros> {
         self.last_contact
     }
@@ -300,11 +304,12 @@ impl ElectionTimer {
     }
 
     /// Sets the next tick to the time at which this replica campaigns, given that the leader's last
-    /// ping was at `last_ping`. A group whose pace is slower than its pair's waits longer.
+    /// ping was at `last_ping`. A group whose pace is slower than its pair's waits longer. `None`
+    /// means that the leader has crashed, so that only the order of campaigns is kept.
     pub(super) fn schedule_campaign(
         &mut self,
         io: &GroupIo<'_>,
-        last_ping: Micros,
+        last_ping: Option<Micros>,
         members: &Members,
         own: ReplicaId,
     ) {
@@ -315,10 +320,11 @@ impl ElectionTimer {
         } else {
             0
         };
-        let timeout = last_ping + Micros(tick * ticks + tick / 16 * steps as u64);
+        let timeout = last_ping.map_or(io.now, |at| at + Micros(tick * ticks));
+        let timeout = timeout + Micros(tick / 16 * steps as u64);
         // The other followers also stick to the leader after its last entry.
-        let unstuck = self
-            .last_contact
+        let unstuck = last_ping
+            .and(self.last_contact)
             .map(|at| at + Micros(config.tick.0 * ticks));
         let stagger =
             (self.paced_tick(config).0 / 2).max(config.tick.0) * u64::from(config.stagger_ticks);

@@ -218,7 +218,22 @@ impl Group {
             && self
                 .has_quorum(|follower| self.is_fortified(follower) && !self.is_away(io, follower))
             && self.outgoing_snapshots.is_empty()
+            && !self.lease.awaits_quorum(&self.members, self.own)
             && self.is_settled(io)
+    }
+
+    /// Whether a quorum has acknowledged a heartbeat since a time. If not, heartbeats are sent
+    /// until it has. Pongs cannot tell, because they name no terms.
+    pub(crate) fn confirm_leadership(&mut self, io: &mut GroupIo<'_>, since: Micros) -> bool {
+        if !self.is_leader() || !self.is_serving() {
+            return false;
+        }
+        let is_confirmed = self.lease.answered(&self.members, self.own) >= Some(since);
+        if !is_confirmed {
+            self.lease.await_quorum(since);
+            self.wake(io);
+        }
+        is_confirmed
     }
 
     /// Wakes a quiescent leader if it has lost its quorum, or a follower has returned that needs

@@ -1,4 +1,4 @@
-//! The leader lease, during which no other leader can be elected.
+//! The leader lease, during which no other leader is elected unless this one seems to have crashed.
 //!
 //! A follower that receives a heartbeat grants no votes for a while (see
 //! [`stickiness_max`](crate::adaptive_timeout::stickiness_max)). Its response includes that
@@ -26,6 +26,8 @@ pub(super) struct LeaderLease {
     no_votes_until: BTreeMap<ReplicaId, Micros>,
     /// For each replica, the ticks since its last message.
     silence: BTreeMap<ReplicaId, u32>,
+    /// A read waits until a quorum has acknowledged a heartbeat from this time or later.
+    awaited: Option<Micros>,
     /// Set when a leader transfer begins.
     revoked: bool,
 }
@@ -101,6 +103,14 @@ impl LeaderLease {
                 .or_else(|| self.acknowledged(replica))
         };
         quorum_reached(members, answered)
+    }
+
+    pub(super) fn await_quorum(&mut self, since: Micros) {
+        self.awaited = self.awaited.max(Some(since));
+    }
+
+    pub(super) fn awaits_quorum(&self, members: &Members, own: ReplicaId) -> bool {
+        self.awaited.is_some() && self.answered(members, own) < self.awaited
     }
 
     /// Returns the time at which the lease expires. `pongs` returns the end of a replica's promise

@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Group {
-    /// Whether this replica leads and no other leader can have been elected.
+    /// Whether this replica leads, and a quorum has promised not to elect another leader.
     pub(crate) fn holds_lease(&self, now: Micros, liveness: &Liveness) -> bool {
         let pongs = |replica| {
             self.fortification

@@ -19,6 +19,14 @@ impl Group {
         io.liveness.watcher(self.support?.leader.server())
     }
 
+    /// Whether the last leader's server has crashed. That outlasts the support, which a vote ends.
+    pub(super) fn has_leader_crashed(&self, io: &GroupIo<'_>) -> bool {
+        let leader = self.election.last_leader();
+        leader
+            .and_then(|leader| io.liveness.watcher(leader.server()))
+            .is_some_and(Watcher::has_crashed)
+    }
+
     pub(super) fn receive_fortify(
         &mut self,
         io: &mut GroupIo<'_>,
@@ -140,6 +148,11 @@ impl Group {
             let term = support.term;
             self.lose_leader(io, term, last_contact);
         }
+        if self.has_leader_crashed(io)
+            && let Some(held) = &mut self.held_pre_vote
+        {
+            held.until = io.now;
+        }
     }
 
     /// Follows the supported leader again, because its pings have resumed.
@@ -163,8 +176,9 @@ impl Group {
 
     pub(super) fn schedule_campaign(&mut self, io: &GroupIo<'_>) {
         if let Some(lost) = self.lost_leader {
+            let last_ping = (!self.has_leader_crashed(io)).then_some(lost.last_contact);
             self.election
-                .schedule_campaign(io, lost.last_contact, &self.members, self.own);
+                .schedule_campaign(io, last_ping, &self.members, self.own);
         }
     }
 }

@@ -8,6 +8,10 @@
 //! A pong does not list groups. A follower that stops supporting a leader that may still rely on it
 //! therefore starts a new *epoch*. This ends all of the pair's fortifications, and the leader asks
 //! again. Silence alone starts no epoch: if pings resume before an election, nothing has changed.
+//!
+//! A follower that misses a ping sends *probes*, which a crashed server's machine answers with
+//! "port unreachable". That notice ends the follower's timeout and its promises. It may be false,
+//! so the lease only tells who should serve, and reads ask a quorum.
 
 mod pinger;
 mod watcher;
@@ -27,7 +31,7 @@ use crate::{config::RaftConfig, peers::PeerTable};
 pub(crate) enum Silence {
     /// This server has not answered many pings in a row.
     OfFollower(ServerId),
-    /// This server has sent no ping for an election timeout.
+    /// This server has sent no ping for an election timeout, or has crashed.
     OfLeader(ServerId),
 }
 
@@ -88,7 +92,7 @@ impl Liveness {
             .min()
     }
 
-    /// Sends the pings that are due. Call it until it reports no further silence.
+    /// Sends the pings and probes that are due. Call it until it reports no further silence.
     pub(crate) fn advance(
         &mut self,
         now: Micros,
@@ -108,6 +112,9 @@ impl Liveness {
         }
         let mut watchers = self.watchers.iter_mut();
         watchers.find_map(|(server, watcher)| {
+            if watcher.take_due_probe(now) {
+                peers.send_probe(*server);
+            }
             watcher.times_out(now).then_some(Silence::OfLeader(*server))
         })
     }

@@ -193,6 +193,17 @@ impl Pinger {
     }
 }
 
+/// The longest time from a ping that announces `tick` to the next ping. The leader skips only the
+/// ticks of a pace, and not those that late pongs have lengthened.
+pub(super) fn gap_after(config: &RaftConfig, tick: Micros) -> Micros {
+    let paces = [Pace::Fast, Pace::Active, Pace::Idle, Pace::Dormant];
+    if paces.iter().any(|pace| pace.tick(config) == tick) {
+        tick + tick
+    } else {
+        tick.max(config.tick + config.tick)
+    }
+}
+
 /// With aligned times, one wake-up serves all followers, and they time out together.
 const fn next_aligned(after: Micros, interval: Micros) -> Micros {
     Micros((after.0 / interval.0 + 1) * interval.0)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synced_protocol::{id::GroupId, time::Micros};
 
+use super::pinger::gap_after;
 use crate::{
     adaptive_timeout::{AdaptiveTimeout, stickiness_max, ticks_less_half},
     codec::Message,
@@ -25,6 +26,8 @@ enum Contact {
     /// The leader times out at this time.
     Overdue(Micros),
     Lost,
+    /// A ping is missing, and the leader's port is closed. All promises to it have ended.
+    Crashed,
 }
 
 /// Watches one leader's pings on behalf of all groups that support it.
@@ -38,6 +41,11 @@ pub(crate) struct Watcher {
     /// The time until which the supporting groups grant no votes.
     promised_until: Micros,
     contact: Contact,
+    /// Whether a closed port has been reported since the leader's last message.
+    is_port_closed: bool,
+    /// The time from which the next ping counts as missing.
+    missing_at: Micros,
+    next_probe: Micros,
     last_contact: Micros,
     /// The send time of the last ping, on the leader's clock, if it was the last contact.
     last_sent_at: Option<Micros>,
@@ -107,6 +115,7 @@ impl Watcher {
     pub(crate) fn reset(&mut self) -> Micros {
         self.epoch += 1;
         self.last_sent_at = None;
+        self.record_message();
         if std::mem::take(&mut self.unloaded).is_empty() {
             Micros::ZERO
         } else {
@@ -127,8 +136,26 @@ impl Watcher {
     }
 
     /// Whether the leader has timed out.
-    pub(crate) fn is_lost(&self) -> bool {
-        self.contact == Contact::Lost
+    pub(crate) const fn is_lost(&self) -> bool {
+        matches!(self.contact, Contact::Lost | Contact::Crashed)
+    }
+
+    pub(crate) fn has_crashed(&self) -> bool {
+        self.contact == Contact::Crashed
+    }
+
+    /// Shortens the timeout to the first missing ping. A false notice thus has no effect on a
+    /// follower that still hears the leader.
+    pub(crate) const fn record_closed_port(&mut self) {
+        self.is_port_closed = true;
+    }
+
+    /// Records any message of the leader's server, which refutes a notice of its closed port.
+    pub(crate) fn record_message(&mut self) {
+        self.is_port_closed = false;
+        if self.has_crashed() {
+            self.contact = Contact::Lost;
+        }
     }
 
     /// The time until which the last contact is too recent for any follower to campaign.
@@ -178,6 +205,9 @@ impl Watcher {
 
     fn record_contact(&mut self, now: Micros, config: &RaftConfig, tick: Micros) {
         self.tick = tick.clamp(config.tick, Pace::Dormant.tick(config));
+        let slack = Micros((config.tick.0 / 2).max(self.tick.0 / 8));
+        self.missing_at = now + gap_after(config, self.tick) + slack;
+        self.next_probe = self.missing_at;
         self.timeout_ticks =
             self.adaptive_timeout
                 .ticks_of(now, config, self.tick, config.election_ticks as usize)
@@ -193,8 +223,28 @@ impl Watcher {
     }
 
     pub(super) fn deadline(&self) -> Option<Micros> {
+        self.timeout().into_iter().chain(self.probe_at()).min()
+    }
+
+    /// A follower only answers, so a closed port would go unnoticed without probes.
+    fn probe_at(&self) -> Option<Micros> {
+        let is_waiting = !self.groups.is_empty() && !self.is_lost() && !self.is_port_closed;
+        is_waiting.then_some(self.next_probe)
+    }
+
+    pub(super) fn take_due_probe(&mut self, now: Micros) -> bool {
+        let is_due = self.probe_at().is_some_and(|at| at <= now);
+        if is_due {
+            self.next_probe = now + Micros(self.tick.0.div_ceil(2));
+        }
+        is_due
+    }
+
+    fn timeout(&self) -> Option<Micros> {
         match self.contact {
             _ if self.groups.is_empty() => None,
+            Contact::Crashed => None,
+            _ if self.is_port_closed => Some(self.missing_at),
             Contact::Recent => {
                 Some(self.last_contact + Micros(self.tick.0 * (self.timeout_ticks - GRACE_TICKS)))
             }
@@ -203,14 +253,15 @@ impl Watcher {
         }
     }
 
-    /// Runs the timer. Returns `true` once, when the leader times out.
+    /// Runs the timer. Returns `true` when the leader times out, and when it has crashed.
     pub(super) fn times_out(&mut self, now: Micros) -> bool {
-        if self.deadline().is_none_or(|deadline| now < deadline) {
+        if self.timeout().is_none_or(|deadline| now < deadline) {
             return false;
         }
         self.contact = match self.contact {
+            _ if self.is_port_closed => Contact::Crashed,
             Contact::Recent => Contact::Overdue(now + Micros(self.tick.0 * GRACE_TICKS)),
-            Contact::Overdue(_) | Contact::Lost => Contact::Lost,
+            Contact::Overdue(_) | Contact::Lost | Contact::Crashed => Contact::Lost,
         };
         self.is_lost()
     }

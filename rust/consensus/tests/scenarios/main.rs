@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests fail by panicking")]
 
 mod chaos;
+mod closed_ports;
 mod cluster;
 mod disk_failures;
 mod elections;

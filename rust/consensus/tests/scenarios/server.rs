@@ -246,6 +246,7 @@ impl PeerLogic for TestServer {
                 self.consensus.peer_up(now, server);
             }
             PeerEvent::Down { server } => self.consensus.peer_down(now, server),
+            PeerEvent::PortClosed { server } => self.consensus.peer_port_closed(now, server),
             PeerEvent::Frame { server, bytes }
             | PeerEvent::Bulk { server, bytes }
             | PeerEvent::Datagram { server, bytes } => {

@@ -21,6 +21,8 @@ use synced_events::Follower;
 use synced_protocol::{
     id::{GroupId, ServerId},
     message::JoinKeyHash,
+    peer::RequestId,
+    time::Micros,
 };
 
 use self::{backup::Backups, cuts::Cuts, recent::LatencyWindow, rooms::HAS_TRANSACTIONS};
@@ -30,29 +32,40 @@ use crate::{
     game_server::GameServerStatus,
     lobby::Lobby,
     requests::{
-        BackupParts, CloseRoom, Empty, GetBackupParts, InRoom, Kick, Operation, Player, Repair,
-        Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
+        BackupParts, CloseRoom, Empty, ErrorKind, GetBackupParts, InRoom, Kick, Operation, Player,
+        Repair, Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
     },
     room::{Room, io::RoomIo},
     room_table::{Availability, Rooms, io::ServerIo, referral::referral},
 };
 
-const NO_LEASE: &str = "the leader has no valid lease, because the other servers respond too \
-    slowly: reduce their load, or raise election_ticks above the round-trip time between them";
+const NO_QUORUM: &str =
+    "most of the room's servers do not answer its leader: check `synced status`";
+const NO_TIME: &str = "the leader has not synchronized its clock yet";
 const NO_OTHER_SERVER: &str =
     "no other server accepts players: restart a drained server, or wait until another one is up";
 
 /// What a request needs of a room's leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Lease {
-    /// The request reads the world. Only a leader with a valid lease is certain to have all
-    /// commits.
-    Required,
-    Optional,
+enum Leadership {
+    /// The request arrived at this time, and reads the world. Only a leader that a quorum has
+    /// confirmed since then is certain to have all earlier commits.
+    ConfirmedSince(Micros),
+    Assumed,
+}
+
+/// A request that has no response yet.
+#[derive(Debug)]
+pub(crate) struct PendingRequest {
+    pub(crate) id: RequestId,
+    pub(crate) bytes: Bytes,
+    pub(crate) arrived_at: Micros,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Admin {
+    /// The requests that wait for a quorum, oldest first.
+    waiting: Vec<PendingRequest>,
     backups: Backups,
     cuts: Cuts,
     recent: LatencyWindow,
@@ -63,17 +76,28 @@ pub(crate) struct Admin {
 }
 
 impl Admin {
-    /// Executes a request and returns the response.
+    /// Executes a request and sends the response, unless the request must wait for a quorum.
     pub(crate) fn respond(
         &mut self,
-        request: &[u8],
+        pending: PendingRequest,
         rooms: &mut Rooms,
         lobby: &Lobby,
         io: &mut ServerIo<'_>,
-    ) -> Bytes {
-        let response =
-            Request::decode(request).and_then(|request| self.execute(request, rooms, lobby, io));
-        response.unwrap_or_else(|error| error.encode())
+    ) {
+        let confirmed = Leadership::ConfirmedSince(pending.arrived_at);
+        match Request::decode(&pending.bytes)
+            .and_then(|request| self.execute(request, confirmed, rooms, lobby, io))
+        {
+            Ok(response) => io.cluster.respond(pending.id, response),
+            Err(error) if error.awaits_quorum(io.now.since(pending.arrived_at)) => {
+                self.waiting.push(pending)
+            }
+            Err(error) => io.cluster.respond(pending.id, error.encode()),
+        }
+    }
+
+    pub(crate) fn take_waiting(&mut self) -> Vec<PendingRequest> {
+        std::mem::take(&mut self.waiting)
     }
 
     pub(crate) const fn cuts(&mut self) -> &mut Cuts {
@@ -97,6 +121,7 @@ impl Admin {
     fn execute(
         &mut self,
         request: Request,
+        confirmed: Leadership,
         held: &mut Rooms,
         lobby: &Lobby,
         io: &mut ServerIo<'_>,
@@ -135,7 +160,7 @@ impl Admin {
                 answer(request, |request| players::lift_ban(request.ban, io))
             }
             Request::UnbanInRoom(request) => answer(request, |request| {
-                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                as_leader(&request.room, confirmed, held, io, |room, io| {
                     players::lift_room_ban(&request, room, io)
                 })
             }),
@@ -171,12 +196,12 @@ impl Admin {
                 rooms::move_to(&request.room, &request.body.to, io)
             }),
             Request::Transfer(request) => answer(request, |InRoom { room, body }| {
-                as_leader(&room, Lease::Optional, held, io, |_, io| {
+                as_leader(&room, Leadership::Assumed, held, io, |_, io| {
                     transfer(body.to.map(ServerId), io)
                 })
             }),
             Request::Set(request) => answer(request, |request| {
-                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                as_leader(&request.room, confirmed, held, io, |room, io| {
                     stored_data::set(&request, room, io)
                 })
             }),
@@ -185,22 +210,22 @@ impl Admin {
             }),
             Request::FindIdentity(request) => answer(request, |request| {
                 stored_data::admit_load(&request.room, io)?;
-                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                as_leader(&request.room, confirmed, held, io, |room, io| {
                     Ok(stored_data::find(&request, room, io))
                 })
             }),
             Request::EraseIdentity(request) => answer(request, |request| {
-                as_leader(&request.room, Lease::Required, held, io, |room, io| {
+                as_leader(&request.room, confirmed, held, io, |room, io| {
                     stored_data::erase(&request, room, io)
                 })
             }),
             Request::Respawn(request) => answer(request, |Repair { room, key, body }| {
-                as_leader(&room, Lease::Required, held, io, |room, io| {
+                as_leader(&room, confirmed, held, io, |room, io| {
                     repair::respawn(key, body.below.as_deref(), room, io)
                 })
             }),
             Request::Despawn(request) => answer(request, |Repair { room, key, body }| {
-                as_leader(&room, Lease::Required, held, io, |room, io| {
+                as_leader(&room, confirmed, held, io, |room, io| {
                     repair::despawn(key, &body.who, room, io)
                 })
             }),
@@ -221,9 +246,11 @@ impl Admin {
             Request::RecoverRoom(request) => {
                 answer(request, |request| recovery::recover(&request, held, io))
             }
-            Request::Backup(request) => answer(request, |request| self.back_up(&request, held, io)),
+            Request::Backup(request) => answer(request, |request| {
+                self.back_up(&request, confirmed, held, io)
+            }),
             Request::Restore(request) => answer(request, |request| {
-                as_leader(&request.room, Lease::Optional, held, io, |room, io| {
+                as_leader(&request.room, Leadership::Assumed, held, io, |room, io| {
                     backup::restore(&request, room, io)
                 })
             }),
@@ -241,15 +268,16 @@ impl Admin {
     fn back_up(
         &mut self,
         GetBackupParts { from, room }: &GetBackupParts,
+        confirmed: Leadership,
         held: &mut Rooms,
         io: &mut ServerIo<'_>,
     ) -> Result<BackupParts, RequestError> {
         // Only the first request reads the world.
-        let lease = match from {
-            0 => Lease::Required,
-            _ => Lease::Optional,
+        let leadership = match from {
+            0 => confirmed,
+            _ => Leadership::Assumed,
         };
-        let mut next = as_leader(room, lease, held, io, |room, io| {
+        let mut next = as_leader(room, leadership, held, io, |room, io| {
             Ok(self.backups.next_parts(*from, room.world(), io)?)
         })?;
         next.backup.room = rooms::describe(rooms::find(room, io)?);
@@ -268,10 +296,12 @@ fn answer<R: Operation>(
 /// Starts watching a room that this server leads, and returns its present state.
 pub(crate) fn watch(
     room: &RoomRef,
+    asked_at: Micros,
     held: &mut Rooms,
     io: &mut ServerIo<'_>,
 ) -> Result<(GroupId, Follower), RequestError> {
-    as_leader(room, Lease::Required, held, io, |room, io| {
+    let confirmed = Leadership::ConfirmedSince(asked_at);
+    as_leader(room, confirmed, held, io, |room, io| {
         io.feed.watch(io.cluster.id());
         Ok((
             io.cluster.id(),
@@ -321,7 +351,7 @@ fn selected(
 /// Runs `action` if this server leads a room, and otherwise names the server to ask.
 fn as_leader<T>(
     room: &RoomRef,
-    lease: Lease,
+    leadership: Leadership,
     held: &mut Rooms,
     io: &mut ServerIo<'_>,
     action: impl FnOnce(&mut Room, &mut RoomIo<'_>) -> Result<T, RequestError>,
@@ -337,14 +367,28 @@ fn as_leader<T>(
     }
     let result = held.with_room(record.id, io, |room, io| {
         if !io.cluster.is_leader() {
-            Err(not_leader(io.cluster.membership().leader(), io.cluster))
-        } else if lease == Lease::Required && !io.cluster.leads(io.now) {
-            Err(RequestError::temporary(NO_LEASE))
-        } else {
-            action(room, io)
+            return Err(not_leader(io.cluster.membership().leader(), io.cluster));
         }
+        if let Leadership::ConfirmedSince(since) = leadership {
+            confirm(since, io)?;
+        }
+        action(room, io)
     });
     result.unwrap_or_else(|| Err(RequestError::temporary("the room is being loaded")))
+}
+
+fn confirm(since: Micros, io: &mut RoomIo<'_>) -> Result<(), RequestError> {
+    let id = io.cluster.id();
+    if !io.cluster.is_synced() {
+        Err(RequestError::temporary(NO_TIME))
+    } else if (io.cluster.consensus_mut()).confirm_leadership(id, io.now, since) {
+        Ok(())
+    } else {
+        Err(RequestError {
+            kind: Some(ErrorKind::NoQuorum),
+            ..RequestError::temporary(NO_QUORUM)
+        })
+    }
 }
 
 /// Names the directory's leader unless that is this server, because any other copy may lag.
@@ -363,7 +407,7 @@ fn close_room(
     io: &mut ServerIo<'_>,
 ) -> Result<Empty, RequestError> {
     rooms::close(request, io, |io| {
-        as_leader(&request.room, Lease::Optional, held, io, |room, io| {
+        as_leader(&request.room, Leadership::Assumed, held, io, |room, io| {
             room.seal(io)
                 .ok_or_else(|| RequestError::temporary(HAS_TRANSACTIONS))
         })

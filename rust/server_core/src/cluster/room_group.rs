@@ -139,7 +139,7 @@ impl<'a> RoomCluster<'a> {
         self.group.membership.is_leader()
     }
 
-    /// Whether the leader lease is valid, so that no other server can have committed an entry.
+    /// Whether the leader lease is valid. That tells who should serve, and is too weak for a read.
     pub(crate) fn holds_lease(&self, now: Micros) -> bool {
         self.consensus.holds_lease(self.group.id, now)
     }

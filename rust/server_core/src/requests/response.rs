@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value;
+use synced_protocol::time::Micros;
 
 use super::field::present;
 
@@ -10,6 +11,9 @@ use super::field::present;
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Empty {}
+
+/// A leader without a quorum normally steps down much sooner.
+const QUORUM_WAIT_MAX: Micros = Micros::from_secs(2);
 
 /// The response to a request that failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +40,8 @@ pub enum ErrorKind {
     NotFound,
     /// Another room has the code.
     Exists,
+    /// The room's other servers have not confirmed its leader yet, which a read needs.
+    NoQuorum,
     /// A server of a later version has sent a kind that this version does not know.
     #[serde(other)]
     Unknown,
@@ -56,6 +62,12 @@ impl RequestError {
             leader: Some(None),
             ..error.into()
         }
+    }
+
+    /// Whether the server should try the request again by itself, after it has `waited` so long.
+    #[must_use]
+    pub fn awaits_quorum(&self, waited: Micros) -> bool {
+        self.kind == Some(ErrorKind::NoQuorum) && waited < QUORUM_WAIT_MAX
     }
 
     pub(crate) fn encode(&self) -> Bytes {

@@ -16,6 +16,7 @@ use crate::{
 
 const SOON: Micros = Micros::from_millis(100);
 const SECOND: Micros = Micros::from_secs(1);
+const BACKUP: &str = r#"{"do": "backup", "from": 0}"#;
 
 /// Starts a cluster with one player per server. Each player owns a cup that all may write.
 fn with_players(servers: u16) -> (Net, ServerId, Vec<usize>) {
@@ -200,7 +201,7 @@ fn a_server_that_lost_its_disk_becomes_a_voter_again_while_players_write() {
 }
 
 #[test]
-fn writes_succeed_but_backups_are_refused_if_round_trips_exceed_the_lease() {
+fn writes_and_backups_succeed_if_round_trips_exceed_the_lease() {
     let (mut net, leader, players) = with_players(5);
     for delay in 1..=40 {
         net.network().conditions_mut().delay = Micros::from_millis(delay);
@@ -209,13 +210,18 @@ fn writes_succeed_but_backups_are_refused_if_round_trips_exceed_the_lease() {
     assert_eq!(net.leader(), None, "no server holds a lease");
     play(&mut net, &players, SOON);
     assert_all_confirmed(&mut net);
-    // Without a lease, the leader cannot know that the backup contains all confirmed writes.
-    let refused = net.request(leader, r#"{"do": "backup", "from": 0}"#);
-    assert!(
-        refused["error"].to_string().contains("election_ticks"),
-        "{refused}"
-    );
-    assert!(refused["leader_address"].is_null(), "{refused}");
+    let answer = net.request(leader, BACKUP);
+    assert!(answer["ok"].is_object(), "{answer}");
+}
+
+#[test]
+fn a_leader_with_a_lease_but_without_a_quorum_gives_no_backup() {
+    let (mut net, leader, _) = with_players(5);
+    let all = net.alive();
+    net.network().isolate(leader, all);
+    assert_eq!(net.leader(), Some(leader));
+    let refused = net.request(leader, BACKUP);
+    assert!(refused["error"].is_string(), "{refused}");
 }
 
 /// Cuts links between five servers: each bit of `cut` selects one of the ten links. Skips cuts that

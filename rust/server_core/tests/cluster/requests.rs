@@ -116,13 +116,15 @@ fn a_repair_succeeds_only_after_its_commit_even_if_the_leader_fails() {
         let ann = net.join("Ann");
         net.spawn(ann, 1);
         net.run(Micros::from_millis(100));
-        if is_lost {
-            net.partition(&[leader]);
-        }
         let answer = net.request(leader, REQUEST);
         assert!(answer.to_string().contains("not committed"), "{answer}");
+        // The entry is lost if the followers crash while it is on its way.
+        let mut crashed = net.alive();
+        crashed.retain(|id| is_lost && *id != leader);
+        crashed.iter().for_each(|id| net.kill(*id));
         net.run(Micros::from_millis(100));
         net.stop(leader);
+        crashed.iter().for_each(|id| net.start(*id));
         let next = net.wait_for_leader();
         net.run(Micros::from_millis(100));
         assert_eq!(net.request(next, REQUEST)["error"].is_string(), is_lost);

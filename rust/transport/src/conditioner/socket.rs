@@ -18,7 +18,7 @@ use super::{control::NetworkConditioner, link::Link};
 use crate::{
     clock::{self, NEVER},
     limits::CONDITIONER_READS_MAX,
-    socket::udp::{Socket, packets, transmit},
+    socket::udp::{IcmpErrors, Socket, packets, transmit},
     timer::PreciseTimer,
 };
 
@@ -213,6 +213,10 @@ impl Socket for ConditionedSocket {
             self.notify_delivery(&mut queues)?;
         }
         Poll::Pending
+    }
+
+    fn icmp_errors(&self) -> Option<IcmpErrors> {
+        self.shared.socket.icmp_errors()
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {

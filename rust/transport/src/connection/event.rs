@@ -48,6 +48,8 @@ pub(crate) enum ServedEvent {
     Path(PathStats),
     /// The size of the frames that wait on an accepted connection has changed, in bytes.
     Unsent(usize),
+    /// The remote machine has reported that the port of a recent packet is closed.
+    PortClosed,
     /// The connection has ended. This event follows all of the connection's frames.
     Closed(Box<ConnectionEnd>),
 }

@@ -5,6 +5,7 @@
 //! limits that differ between players and peers.
 
 pub(crate) mod accept;
+mod closed_ports;
 pub(crate) mod event;
 mod framed;
 mod framing;

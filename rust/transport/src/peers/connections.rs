@@ -66,15 +66,17 @@ impl<D: Disk> PeerConnections<D> {
             http,
             stats.clone(),
         );
+        let mut manager = listener.start(
+            &PEER_POLICY,
+            limits::PEER_CONNECTIONS_MAX,
+            None,
+            None,
+            acceptor.clone(),
+            stats,
+        )?;
+        manager.watch_closed_ports();
         Ok(Self {
-            manager: listener.start(
-                &PEER_POLICY,
-                limits::PEER_CONNECTIONS_MAX,
-                None,
-                None,
-                acceptor.clone(),
-                stats,
-            )?,
+            manager,
             acceptor,
             peers,
             requests,
@@ -97,6 +99,7 @@ impl<D: Disk> PeerConnections<D> {
             ServedEvent::Datagram(bytes) => PeerEvent::Datagram { server, bytes },
             ServedEvent::Frame(bytes) => PeerEvent::Frame { server, bytes },
             ServedEvent::Bulk(bytes) => PeerEvent::Bulk { server, bytes },
+            ServedEvent::PortClosed => PeerEvent::PortClosed { server },
             ServedEvent::Bandwidth(_) | ServedEvent::Path(_) | ServedEvent::Unsent(_) => return,
         };
         logic.handle_peer(clock::now(), event);

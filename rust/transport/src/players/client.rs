@@ -184,6 +184,7 @@ impl ClientConnections {
             carrier,
         } = established;
         manager.serve(handle, id);
+        manager.watch_closed_ports();
         let unconfirmed = fallback.as_deref().map(FallbackSocket::allow_migration);
         let (socket, mut sockets) = (
             ClientSocket {

@@ -24,6 +24,7 @@ pub(super) fn served(connection: ConnectionId, event: ServedEvent) -> Event {
         }
         ServedEvent::Path(stats) => Event::Measured(Measurement::Path { connection, stats }),
         ServedEvent::Unsent(bytes) => Event::Measured(Measurement::Unsent { connection, bytes }),
+        ServedEvent::PortClosed => Event::Measured(Measurement::PortClosed { connection }),
         ServedEvent::Closed(end) => closed(connection, close_reason(*end)),
     }
 }

@@ -17,14 +17,17 @@ use quinn::udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSocketState};
 use tokio::io::{Interest, unix::AsyncFd};
 
 use super::{
-    portable,
+    error_queue, portable,
     sendmmsg::sendmmsg,
-    udp::{Socket, packets},
+    udp::{IcmpErrors, Socket, packets},
 };
+
+/// Each ICMP error makes the socket's next system call fail, whichever packet that concerns.
+const SEND_ATTEMPTS_MAX: usize = 4;
 
 #[derive(Debug)]
 struct LinuxSocket {
-    socket: AsyncFd<UdpSocket>,
+    socket: Arc<AsyncFd<UdpSocket>>,
     state: UdpSocketState,
     receive_segments: usize,
 }
@@ -45,7 +48,7 @@ pub(crate) fn wrap(socket: UdpSocket, side: Side) -> io::Result<Arc<dyn Socket>>
     };
     let has_gro = side.is_server() || setsockopt(&socket, UdpGroSegment, &false).is_err();
     Ok(Arc::new(LinuxSocket {
-        socket: AsyncFd::with_interest(socket, Interest::READABLE)?,
+        socket: Arc::new(AsyncFd::with_interest(socket, Interest::READABLE)?),
         receive_segments: if has_gro { state.gro_segments() } else { 1 },
         state,
     }))
@@ -68,7 +71,14 @@ impl LinuxSocket {
 impl Socket for LinuxSocket {
     fn send(&self, transmits: &[Transmit<'_>]) -> usize {
         let (socket, first) = (self.socket.get_ref(), &transmits[0]);
-        match sendmmsg(socket, transmits) {
+        let mut result = sendmmsg(socket, transmits);
+        for _ in 1..SEND_ATTEMPTS_MAX {
+            result = result.or_else(|error| match error.kind() {
+                io::ErrorKind::WouldBlock | io::ErrorKind::InvalidInput => Err(error),
+                _ => sendmmsg(socket, transmits),
+            });
+        }
+        match result {
             Ok(sent) => sent,
             Err(error)
                 if error.kind() == io::ErrorKind::InvalidInput
@@ -107,6 +117,10 @@ impl Socket for LinuxSocket {
         self.socket.get_ref().local_addr()
     }
 
+    fn icmp_errors(&self) -> Option<IcmpErrors> {
+        error_queue::enable(self.socket.clone())
+    }
+
     fn max_transmit_segments(&self) -> usize {
         self.state.max_gso_segments()
     }
@@ -120,13 +134,14 @@ impl Socket for LinuxSocket {
 mod tests {
     use std::net::IpAddr;
 
+    use futures_util::StreamExt;
     use quinn::udp::EcnCodepoint;
 
     use super::*;
     use crate::socket::{
         bound::bind,
         testing::{loopback_socket, receive_packets},
-        udp::transmit,
+        udp::{PacketMark, transmit},
     };
 
     const PACKET_BYTES: usize = 100;
@@ -169,6 +184,51 @@ mod tests {
         let segments = socket.max_transmit_segments();
         assert_eq!(socket.send(&to.map(|address| transmit(address, &[7]))), 1);
         assert_eq!(socket.max_transmit_segments(), segments);
+    }
+
+    #[tokio::test]
+    async fn a_closed_port_is_reported_with_its_packet_and_costs_no_other_packet() {
+        for (local, remote) in [("0.0.0.0:0", "127.0.0.1"), ("[::]:0", "::ffff:127.0.0.1")] {
+            let Ok(sender) = bind(local.parse().unwrap()) else {
+                assert_ne!(remote, "127.0.0.1", "only IPv6 may be missing");
+                continue;
+            };
+            let sender = wrap(sender, Side::Client).unwrap();
+            let mut errors = sender.icmp_errors().unwrap();
+            // A connected socket reserves its port, and is closed to every other sender.
+            let closed = loopback_socket();
+            closed.connect(closed.local_addr().unwrap()).unwrap();
+            let open = wrap(loopback_socket(), Side::Client).unwrap();
+            let [closed_port, open_port] = [closed.local_addr(), open.local_addr()]
+                .map(|address| SocketAddr::new(remote.parse().unwrap(), address.unwrap().port()));
+
+            let packet: Vec<u8> = (0..PACKET_BYTES as u8).collect();
+            assert_eq!(sender.send(&[transmit(closed_port, &packet)]), 1);
+            assert_eq!(sender.send(&[transmit(open_port, &packet)]), 1);
+            assert_eq!(sender.send(&[transmit(closed_port, &packet[..8])]), 1);
+            assert_eq!(errors.next().await, Some(PacketMark::of(&packet)));
+            assert_eq!(errors.next().await, Some(None), "the quote is too short");
+            receive_packets(&*open, PACKET_BYTES).await;
+        }
+    }
+
+    #[tokio::test]
+    async fn a_flood_of_errors_disables_the_queue_for_a_while() {
+        let sender = wrap(loopback_socket(), Side::Client).unwrap();
+        let mut errors = sender.icmp_errors().unwrap();
+        let closed = loopback_socket();
+        closed.connect(closed.local_addr().unwrap()).unwrap();
+        let send = |byte| sender.send(&[transmit(closed.local_addr().unwrap(), &[byte; 40])]);
+        tokio::time::pause();
+        for _ in 0..crate::limits::ICMP_ERRORS_PER_SECOND {
+            send(1);
+            errors.next().await;
+        }
+        send(2);
+        let silence = tokio::time::timeout(std::time::Duration::from_secs(2), errors.next());
+        assert!(silence.await.is_err(), "the queue was emptied");
+        send(3);
+        assert_eq!(errors.next().await, Some(PacketMark::of(&[3; 40])));
     }
 
     #[tokio::test]

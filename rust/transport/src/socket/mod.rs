@@ -3,6 +3,8 @@
 pub(crate) mod batch;
 pub(crate) mod bound;
 #[cfg(target_os = "linux")]
+mod error_queue;
+#[cfg(target_os = "linux")]
 mod linux;
 pub(crate) mod portable;
 pub(crate) mod queue;

@@ -114,6 +114,11 @@ fn a_broken_path_times_out_and_another_address_is_used() {
     one.connects_to_peers(&[two.address_at(relay.address())]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
     drop(relay);
+    let notice = one.next_peer_event();
+    assert!(
+        matches!(notice, PeerEvent::PortClosed { server: TWO }),
+        "{notice:?}"
+    );
     assert_eq!((one.down(), two.down()), (TWO, ONE));
     one.connects_to_peers(&[two.address()]);
     assert_eq!((one.up(), two.up()), (TWO, ONE));
@@ -181,7 +186,7 @@ fn a_newer_connection_of_a_server_replaces_the_old_one() {
             PeerEvent::Frame { bytes, .. } => received.push(bytes),
             // The old server may have reconnected for a moment.
             PeerEvent::Up { .. } => again.sends(TWO, "it is me"),
-            PeerEvent::Down { .. } => {}
+            PeerEvent::Down { .. } | PeerEvent::PortClosed { .. } => {}
             other => panic!("{other:?}"),
         }
     }

@@ -4,11 +4,14 @@ use synced_protocol::time::Micros;
 
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
-/// The time from `since`, a Unix time, to the last log line that contains `text`, modulo one day.
-pub(super) fn since(log: &str, text: &str, since: Micros) -> Option<Micros> {
-    let line = log.lines().rfind(|line| line.contains(text))?;
-    let at = time_of_day(line.split_whitespace().next()?)?;
-    Some(Micros((at.0 + DAY - since.0 % DAY) % DAY))
+/// The time from `since`, a Unix time, to the first later log line that contains `text`. Lines must
+/// be within half a day of that time.
+pub(super) fn first_after(log: &str, text: &str, since: Micros) -> Option<Micros> {
+    let lines = log.lines().filter(|line| line.contains(text));
+    lines
+        .filter_map(|line| time_of_day(line.split_whitespace().next()?))
+        .map(|at| Micros((at.0 + DAY - since.0 % DAY) % DAY))
+        .find(|after| after.0 < DAY / 2)
 }
 
 /// Parses the time of day from an RFC 3339 timestamp in UTC with fractional seconds.
@@ -32,17 +35,17 @@ mod tests {
         2026-11-21T00:00:07.0Z  INFO a: something else\n";
 
     #[test]
-    fn the_last_matching_line_is_used_even_across_midnight() {
+    fn the_first_later_line_is_used_even_across_midnight() {
         let midnight = Micros(20_000 * DAY);
         assert_eq!(
-            since(LOG, "this server is the leader", midnight),
+            first_after(LOG, "this server is the leader", midnight),
             Some(Micros(250_000))
         );
         let before = Micros(midnight.0 - 1_000_000);
         assert_eq!(
-            since(LOG, "this server is the leader", before),
-            Some(Micros(1_250_000))
+            first_after(LOG, "this server is the leader", before),
+            Some(Micros(999_000))
         );
-        assert_eq!(since(LOG, "another", midnight), None);
+        assert_eq!(first_after(LOG, "another", midnight), None);
     }
 }

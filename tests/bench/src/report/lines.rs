@@ -67,7 +67,7 @@ fn line(sample: &Sample, limits: &[Limit]) -> String {
         format!("at most {at_most}: {result}")
     });
     let line = format!(
-        "{:<44}{:<20}{:>10.3} {:<10}{target}",
+        "{:<53}{:<20}{:>10.3} {:<10}{target}",
         sample.subject, sample.figure, sample.value, sample.unit
     );
     line.trim_end().to_owned()

@@ -43,7 +43,7 @@ const FLOODING: Writing = Writing {
 };
 const FLOODING_PLAYERS: usize = 4;
 /// One stall decides a p99, so the flood is compared in many short rounds.
-const FLOOD_ROUND_TIME: Duration = Duration::from_secs(1);
+const ROUND_TIME: Duration = Duration::from_secs(1);
 const FLOOD_ROUNDS_PER_SECOND: u32 = 2;
 /// The time in which rooms reach their final pace.
 const SETTLING_TIME: Duration = Duration::from_secs(5);
@@ -56,6 +56,10 @@ const UNLOAD_NEVER_MS: u32 = 24 * 3_600_000;
 const GROWTH: f64 = 3.0;
 /// The pause in the rooms that a killed server led, minus the pause without a kill.
 const ADDED_PAUSE: &str = "pause that a kill adds";
+/// The machine becomes half busy in at most this many steps.
+const LOAD_STEPS: u32 = 20;
+/// Creating rooms at this rate adds little to the load.
+const CALM_JOINS_HZ: u32 = 10;
 
 /// Takes the selected measurements.
 ///
@@ -79,6 +83,7 @@ pub(crate) fn measure(setup: &Setup, options: &RoomsOptions) -> Outcome<Vec<Samp
             RoomsMeasurement::Storage => run.storage(),
             RoomsMeasurement::Idle => run.idle(),
             RoomsMeasurement::Play => run.play(),
+            RoomsMeasurement::HalfBusy => run.half_busy(),
         }?);
         run.players.leave()?;
     }
@@ -186,6 +191,40 @@ impl Run<'_> {
         Ok(samples.concat())
     }
 
+    /// Separates the servers' own delays from those of a saturated machine.
+    fn half_busy(&mut self) -> Outcome<Vec<Sample>> {
+        let step = self.options.playing.div_ceil(LOAD_STEPS);
+        let (mut rooms, mut busy_percent) = (0, 0.0);
+        while rooms < self.options.playing && busy_percent < 50.0 {
+            let room = create(false, self.options.replicas);
+            self.players.join(vec![room; step as usize], PLAYING)?;
+            self.players.play(ROUND_TIME)?;
+            (rooms, (busy_percent, _)) = (rooms + step, self.play_round()?);
+        }
+        self.players.set_joins_hz(CALM_JOINS_HZ);
+        let visits = 4 * CALM_JOINS_HZ * self.options.seconds;
+        let (_, created) = self.players.visit(vec![create(true, 0); visits as usize])?;
+        let mut samples = vec![
+            Sample::new("rooms in play", "number", "rooms", rooms.into()),
+            Sample::new("rooms in play", "machine busy", "%", busy_percent),
+        ];
+        samples.extend(Sample::counted_times("create and join", &created));
+        samples.extend(self.kill_servers()?);
+        for sample in &mut samples {
+            sample.subject.insert_str(0, "half busy: ");
+        }
+        Ok(samples)
+    }
+
+    /// Returns how busy the machine is in percent, and the times to confirm writes in play.
+    fn play_round(&mut self) -> Outcome<(f64, LatencyHistogram)> {
+        let idle_seconds = || idle_time().map_or(f64::NAN, |idle| idle.as_secs_f64());
+        let (began, idle_before) = (Instant::now(), idle_seconds());
+        let times = self.players.play_and_time(ROUND_TIME, PLAYING)?;
+        let idle_share = (idle_seconds() - idle_before) / began.elapsed().as_secs_f64();
+        Ok((100.0 * (1.0 - idle_share), times))
+    }
+
     fn capacities(&self, fixed: FixedCores, room_cores: f64) -> Vec<Sample> {
         let servers = f64::from(self.servers);
         let [small, large] =
@@ -203,18 +242,14 @@ impl Run<'_> {
     fn flood(&mut self) -> Outcome<Vec<Sample>> {
         let (mut ratios, mut busy_percents, mut all) =
             (Vec::new(), Vec::new(), LatencyHistogram::default());
-        let idle_seconds = || idle_time().map_or(f64::NAN, |idle| idle.as_secs_f64());
         for _ in 1..FLOOD_ROUNDS_PER_SECOND * self.options.seconds {
-            let (began, idle_before) = (Instant::now(), idle_seconds());
-            let calm = self.players.play_and_time(FLOOD_ROUND_TIME, PLAYING)?;
-            busy_percents.push(
-                100.0 * (1.0 - (idle_seconds() - idle_before) / began.elapsed().as_secs_f64()),
-            );
+            let (busy_percent, calm) = self.play_round()?;
+            busy_percents.push(busy_percent);
             self.players
                 .join(vec![join_or_create("flood"); FLOODING_PLAYERS], FLOODING)?;
-            let flooded = self.players.play_and_time(FLOOD_ROUND_TIME, PLAYING)?;
+            let flooded = self.players.play_and_time(ROUND_TIME, PLAYING)?;
             self.players.leave_from(self.options.playing as usize)?;
-            self.players.play(FLOOD_ROUND_TIME)?;
+            self.players.play(ROUND_TIME)?;
             ratios.push(flooded.quantile_ms(0.99) / calm.quantile_ms(0.99));
             all.merge(&flooded);
         }

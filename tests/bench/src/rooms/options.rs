@@ -12,7 +12,7 @@ pub(crate) struct RoomsOptions {
         long,
         value_name = "NAMES",
         value_delimiter = ',',
-        default_value = "storage,idle,play"
+        default_value = "storage,idle,play,half-busy"
     )]
     pub(super) only: Vec<RoomsMeasurement>,
     /// The number of persistent rooms, of which a tenth are loaded again
@@ -50,4 +50,6 @@ pub(super) enum RoomsMeasurement {
     Idle,
     /// The cost of rooms in play, and the effects of a flooded room and of killed servers
     Play,
+    /// The time to create rooms, and killed servers, while rooms keep the machine half busy
+    HalfBusy,
 }

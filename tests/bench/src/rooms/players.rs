@@ -45,12 +45,15 @@ impl RoomPlayers {
     pub(super) fn new(url: ServerAddress, game: Game, joins_hz: u32) -> Outcome<Self> {
         Ok(Self {
             players: Vec::new(),
-
             network: ClientThread::start().map_err(Failure::new)?,
             url,
             game,
             join_interval: Duration::from_secs(1) / joins_hz,
         })
+    }
+
+    pub(super) fn set_joins_hz(&mut self, joins_hz: u32) {
+        self.join_interval = Duration::from_secs(1) / joins_hz;
     }
 
     /// Adds one player per request.

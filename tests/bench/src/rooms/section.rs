@@ -16,24 +16,25 @@ use crate::{
 
 pub(crate) const SECTION: Section = Section {
     name: "rooms",
-    seconds: 230,
+    seconds: 340,
     measure,
     chapter,
 };
 
 /// The names and units of the figures in the table.
-const FIGURES: [(&str, &str); 9] = [
+const FIGURES: [(&str, &str); 10] = [
     ("p50", "ms"),
     ("p99", "ms"),
     ("CPU", "cores"),
     ("memory", "MB"),
     ("memory", "kB"),
+    ("number", "rooms"),
     ("estimated capacity", "rooms"),
     ("ratio", ""),
     (INCONCLUSIVE, ""),
     ("machine busy", "%"),
 ];
-pub(crate) const TARGETS: [Limit; 9] = [
+pub(crate) const TARGETS: [Limit; 11] = [
     Limit::new("empty rooms", "CPU", "cores", 0.15),
     Limit::new("a loaded replica", "memory", "kB", 100.0),
     Limit::new("ten idle players", "CPU", "cores", 0.15),
@@ -41,6 +42,8 @@ pub(crate) const TARGETS: [Limit; 9] = [
     Limit::new("rooms in play", "p50", "ms", 5.0),
     Limit::new("rooms in play", "p99", "ms", 50.0),
     Limit::new(super::ADDED_PAUSE, "p99", "ms", 50.0),
+    Limit::new("half busy: create and join", "p99", "ms", 50.0),
+    Limit::new("half busy: pause that a kill adds", "p99", "ms", 50.0),
     Limit::new("beside a flooded room / rooms in play", "ratio", "", 2.0),
     Limit::new("these servers / three times the servers", "ratio", "", 0.4),
 ];
@@ -56,6 +59,9 @@ per second each, and the ratio compares the p99 of the other rooms. It is the me
 several alternating rounds, and inconclusive if the machine was saturated even without the flood. \
 For a *pause*, all players \
 write at the instant at which a server is killed, so it includes the time to work off that burst.
+
+For the rows marked *half busy*, rooms in play are added only until the machine is half busy, and \
+further rooms are created at ten per second. The other rows may include waits for a core.
 
 Fifteen servers are not run, because they would compete for this machine's cores. The *estimated \
 capacity* is computed from the CPU time that five servers need without rooms, for a quarter of \

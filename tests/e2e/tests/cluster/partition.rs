@@ -1,13 +1,17 @@
 //! Network partitions, with each server on a separate emulated host.
 
-use std::{thread, time::Duration};
+use std::{
+    net::{Ipv4Addr, SocketAddrV4},
+    thread,
+    time::{Duration, Instant},
+};
 
 use synced_harness::{
     Outcome,
     bot::Bot,
     cluster::SyncedCluster,
     folder,
-    lan::{HERE, Lan, LanCluster},
+    lan::{HERE, IcmpForger, Lan, LanCluster},
     workload::{Workload, counters::Counters},
 };
 
@@ -96,6 +100,43 @@ fn assert_leader_is_replaced(
     let since = partitioned.wait_for_leader(&others)?;
     partitioned.workload.wait_for_more(WRITES)?;
     partitioned.end(since)
+}
+
+#[test]
+fn a_flood_of_forged_icmp_errors_causes_no_election_and_moves_no_player() -> Outcome {
+    let folder = folder::fresh("cluster-forged-icmp")?;
+    // With long ticks, a busy machine causes no election either.
+    let options = options().set("cluster_tick_us", 100_000);
+    let LanCluster { mut cluster, lan } = LanCluster::start(&folder, options)?;
+    let workload = start_workload(&cluster)?;
+    workload.wait_for_more(WRITES)?;
+    let leadership = |cluster: &mut SyncedCluster| {
+        cluster.until("there is a leader", |status| {
+            Some((status.leader?, status.view_of(status.leader?)?.term))
+        })
+    };
+    let (before, forger) = (leadership(&mut cluster)?, IcmpForger::new()?);
+    let at_port = |port| ALL.map(|host| SocketAddrV4::new(lan.address(host), port));
+    let peers = at_port(cluster.peer_address(1)?.port());
+    let players = IcmpForger::own_ports()?.into_iter();
+    let players = players.map(|port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port));
+    let mut victims = Vec::from_iter(players.map(|player| (player, at_port(LanCluster::PORT))));
+    assert!(victims.len() >= 2, "each player has a socket");
+    victims.extend(peers.map(|peer| (peer, peers)));
+    let (began, mut guess) = (Instant::now(), 0_u8);
+    while began.elapsed() < 2 * OBSERVED {
+        guess = guess.wrapping_add(1);
+        for (victim, servers) in &victims {
+            for closed in servers {
+                forger.port_unreachable(*victim, *closed, guess)?;
+            }
+        }
+    }
+    workload.wait_for_more(WRITES)?;
+    assert_eq!(leadership(&mut cluster)?, before);
+    let history = workload.end()?;
+    assert_eq!((history.server_changes(), history.reconnects()), (0, 0));
+    assert_same_worlds(cluster)
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Servers restart, one after another or all at once.
 
-use synced_harness::{Outcome, cluster::SyncedCluster};
+use synced_harness::{Outcome, cluster::SyncedCluster, folder};
 
 use crate::{
     WRITES, all_caught_up, assert_same_worlds, follower, options, start_five, start_workload,
@@ -20,6 +20,31 @@ fn a_killed_server_restarts_as_the_same_replica_and_catches_up() -> Outcome {
     cluster.run(server)?;
     all_caught_up(&mut cluster, &ALL)?;
     assert_eq!(incarnation(&cluster, server)?, before);
+    workload.end()?;
+    assert_same_worlds(cluster)
+}
+
+#[test]
+fn a_leader_that_restarts_at_once_on_its_port_is_not_mistaken_for_dead() -> Outcome {
+    // With long ticks, a busy machine causes no election.
+    let options = options().set("cluster_tick_us", 100_000);
+    let mut cluster = SyncedCluster::start(&folder::fresh("cluster-same-port")?, &options)?;
+    let workload = start_workload(&cluster)?;
+    let server = cluster.leader()?;
+    cluster.kill(server)?;
+    cluster.run(server)?;
+    workload.wait_for_more(WRITES)?;
+    all_caught_up(&mut cluster, &ALL)?;
+    cluster.run_command(&["cluster", "transfer", "--to", &server.to_string()])?;
+    let term = |cluster: &mut SyncedCluster| {
+        cluster.until("the restarted server leads", |status| {
+            let view = status.view_of(server)?;
+            (status.leader == Some(server)).then_some(view.term)
+        })
+    };
+    let before = term(&mut cluster)?;
+    workload.wait_for_more(4 * WRITES)?;
+    assert_eq!(term(&mut cluster)?, before);
     workload.end()?;
     assert_same_worlds(cluster)
 }

@@ -8,9 +8,6 @@ use crate::{
     cluster::{ClusterOptions, SyncedCluster},
 };
 
-/// Each server's client port. Peers use a different port.
-const PORT: u16 = 4870;
-
 /// Server N runs on host N of the emulated network. Players run outside it and can reach every
 /// host.
 #[derive(Debug)]
@@ -22,6 +19,9 @@ pub struct LanCluster {
 }
 
 impl LanCluster {
+    /// Each server's port for players. Peers use a different port.
+    pub const PORT: u16 = 4870;
+
     /// Creates a network and a cluster in it, starts all servers and waits for a leader.
     ///
     /// # Errors
@@ -30,7 +30,7 @@ impl LanCluster {
         let hosts = u8::try_from(options.count()).unwrap_or(HOSTS_MAX);
         let lan = Lan::new(hosts)?;
         let addresses = (1..=hosts).map(|host| lan.address(host).to_string());
-        let options = options.on_hosts(addresses.collect(), PORT);
+        let options = options.on_hosts(addresses.collect(), Self::PORT);
         let mut cluster = SyncedCluster::create(folder, &options)?;
         for host in 1..=hosts {
             let server = u16::from(host);

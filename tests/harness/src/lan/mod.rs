@@ -7,6 +7,7 @@
 mod cluster;
 mod command;
 mod faults;
+mod icmp;
 mod router;
 
 use std::{
@@ -22,6 +23,7 @@ use crate::{Outcome, setup};
 pub use cluster::LanCluster;
 use command::{output, run};
 use faults::BridgeFaults;
+pub use icmp::IcmpForger;
 pub use router::UpnpRouter;
 
 /// The maximum number of hosts in one network.

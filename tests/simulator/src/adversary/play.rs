@@ -11,6 +11,7 @@ use synced_protocol::{
     id::{ReplicaId, ServerId},
     link::Logic,
     message::{ClientMessage, DeviceKey, JoinKey, SignedToken},
+    peer::PeerEvent,
     presence::AwayReport,
     replica,
     room::{Password, RoomCode, RoomRequest},
@@ -172,6 +173,7 @@ impl<'a> Play<'a> {
                 self.random.exponential(interval),
             );
             self.take_turn(seat);
+            self.forge_notices(seat);
             self.advance(pause, report)?;
         }
         for _ in 0..PAUSES_MAX {
@@ -188,6 +190,16 @@ impl<'a> Play<'a> {
         self.referee.check_totals()?;
         let (now, statement) = self.statement();
         self.referee.close_period(now, statement)
+    }
+
+    /// Tells all other servers that the port of one is closed, as an attacker on the path can.
+    fn forge_notices(&mut self, choice: usize) {
+        let servers = self.net.alive();
+        let server = servers[choice % servers.len()];
+        for other in servers.into_iter().filter(|other| *other != server) {
+            self.net
+                .handle_peer(other, PeerEvent::PortClosed { server });
+        }
     }
 
     /// Lets all connections of the adversary send one kind of request as fast as they can.

@@ -40,6 +40,8 @@ pub enum FaultKind {
     Partition(PartitionShape),
     /// All packets from one server to another are delayed until the fault ends.
     Clog,
+    /// The peers and players of a running server are told that its port is closed.
+    FalseNotice,
     /// Additional packet loss on all paths.
     Loss(f64),
     /// Additional mean delay on all paths.
@@ -124,6 +126,7 @@ impl FaultKind {
             Self::Stall => "stalls",
             Self::Partition(_) => "partitions",
             Self::Clog => "clogged paths",
+            Self::FalseNotice => "false notices",
             Self::Loss(_) => "loss periods",
             Self::Delay(_) => "delay periods",
             Self::ClockJump(_) => "clock jumps",
@@ -218,6 +221,7 @@ enum FaultName {
     Stall,
     Partition,
     Clog,
+    FalseNotice,
     Loss,
     Delay,
     ClockJump,
@@ -243,6 +247,7 @@ impl FaultName {
         matches!(
             self,
             Self::ClockJump
+                | Self::FalseNotice
                 | Self::Transfer
                 | Self::RollingRestart
                 | Self::MoveRoom
@@ -260,6 +265,7 @@ impl FaultName {
                 | Self::Stall
                 | Self::Partition
                 | Self::Clog
+                | Self::FalseNotice
                 | Self::ClockJump
                 | Self::ClockDrift
                 | Self::WrongClock
@@ -294,6 +300,7 @@ impl FaultEntry {
             FaultName::Stall => FaultKind::Stall,
             FaultName::Partition => FaultKind::Partition(require("shape", self.shape.take())?),
             FaultName::Clog => FaultKind::Clog,
+            FaultName::FalseNotice => FaultKind::FalseNotice,
             FaultName::Loss => {
                 let loss = require("probability", self.probability.take())?;
                 probability("probability", loss)?;

@@ -14,6 +14,7 @@ use super::{
     event::{Recovery, SERVERS_MAX},
     failover::FailoverTimer,
     invariants::{ServerChecker, check_time},
+    notices::schedule_notices,
     server::SimulatedServer,
     tracing::trace_line,
 };
@@ -30,6 +31,8 @@ use crate::{
 const DOWNTIME_IN_COMMIT_US: [u64; 2] = [300, 100_000];
 /// The same for a room of the bank, whose elections take longer.
 const DOWNTIME_IN_TRANSACTION_US: [u64; 2] = [300, 400_000];
+/// The other crashes happen behind a firewall that drops ICMP.
+const REPORTED_CRASH_SHARE: f64 = 0.7;
 
 pub(super) struct Cluster {
     servers: Vec<SimulatedServer>,
@@ -152,6 +155,7 @@ impl Cluster {
         if server.holds_lease(env.now()) {
             self.checker.check_lease(env.now(), &self.servers, host)?;
             self.failover.lease_held(env, server)?;
+            self.read_from_rivals(env, host)?;
         }
         self.record(env.now(), host, TraceAction::Step);
         if let Some(point) = self.server_mut(host).reached_crash_point(env) {
@@ -165,6 +169,18 @@ impl Cluster {
             let until = env.now() + Micros(env.random.faults.between(downtime));
             self.crash(env, host, DataLoss::Nothing, until);
             self.update_failover(env);
+        }
+        Ok(())
+    }
+
+    /// Checks for a stale read at each server whose lease overlaps with that of `holder`.
+    fn read_from_rivals(&mut self, env: &mut Environment, holder: HostId) -> Result<(), Violation> {
+        for host in self.checker.misreported() {
+            let server = self.server_mut(host);
+            if host != holder && server.is_awake() && server.holds_lease(env.now()) {
+                server.begin_read(env);
+                self.drain(env, host)?;
+            }
         }
         Ok(())
     }
@@ -221,6 +237,10 @@ impl Cluster {
         }
         self.note_fault(env.now(), host);
         env.report.count(name);
+        // Only a machine that keeps running reports a closed port.
+        if loss == DataLoss::Nothing && env.random.faults.chance(REPORTED_CRASH_SHARE) {
+            schedule_notices(env, host);
+        }
         self.kill(env, host);
         let unsynced = self.server(host).disk().unsynced();
         let surviving_writes = match loss {
@@ -274,6 +294,12 @@ impl Cluster {
 
     pub(super) fn note_fault(&mut self, now: Micros, host: HostId) {
         self.failover.fault_at(now, &self.servers[host.index() - 1]);
+    }
+
+    pub(super) fn note_notice(&mut self, about: HostId) {
+        if self.server(about).is_running() {
+            self.checker.excuse_lease(about);
+        }
     }
 
     pub(super) fn note_partition_healed(&mut self, now: Micros) {

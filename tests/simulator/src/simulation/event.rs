@@ -1,7 +1,7 @@
 //! The events of a simulation.
 
 use synced_protocol::{store::WriteId, time::Micros};
-use synced_testbed::{HostId, NetworkEvent, Path};
+use synced_testbed::{HostId, Input, NetworkEvent, Path};
 
 use crate::plan::Procedure;
 
@@ -14,6 +14,8 @@ pub(super) type Scheduler = synced_testbed::Scheduler<SimulatorEvent>;
 #[derive(Debug)]
 pub(super) enum SimulatorEvent {
     Network(NetworkEvent),
+    /// A host learns that a server's port is closed.
+    Notice(HostId, Input),
     /// A disk has synced all writes up to `write`.
     Synced {
         host: HostId,

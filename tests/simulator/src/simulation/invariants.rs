@@ -1,6 +1,6 @@
 //! Checks the invariants of a server after each of its inputs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synced_consensus::RaftRole;
 use synced_protocol::{id::LogIndex, time::Micros};
@@ -22,6 +22,8 @@ pub(super) struct ServerChecker {
     leaders: Leaders,
     /// The last server that held the lease.
     lease_holder: Option<HostId>,
+    /// The servers whose present process was falsely reported as crashed.
+    misreported: BTreeSet<HostId>,
 }
 
 /// How far the current process of a server has been checked.
@@ -41,6 +43,16 @@ impl ServerChecker {
     /// Forgets the progress of a server whose process has ended.
     pub(super) fn forget(&mut self, host: HostId) {
         self.progress.remove(&host);
+        self.misreported.remove(&host);
+    }
+
+    /// Allows a server's lease to overlap with another, because a false notice ends promises early.
+    pub(super) fn excuse_lease(&mut self, host: HostId) {
+        self.misreported.insert(host);
+    }
+
+    pub(super) fn misreported(&self) -> Vec<HostId> {
+        self.misreported.iter().copied().collect()
     }
 
     /// Compares a server's new commits and its state with the reference log.
@@ -108,6 +120,8 @@ impl ServerChecker {
             && let Some(other) = servers
                 .iter()
                 .find(|other| other.host() != holder && other.holds_lease(now))
+            && !self.misreported.contains(&holder)
+            && !self.misreported.contains(&other.host())
         {
             let what = format!(
                 "servers {} and {} both hold the lease",

@@ -9,6 +9,7 @@ mod event;
 mod failover;
 mod invariants;
 mod nemesis;
+mod notices;
 mod operator;
 mod players;
 mod procedures;
@@ -204,6 +205,7 @@ impl Simulation {
         } = self;
         match event {
             SimulatorEvent::Network(event) => return self.handle_network(event),
+            SimulatorEvent::Notice(host, notice) => return self.deliver(host, notice),
             SimulatorEvent::Synced {
                 host,
                 generation,
@@ -262,6 +264,9 @@ impl Simulation {
             }
             Input::Peer(PeerEvent::Up { .. } | PeerEvent::Down { .. }) => {
                 self.cluster.update_failover(&self.env);
+            }
+            Input::Peer(PeerEvent::PortClosed { server }) => {
+                self.cluster.note_notice(server.into())
             }
             _ => {}
         }

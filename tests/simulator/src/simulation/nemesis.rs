@@ -8,6 +8,7 @@ use super::{
     cluster::Cluster,
     environment::{Environment, symmetric},
     event::{Recovery, SERVERS_MAX, SimulatorEvent},
+    notices::schedule_notices,
     operator::{Operator, rolling_restart},
     players::Players,
     server::SimulatedServer,
@@ -192,6 +193,7 @@ fn inject_at(
     let recovery = match *kind {
         FaultKind::Crash(loss) => return cluster.crash(env, host, loss, until),
         FaultKind::Partition(shape) => return partition(env, cluster, host, shape, until),
+        FaultKind::FalseNotice => return schedule_notices(env, host),
         FaultKind::WrongClock => return falsify_clocks(env, cluster, &[host], until),
         FaultKind::ClockJump(max) => {
             return server.jump_clock(scheduler, Micros(random.between([max.0 / 2, max.0])));

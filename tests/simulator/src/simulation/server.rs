@@ -5,16 +5,19 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use synced_consensus::{GroupStatus, PeerVersions, RaftConfig};
 use synced_protocol::{
-    id::{GroupId, ReplicaId, ServerId},
+    id::{GroupId, LogIndex, ReplicaId, ServerId},
     intent::{MessageBody, TransactionMessage},
     link::{Logic, Output},
-    peer::{PeerEvent, PeerLogic, PeerOutput},
+    peer::{PeerEvent, PeerLogic, PeerOutput, RequestId},
     replica,
     store::{Durability, EntryKind, Lifecycle, Members, StoreWrite, StoredGroup, WriteId},
     time::Micros,
     versions::Format,
 };
-use synced_server_core::Server;
+use synced_server_core::{
+    Server,
+    requests::{GetBackupParts, Request, RoomRef},
+};
 use synced_testbed::{
     ConnectionLane, GroupImage, HostId, Input, SimulatedDisk, VirtualClock, WriteError,
     initial_group,
@@ -34,6 +37,8 @@ use crate::{
 
 /// The wall-clock time at the start of a run, since the Unix epoch.
 pub(super) const EPOCH: Micros = Micros::from_secs(1_800_000_000);
+/// The id of the checker's reads. The operator's requests count from 1.
+const READ: RequestId = RequestId(0);
 
 pub(super) struct SimulatedServer {
     host: HostId,
@@ -69,6 +74,8 @@ pub(super) struct SimulatedServer {
     has_dropped_output: bool,
     /// The response to the operator's last request.
     response: Bytes,
+    /// The index that any server had applied when the pending read began.
+    read_floor: Option<LogIndex>,
     is_stopping: bool,
     /// Whether the server should be running, although it may have crashed.
     is_enabled: bool,
@@ -105,6 +112,7 @@ impl SimulatedServer {
             crash_point: None,
             has_dropped_output: false,
             response: Bytes::new(),
+            read_floor: None,
             is_stopping: false,
             is_enabled: host.0 <= plan.cluster.servers,
         }
@@ -269,6 +277,7 @@ impl SimulatedServer {
         self.is_syncing = false;
         self.stalls = 0;
         self.inbox.clear();
+        self.read_floor = None;
         self.deadline = None;
         self.crash_point = None;
         self.has_dropped_output = false;
@@ -445,6 +454,9 @@ impl SimulatedServer {
                     .set_peers(&mut env.scheduler, self.host, &peers);
                 return Ok(());
             }
+            PeerOutput::Respond { request, bytes } if request == READ => {
+                return self.check_read(&bytes);
+            }
             PeerOutput::Respond { bytes, .. } => {
                 self.response = bytes;
                 return Ok(());
@@ -458,6 +470,30 @@ impl SimulatedServer {
                 .send_to_peer(&mut env.scheduler, (self.host, HostId(to.0)), lane, bytes);
         }
         Ok(())
+    }
+
+    /// Asks for a backup, unless an earlier one is still pending.
+    pub(super) fn begin_read(&mut self, env: &mut Environment) {
+        if self.read_floor.is_none() {
+            self.read_floor = Some(env.log.last());
+            env.report.count("reads during overlapping leases");
+            let room = RoomRef::default();
+            let bytes = Request::from(GetBackupParts { from: 0, room }).encode();
+            let request = READ;
+            self.handle(env, Input::Peer(PeerEvent::Request { request, bytes }));
+        }
+    }
+
+    fn check_read(&mut self, response: &[u8]) -> Result<(), Violation> {
+        let response: serde_json::Value = serde_json::from_slice(response).unwrap_or_default();
+        match (self.read_floor.take(), response["ok"]["log_index"].as_u64()) {
+            (Some(LogIndex(floor)), Some(index)) if index < floor => {
+                let host = self.host.0;
+                let what = format!("server {host} has returned index {index} after {floor}");
+                Err(Violation::new(Invariant::NoStaleRead, what))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn store(&mut self, env: &mut Environment, write: StoreWrite) -> Result<(), Violation> {

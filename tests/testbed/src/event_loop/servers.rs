@@ -17,6 +17,9 @@ use super::{
 };
 use crate::{clock::VirtualClock, disk::SimulatedDisk, host::HostId};
 
+/// A read waits for a quorum.
+const RESPONSE_TIME_MAX: Micros = Micros::from_secs(3);
+
 impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
     /// Adds a stopped server with these groups on its disk. Its id is the next one, from 1.
     pub fn add_server(&mut self, groups: Vec<StoredGroup>) -> ServerId {
@@ -144,11 +147,14 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
         }
     }
 
-    /// Sends an admin request to a server. Returns the response if there is an immediate one.
+    /// Sends an admin request to a server. Returns the response, for which it may run the loop for
+    /// a few seconds.
     pub fn admin_request(&mut self, id: ServerId, bytes: Bytes) -> Option<Bytes> {
         self.last_request += 1;
         let request = RequestId(self.last_request);
         self.handle_peer(id, PeerEvent::Request { request, bytes });
+        let end = self.now() + RESPONSE_TIME_MAX;
+        while self.is_alive(id) && !self.responses.contains_key(&request) && self.step(end) {}
         self.responses.remove(&request)
     }
 }

@@ -18,7 +18,8 @@ use std::{
 use bytes::Bytes;
 use synced_protocol::{
     id::ServerId,
-    link::{CloseReason, ConnectionId},
+    link::{CloseReason, ConnectionId, Event, Measurement},
+    peer::PeerEvent,
 };
 
 pub use self::{
@@ -134,6 +135,20 @@ impl Transport {
     pub fn crash<E: From<NetworkEvent>>(&mut self, scheduler: &mut Scheduler<E>, host: HostId) {
         self.endpoint(host).forget_connections();
         self.network.crash_host(scheduler, host);
+    }
+
+    /// Returns a notice of a server's closed port for each host that is connected to it.
+    #[must_use]
+    pub fn port_notices(&self, host: HostId) -> Vec<(HostId, Input)> {
+        let (endpoint, server) = (&self.endpoints[host.index()], ServerId(host.0));
+        let peers = endpoint.peers.keys();
+        let peers = peers.map(|peer| (*peer, Input::Peer(PeerEvent::PortClosed { server })));
+        let players = endpoint.connections.values().map(|end| {
+            let Owner { host, id, .. } = self.network.owner(end.other());
+            let notice = Measurement::PortClosed { connection: id };
+            (host, Input::Player(Event::Measured(notice)))
+        });
+        peers.chain(players).collect()
     }
 
     /// Accepts an event that is due.

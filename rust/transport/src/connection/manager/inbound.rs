@@ -19,7 +19,7 @@ use crate::{
     clock,
     connection::{
         accept::Admission,
-        event::{ConnectionEnd, ConnectionEvent, Failure},
+        event::{ConnectionEnd, ConnectionEvent, Failure, ServedEvent},
         framed::FramedConnection,
         http_endpoint::{Hello, is_for_http},
         policy::CARRIER_POLICY,
@@ -33,10 +33,37 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     /// Reads a batch of packets, and queues a bounded number of events: datagrams first, and bulk
     /// frames last. `local` is the local time at which the turn began.
     pub(crate) fn receive(&mut self, cx: &Context<'_>, local: Micros) {
-        self.receive_packets(cx, local);
-        if self.table.active_count() == 0 {
-            return;
+        if let Some(ports) = &mut self.closed_ports {
+            ports.poll(cx);
         }
+        let is_drained = self.receive_packets(cx, local);
+        if self.table.active_count() > 0 {
+            self.read_connections(local);
+        }
+        if is_drained {
+            self.report_closed_ports();
+        }
+    }
+
+    /// A notice follows all data of its connection, because later data would refute it.
+    fn report_closed_ports(&mut self) {
+        let Some(ports) = &mut self.closed_ports else {
+            return;
+        };
+        ports.report(|id| {
+            let handle = self.served.get(&id);
+            match handle.and_then(|handle| self.table.get_mut(*handle)) {
+                Some(connection) if connection.has_input() => return false,
+                Some(_) => {
+                    (self.events).push_back(ConnectionEvent::Served(id, ServedEvent::PortClosed))
+                }
+                None => {}
+            }
+            true
+        });
+    }
+
+    fn read_connections(&mut self, local: Micros) {
         let now = clock::quic_now();
         let (table, events, stats, mut readers) =
             (&mut self.table, &mut self.events, &*self.stats, 0);
@@ -92,24 +119,28 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
         self.transmit();
     }
 
-    fn receive_packets(&mut self, cx: &Context<'_>, local: Micros) {
+    /// Returns whether no packet is left in the socket.
+    fn receive_packets(&mut self, cx: &Context<'_>, local: Micros) -> bool {
         let packets_max = if local.since(self.timeout_at) < limits::STALL_MIN {
             limits::PACKETS_RECEIVED_PER_TURN
         } else {
             limits::PACKETS_RECEIVED_AFTER_STALL
         };
+        let mut is_drained = true;
         if let Some(waker) = self.socket_gate.open(cx)
             && self
                 .read_socket(&mut Context::from_waker(&waker), packets_max)
                 .is_ready()
         {
             waker.wake();
+            is_drained = false;
         }
         // After a stall, the packets that have just been read renew the idle timeouts.
         if self.timeout_at <= local {
             self.table
                 .expire(local, clock::quic_now(), &mut self.events);
         }
+        is_drained
     }
 
     /// Returns `Ready` if packets are left for the next turn.

@@ -27,6 +27,7 @@ use synced_protocol::{limits::MAX_DATAGRAM_BYTES, link::CloseCode, time::Micros}
 
 use super::{
     accept::Acceptor,
+    closed_ports::ClosedPorts,
     event::{ConnectionEvent, ServedEvent},
     framed::{Events, FramedConnection},
     group::Activity,
@@ -50,6 +51,7 @@ pub(crate) struct ConnectionManager<I: Copy + Ord + Display> {
     policy: &'static ConnectionPolicy,
     socket: Arc<dyn Socket>,
     socket_gate: PollGate,
+    closed_ports: Option<ClosedPorts<I>>,
     receive_buffer: (Vec<u8>, Vec<RecvMeta>),
     batch: SendBatch,
     endpoint: Endpoint,
@@ -80,6 +82,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             policy,
             socket,
             socket_gate: PollGate::new(),
+            closed_ports: None,
             receive_buffer: Default::default(),
             batch: SendBatch::default(),
             endpoint: Endpoint::new(Arc::new(config), None, false, None),
@@ -109,6 +112,11 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
 
     pub(super) fn listen_on_carrier(&mut self, config: ServerConfig) {
         self.carrier_config = Some(Arc::new(config));
+    }
+
+    /// Reports [`ServedEvent::PortClosed`] from now on, where the system allows it.
+    pub(crate) fn watch_closed_ports(&mut self) {
+        self.closed_ports = self.socket.icmp_errors().map(ClosedPorts::new);
     }
 
     pub(crate) const fn stats(&self) -> &Arc<TransportStats> {
@@ -244,6 +252,9 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
     }
 
     fn release(&mut self, id: I) -> Option<ConnectionHandle> {
+        if let Some(ports) = &mut self.closed_ports {
+            ports.forget(id);
+        }
         self.served
             .remove(&id)
             .inspect(|_| self.stats.count_closed(1))

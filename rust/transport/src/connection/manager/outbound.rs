@@ -52,6 +52,7 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
             return self.table.remove(handle);
         }
         let mut may_send = connection.hello().is_none();
+        let id = connection.id().filter(|_| connection.is_open());
         let quic = connection.quic_mut();
         while let Some(event) = quic.poll_endpoint_events() {
             // A drained connection keeps its handle until the owner has read its frames.
@@ -63,8 +64,12 @@ impl<I: Copy + Ord + Display> ConnectionManager<I> {
         }
         let (segments, mut packets) = (self.socket.max_transmit_segments().min(SEGMENTS_MAX), 0);
         while may_send && packets < limits::PACKETS_SENT_PER_TURN && !self.batch.is_full() {
-            match quic.poll_transmit(now, segments, self.batch.buffer()) {
+            let buffer = self.batch.buffer();
+            match quic.poll_transmit(now, segments, buffer) {
                 Some(transmit) => {
+                    if let Some((ports, id)) = self.closed_ports.as_mut().zip(id) {
+                        ports.record(now, id, buffer);
+                    }
                     packets += transmit
                         .segment_size
                         .map_or(1, |size| transmit.size.div_ceil(size));

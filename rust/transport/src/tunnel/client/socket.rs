@@ -14,7 +14,7 @@ use super::{
     dialer::{Dialer, OpenTunnel},
     paths::Paths,
 };
-use crate::socket::udp::Socket;
+use crate::socket::udp::{IcmpErrors, Socket};
 
 /// The socket of one connection. Its tasks end when it is dropped.
 #[derive(Debug)]
@@ -76,6 +76,10 @@ impl Socket for FallbackSocket {
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
         self.paths.udp().local_addr()
+    }
+
+    fn icmp_errors(&self) -> Option<IcmpErrors> {
+        self.paths.udp().icmp_errors()
     }
 
     fn max_transmit_segments(&self) -> usize {

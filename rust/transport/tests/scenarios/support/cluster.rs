@@ -225,6 +225,7 @@ impl ScriptedServer {
     pub(crate) fn down(&self) -> ServerId {
         match self.next_peer_event() {
             PeerEvent::Down { server } => server,
+            PeerEvent::PortClosed { .. } => self.down(),
             other => panic!("expected the end of a connection, saw {other:?}"),
         }
     }
