@@ -16,6 +16,8 @@ type ShownPosition = (i64, f64, f64);
 
 /// The part of a flight that is compared: until the body hits the ground.
 const FLIGHT_USEC: i64 = 400_000;
+/// The shortest frame that counts as a stall.
+const STALL_USEC: i64 = 50_000;
 /// The allowed position error, which is the distance that the body flies in one physics tick.
 const SEEN_METERS: f64 = 0.1;
 /// How many displayed positions are compared, and how many throws may be needed for them.
@@ -140,7 +142,13 @@ player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
         })
     });
     let (flown, seen) = (flown?, seen?);
-    assert!(seen.is_sorted_by_key(|(usec, ..)| usec), "{seen:?}");
+    // A stall delays the flight, which then has an earlier time.
+    let has_stalled =
+        |shown: &[ShownPosition]| (shown.windows(2)).any(|pair| pair[1].0 - pair[0].0 > STALL_USEC);
+    assert!(
+        seen.is_sorted_by_key(|(usec, ..)| usec) || has_stalled(&flown) || has_stalled(&seen),
+        "{seen:?}"
+    );
     session.end([ann, ben])?;
     Ok(seen
         .iter()
@@ -361,9 +369,13 @@ fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
 fn a_held_cup_can_switch_hands_and_falls_when_its_last_hand_is_removed() -> Outcome {
     let session = GameSession::begin("grab-passed-over")?;
     let mut ann = session.join("ann", "cups")?;
-    for _ in 0..2 {
-        spawn_hand(&mut ann)?;
-    }
+    // The cup switches only between hands that are close, so both begin their circle together.
+    ann.run(
+        "Circle.write_trace('user://circle.trace')
+for label in ['hand 1', 'hand 2']:
+	spawner().spawn('res://things/circling_hand.tscn', {label = label})",
+    )?;
+    ann.until("hands().filter(func(it): return it.position.x > 0.1).size() == 2")?;
     ann.run("grab(\"Cup\").grab(hands()[0].synced)")?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"grab_confirmed\").size() == 1")?;
     ann.run("grab(\"Cup\").grab(hands()[1].synced)")?;

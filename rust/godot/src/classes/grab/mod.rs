@@ -28,8 +28,8 @@ use super::node::SyncedNode;
 ///
 /// A body on a [Joint3D], such as a door or its knob, stays on the joint. The hand pulls it with at
 /// most 500 N, and lets go 0.5 m from its grip. Several hands can pull at once. A pulled body
-/// enters no socket, and stays in its level. If the joints lead to nothing fixed, a hand carries the
-/// heaviest part and pulls the lighter ones.
+/// enters no socket, and stays in its level. If the joints lead to nothing fixed, a hand carries
+/// the heaviest part and pulls the lighter ones.
 ///
 /// This node also works without a session, and then accepts a hand that nobody owns.
 #[derive(GodotClass)]
