@@ -140,10 +140,10 @@ pub enum SessionEvent {
         /// The new parent.
         parent: Box<ParentRef>,
     },
-    /// A node was moved out of a carrier that is despawned by the same commit. Its values are still
-    /// relative to its former parent.
+    /// A node was moved out of an ancestor that is despawned by the same commit. Its values are
+    /// still relative to its former parent.
     Detached {
-        /// The node that outlives its carrier.
+        /// The node that outlives its ancestor.
         node: NodeId,
         /// The new parent.
         parent: Box<ParentRef>,

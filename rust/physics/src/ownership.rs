@@ -118,7 +118,7 @@ impl NodeOwnership {
         let is_unowned = self.owner == PlayerId::SERVER;
         match (self.announcer, self.sender()) {
             (Some(announcer), _) => Mover::Simulator(announcer),
-            _ if self.is_held_by(me) || (is_unowned && self.claimed.is_some()) => Mover::Me,
+            _ if self.is_claimed_by(me) || (is_unowned && self.claimed.is_some()) => Mover::Me,
             (_, PlayerId::SERVER) => Mover::Nobody,
             (_, player) if player == me => Mover::Me,
             (_, player) if is_unowned => Mover::Simulator(player),
@@ -149,7 +149,7 @@ impl NodeOwnership {
     }
 
     /// Whether this player owns the node or has requested it.
-    pub fn is_held_by(&self, me: PlayerId) -> bool {
+    pub fn is_claimed_by(&self, me: PlayerId) -> bool {
         self.is_owned_by(me) || self.requested.is_some()
     }
 
@@ -210,6 +210,10 @@ impl NodeOwnership {
 
     /// The owner once this player's pending request is granted.
     pub fn expected_owner(&self, me: PlayerId) -> PlayerId {
-        if self.is_held_by(me) { me } else { self.owner }
+        if self.is_claimed_by(me) {
+            me
+        } else {
+            self.owner
+        }
     }
 }

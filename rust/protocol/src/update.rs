@@ -114,7 +114,7 @@ pub enum ViewChange {
         node: NodeId,
         /// The new parent.
         parent: ParentRef,
-        /// Whether the node was moved out of a carrier that the same update despawns.
+        /// Whether the node was moved out of an ancestor that the same update despawns.
         is_detached: bool,
     },
     /// A node has the settings and properties of an updated scene.

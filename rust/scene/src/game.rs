@@ -219,7 +219,7 @@ pub trait Game: Sized + Debug {
     /// Whether a spawner is in the tree, or else was [found](crate::TreeCommand::Search) in a file.
     fn has_spawner(&self, spawner: SpawnerId, or_found: bool) -> bool;
     /// The player whom a node follows out of its level by itself, and not as a descendant.
-    fn carrier(&self, _id: NodeId) -> Option<PlayerId> {
+    fn followed_player(&self, _id: NodeId) -> Option<PlayerId> {
         None
     }
     /// Whether this game's server is about to correct what a guest has declared.

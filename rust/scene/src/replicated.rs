@@ -355,7 +355,7 @@ impl ReplicatedNodes {
 
     /// Returns the level that contains a node's parent.
     pub fn level_around(&self, id: NodeId) -> SceneKey {
-        // A carrier may have left the level of its round.
+        // An ancestor may have left the level of its round.
         self.ancestry(id).last().map_or(SceneKey::NONE, |node| {
             node.spawn()
                 .level(|anchor| Some(self.get_any(anchor)?.round().level))

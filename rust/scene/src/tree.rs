@@ -194,7 +194,7 @@ pub fn lacks<G: Game>(game: &G, id: NodeId) -> bool {
 }
 
 /// Whether this player must propose a new parent for a bound node, because the game has freed its
-/// carrier.
+/// ancestor.
 pub fn rehomes<G: Game>(game: &G, id: NodeId) -> bool {
     let is_held = game.replicated().is_owned_by(id, game.link().me);
     game.lives().is_rescued(id) && game.is_first_choice(id) && game.has_write_access(id, is_held)

@@ -138,12 +138,12 @@ pub(crate) fn is_in_transit(tree: &Tree, node: NodeId) -> bool {
 /// change, and get shorter, so no intent can fail because of it.
 pub(crate) fn land(
     tree: &mut Tree,
-    carrier: NodeId,
+    ancestor: NodeId,
     effects: &mut Vec<Effect>,
 ) -> Result<(), Rejection> {
-    for node in [carrier]
+    for node in [ancestor]
         .into_iter()
-        .chain(contents(tree, carrier, |_, _| true)?)
+        .chain(contents(tree, ancestor, |_, _| true)?)
     {
         if let Some(path) = tree.get(node)?.parent().left_level().map(str::to_owned) {
             let parent = ParentRef {
@@ -153,7 +153,7 @@ pub(crate) fn land(
             let parent = Box::new(tree.detach(node, parent, Amount::default())?);
             effects.push(Effect::Detached {
                 node,
-                carrier,
+                ancestor,
                 parent,
             });
         }

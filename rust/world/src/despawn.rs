@@ -70,7 +70,7 @@ pub(crate) fn despawn(
         }
         effects.push(Effect::Detached {
             node,
-            carrier: top,
+            ancestor: top,
             parent,
         });
     }

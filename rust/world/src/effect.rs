@@ -32,10 +32,10 @@ pub enum Effect {
     /// A carried node was moved out of a subtree that is about to be despawned, or has followed
     /// its holder into or out of transit.
     Detached {
-        /// The node that outlives its carrier.
+        /// The node that outlives its ancestor.
         node: NodeId,
         /// The root of the despawned subtree, or the holder.
-        carrier: NodeId,
+        ancestor: NodeId,
         /// The node's new parent. A later step of the same entry may change it again.
         parent: Box<ParentRef>,
     },

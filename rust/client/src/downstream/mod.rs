@@ -1,13 +1,13 @@
 //! Receives other players' live datagrams.
 
 mod bundles;
-mod carriers;
 mod continuity;
 mod heap_budget;
 mod loss_meter;
 mod remote_player;
 mod sample_dedup;
 mod sequence_window;
+mod tracker_parents;
 mod tracker_streams;
 mod value_link;
 
@@ -29,9 +29,9 @@ use synced_protocol::{
 use synced_world::{Effect, Node, World};
 
 use self::{
-    carriers::Carriers,
     heap_budget::HeapBudget,
     remote_player::RemotePlayer,
+    tracker_parents::TrackerParents,
     tracker_streams::{SampleBatch, TrackerStreams},
     value_link::ValueLink,
 };
@@ -70,7 +70,7 @@ pub(crate) struct Downstream {
     /// One entry for each player with moving values in the current datagram.
     latenesses: Vec<ValuesLateness>,
     trackers: TrackerStreams,
-    carriers: Carriers,
+    tracker_parents: TrackerParents,
     remotes: BTreeMap<PlayerId, RemotePlayer>,
 }
 
@@ -221,7 +221,8 @@ impl Downstream {
             at,
         } = received;
         let (is_first, after_gap) = self.link.count(at, datagram.sequence, &mut meter.counters);
-        self.carriers.update(at, self.trackers.nodes(), world);
+        self.tracker_parents
+            .update(at, self.trackers.nodes(), world);
         let mut newest = None;
         let accept = |ValueUpdate {
                           name,
@@ -257,7 +258,7 @@ impl Downstream {
                 let lateness = lateness(&value, before + Micros(uncovered), stamp, at);
                 // The first datagram of a connection is late because of the interruption.
                 if let Some(lateness) = lateness.filter(|_| !is_thinned && !is_first) {
-                    let is_tied = self.carriers.is_tied(streamed, player);
+                    let is_tied = self.tracker_parents.is_tied(streamed, player);
                     keep_greatest(&mut self.latenesses, player, lateness, is_tied);
                 }
                 newest = newest.max((!is_thinned).then_some(stamp));

@@ -131,7 +131,7 @@ fn update_authority(state: &mut SessionState, returned: Option<PlayerId>) -> Vec
         let before = node.set_stand_in(now, me);
         if before.is_none_or(|before| before == now && returned != Some(now))
             || replicated.owner() != PlayerId::SERVER
-            || node.is_held_by(me)
+            || node.is_claimed_by(me)
         {
             continue;
         }

@@ -87,7 +87,7 @@ impl PlayoutPass {
         session.with(|state| {
             let me = state.connection.me();
             let poses = state.scene.trackers().filter_map(|(_, node, tracker)| {
-                let is_remote = node.binding().is_some() && !node.is_held_by(me);
+                let is_remote = node.binding().is_some() && !node.is_claimed_by(me);
                 let pose = pose(tracker).filter(|_| is_remote && node.is_alive())?;
                 Some((tracker.spatial(node.root())?, pose))
             });
@@ -127,7 +127,7 @@ impl PlayoutPass {
         state.scene.for_each_tracker(|node| {
             // Without a session, a tracker is captured even if nobody owns it.
             let is_captured = node.tracker().is_some_and(|tracker| tracker.is_capturing());
-            if !node.is_held_by(me) && !is_captured {
+            if !node.is_claimed_by(me) && !is_captured {
                 let sender = node.ownership().map(NodeOwnership::sender);
                 let times = state.clock.shown_at(sender.unwrap_or_default());
                 let predicted_at = state.clock.predicted_at(sender.unwrap_or_default());

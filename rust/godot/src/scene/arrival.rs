@@ -91,5 +91,6 @@ pub(crate) fn run(state: &mut SessionState) {
 
 fn is_moved_by_other(state: &SessionState, node: &SceneNode) -> bool {
     let (me, sender) = (state.connection.me(), node.sender());
-    sender.is_some_and(|sender| ![me, PlayerId::SERVER].contains(&sender)) && !node.is_held_by(me)
+    sender.is_some_and(|sender| ![me, PlayerId::SERVER].contains(&sender))
+        && !node.is_claimed_by(me)
 }

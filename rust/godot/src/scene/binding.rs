@@ -117,8 +117,8 @@ fn bind_properties(session: &SessionHandle, id: NodeId) -> Option<Work<SessionSt
         state.write_order.begin_applying(id);
         state.directory.root(id)
     });
-    // If the node was taken out of a freed carrier, its confirmed transform is still relative to
-    // that carrier.
+    // If the node was taken out of a freed ancestor, its confirmed transform is still relative to
+    // that ancestor.
     let rescued = root
         .as_ref()
         .filter(|_| session.with(|state| state.lives.is_rescued(id)));

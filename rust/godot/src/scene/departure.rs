@@ -58,7 +58,7 @@ fn describe(
         _ if root.is_inside_tree() => format!("{}/", root.get_path()),
         _ => format!("{path}/"),
     };
-    let is_held = left.is_held_by(state.connection.me());
+    let is_held = left.is_claimed_by(state.connection.me());
     Some(Departure {
         id,
         instance: hierarchy::key(node),

@@ -203,8 +203,8 @@ impl Game for SessionState {
         self.scene.spawner(id).is_some() || or_found && self.travelers.spawner(id).is_some()
     }
 
-    fn carrier(&self, id: NodeId) -> Option<PlayerId> {
-        travel::carrier(self, id)
+    fn followed_player(&self, id: NodeId) -> Option<PlayerId> {
+        travel::followed_player(self, id)
     }
 
     fn is_under_review(&self, id: NodeId) -> bool {

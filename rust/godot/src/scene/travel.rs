@@ -23,7 +23,7 @@ use crate::{
 const HOLDER_TIME_MAX: Micros = Micros::from_secs(5);
 
 /// Returns the player whom a node follows out of its level by itself, and not as a descendant.
-pub(crate) fn carrier(state: &SessionState, id: NodeId) -> Option<PlayerId> {
+pub(crate) fn followed_player(state: &SessionState, id: NodeId) -> Option<PlayerId> {
     let top_of = |id| {
         state
             .attachments
@@ -92,7 +92,7 @@ pub(super) fn prepare(
     id: NodeId,
     root: &Gd<Node>,
 ) -> Option<impl Fn(&mut SessionState) + use<>> {
-    let is_traveler = carrier(state, id).is_some() || state.roots.has_home(root);
+    let is_traveler = followed_player(state, id).is_some() || state.roots.has_home(root);
     if !is_traveler
         || !root.is_inside_tree()
         || root.is_queued_for_deletion()
@@ -103,7 +103,7 @@ pub(super) fn prepare(
     let journey = origin(state, &root.get_parent()?)
         .and_then(|origin| plan(state, id, Stage::Leaving(origin.into())));
     let (home, root) = (state.roots.to_session(&path_from_root(root)), root.clone());
-    let is_left = must_stay(&root) && carrier(state, id) == Some(state.connection.me());
+    let is_left = must_stay(&root) && followed_player(state, id) == Some(state.connection.me());
     Some(move |state: &mut SessionState| {
         keep_ids(state, id, &root, &home);
         state.note(LifeEvent::Parked {

@@ -94,7 +94,7 @@ pub(crate) fn to_hand(
             .scene
             .get_mut(id)
             .and_then(|node| node.bound_body())
-            .filter(|shared| !shared.ownership.is_held_by(state.connection.me()))
+            .filter(|shared| !shared.ownership.is_claimed_by(state.connection.me()))
         {
             shared.body.handle(BodyEvent::Requested);
             let time = shared.ownership.touch_time(
@@ -237,10 +237,9 @@ pub(crate) fn check(
 
 /// Whether this player needs the ownership only for the sake of an attachment.
 fn is_borrowed(state: &SessionState, id: NodeId) -> bool {
-    let is_own = state
-        .scene
-        .get(id)
-        .is_some_and(|node| node.is_held_by(state.connection.me()) && !node.config().is_grabbable);
+    let is_own = state.scene.get(id).is_some_and(|node| {
+        node.is_claimed_by(state.connection.me()) && !node.config().is_grabbable
+    });
     let grip = state
         .attachments
         .get(id)
@@ -326,7 +325,7 @@ pub(super) fn submit(
             state
                 .scene
                 .get(id)
-                .is_some_and(|node| node.is_held_by(state.connection.me()))
+                .is_some_and(|node| node.is_claimed_by(state.connection.me()))
                 && !state.proposals.has(&OptimisticChange::Return(id))
         }) {
             propose::settle(session, id);

@@ -113,7 +113,7 @@ fn propose(
                 state
                     .scene
                     .get(*id)
-                    .is_some_and(|node| node.is_held_by(state.connection.me()))
+                    .is_some_and(|node| node.is_claimed_by(state.connection.me()))
             })
             .collect();
         let mut route = state

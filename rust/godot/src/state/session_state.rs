@@ -88,7 +88,7 @@ pub(crate) struct SessionState {
     /// Whether `session_joined` waits for this player's updates of a saved world.
     awaits_updates: bool,
     pub spawns: UnsentSpawns,
-    /// The nodes that have lost their carrier, and wait for their new transform.
+    /// The nodes that have lost their ancestor, and wait for their new transform.
     detached: BTreeMap<NodeId, DetachedNode>,
     pub described: DescribedScenes,
     pub view: LocalView,
@@ -227,7 +227,7 @@ impl SessionState {
         let me = self.connection.me();
         let sender = node.sender();
         let followed = sender.filter(|sender| ![me, PlayerId::SERVER].contains(sender));
-        let followed = followed.filter(|_| !node.is_held_by(me));
+        let followed = followed.filter(|_| !node.is_claimed_by(me));
         followed.map_or(self.clock.now(), |sender| {
             self.playout_time(id, self.clock.shown_at(sender))
         })
@@ -315,7 +315,7 @@ impl SessionState {
         let is_loose = |id: &NodeId| {
             scene
                 .get(*id)
-                .is_some_and(|node| node.config().is_grabbable && node.is_held_by(me))
+                .is_some_and(|node| node.config().is_grabbable && node.is_claimed_by(me))
                 && !self.proposals.may_transfer(*id)
                 && self
                     .attachments
@@ -364,7 +364,8 @@ impl SessionState {
     /// replaces: that of a level's previous instance may stay until the end of the frame.
     pub(crate) fn register(&mut self, id: NodeId, node: SceneNode) -> Option<TreeNode> {
         let replaced = self.directory.root(id).map(TreeNode::new);
-        let is_held = (self.scene.get(id)).is_some_and(|old| old.is_held_by(self.connection.me()));
+        let is_held =
+            (self.scene.get(id)).is_some_and(|old| old.is_claimed_by(self.connection.me()));
         if is_held
             && id.is_derived()
             && !self.lives.is_ending(id)

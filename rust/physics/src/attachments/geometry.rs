@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn each_carrier_has_its_own_end_of_a_plank() {
+    fn each_player_has_its_own_end_of_a_plank() {
         let left = Grip {
             holder: at(-1.0, 0.0),
             offset: at(1.0, 0.0),

@@ -8,7 +8,7 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::{Body, states::Holder};
+use super::{Body, states::Restraint};
 use crate::{
     contacts::Party,
     correction::BodyOffset,
@@ -74,7 +74,7 @@ impl Body {
 
     /// Whether the body would hang in the air if the player who moves it had disconnected.
     pub(crate) fn depends_on_stream(&self) -> bool {
-        self.is_awake() || self.holder == Some(Holder::Stream)
+        self.is_awake() || self.restraint == Some(Restraint::Stream)
     }
 
     pub(crate) const fn mover_changed_at(&self) -> Micros {
@@ -107,7 +107,7 @@ impl Body {
         let is_scripted = || contacts.has_stroke() || contacts.parties().next().is_none();
         contacts.has_hard_impact()
             && (contacts.has_collision_with(Party::Me) || is_scripted())
-            && !step.ownership.is_held_by(tick.me)
+            && !step.ownership.is_claimed_by(tick.me)
             && tick.now.since(self.mover_changed_at) > CONTACT_PAUSE
             && surroundings.is_in_reach(position, REACH_M)
             && surroundings.has_rival(position)

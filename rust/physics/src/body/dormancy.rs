@@ -4,7 +4,7 @@ use synced_protocol::time::Micros;
 
 use super::{
     Baseline, Body,
-    states::{Holder, Motion},
+    states::{Motion, Restraint},
 };
 use crate::{
     contacts::PushContext,
@@ -46,14 +46,14 @@ impl Body {
             Mode::Asleep => matches!(self.motion, Motion::AtRest) && !ownership.is_interrupted(),
             Mode::Frozen | Mode::Pinned | Mode::Stopped => !self.motion.is_misplaced(),
         };
-        let is_held_up = match self.holder {
+        let is_held_up = match self.restraint {
             // A throw must not wait for the engine's notification.
-            Some(Holder::Hand) => true,
+            Some(Restraint::Hand) => true,
             // The body is taken over if its simulator falls silent.
-            Some(Holder::Stream) => matches!(self.mover, Mover::Simulator(_)),
-            Some(Holder::Seat) | None => false,
+            Some(Restraint::Stream) => matches!(self.mover, Mover::Simulator(_)),
+            Some(Restraint::Seat) | None => false,
         };
-        (is_in_place || self.holder == Some(Holder::Seat))
+        (is_in_place || self.restraint == Some(Restraint::Seat))
             && !is_held_up
             && (self.received.is_empty() || self.mover == Mover::Me)
             && self.motion.flight().is_none()

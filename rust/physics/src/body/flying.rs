@@ -7,7 +7,7 @@ use synced_protocol::{id::PlayerId, time::Micros, value::BodyState};
 use super::{
     Body,
     states::Deflection,
-    states::{Flying, Holder},
+    states::{Flying, Restraint},
 };
 use crate::{
     contacts::Party,
@@ -150,7 +150,8 @@ impl Body {
     }
 
     fn can_fly(&self, step: &Step<'_>) -> bool {
-        let can_be_thrown = self.holder == Some(Holder::Stream) && self.sensed.mode == Mode::Frozen;
+        let can_be_thrown =
+            self.restraint == Some(Restraint::Stream) && self.sensed.mode == Mode::Frozen;
         self.hides_latency()
             && !self.config.is_vehicle
             && step.tick.is_real_time()
@@ -172,7 +173,7 @@ impl Body {
         if !step.surroundings.allows_flights() {
             return None;
         }
-        let is_released = self.holder == Some(Holder::Stream);
+        let is_released = self.restraint == Some(Restraint::Stream);
         let (stamp, remote) = match self.received.newest_until(step.shown_at)? {
             (stamp, BodyMotion::Simulated(remote)) => (stamp, remote),
             // The stream of the held body has already shown the teleport.

@@ -4,7 +4,7 @@ use synced_protocol::value::BodyState;
 
 use super::{
     Body,
-    states::{Holder, Motion},
+    states::{Motion, Restraint},
 };
 use crate::{
     correction::{BodyOffset, nearly_rests_alike},
@@ -44,7 +44,8 @@ impl Body {
             }
             Some(BodyMotion::Simulated(remote)) if !is_first => {
                 let remote = self.ride(remote, step);
-                let was_held = self.holder == Some(Holder::Stream) && !self.correction.is_jointed();
+                let was_held =
+                    self.restraint == Some(Restraint::Stream) && !self.correction.is_jointed();
                 let local = self.accept(&remote, step);
                 if was_held {
                     // The player has seen the body in the hand, so it must not jump.

@@ -26,7 +26,7 @@ use synced_protocol::{
 
 use self::{
     notices::Notices,
-    states::{Holder, Motion},
+    states::{Motion, Restraint},
 };
 use crate::{
     attachments::Role,
@@ -127,7 +127,7 @@ pub(crate) enum Need {
 pub struct Body {
     config: BodyConfig,
     motion: Motion,
-    holder: Option<Holder>,
+    restraint: Option<Restraint>,
     mover: Mover,
     mover_changed_at: Micros,
     /// The local time of this player's last throw or stroke, until its course has got a lead.
@@ -210,7 +210,7 @@ impl Body {
         Self {
             config,
             motion: Motion::Unattended,
-            holder: None,
+            restraint: None,
             mover: Mover::Nobody,
             mover_changed_at: Micros::ZERO,
             launched_at: None,
@@ -281,15 +281,15 @@ impl Body {
             BodyEvent::Requested => self.add_action(Action::Grab),
             BodyEvent::Taken if self.is_held_locally() => {}
             BodyEvent::Taken => {
-                self.holder = Some(Holder::Hand);
+                self.restraint = Some(Restraint::Hand);
                 self.add_action(Action::Grab);
             }
-            BodyEvent::Seated if self.holder == Some(Holder::Seat) => {}
+            BodyEvent::Seated if self.restraint == Some(Restraint::Seat) => {}
             BodyEvent::Seated => {
                 self.received.clear();
                 self.forget_local_motion();
-                (self.holder, self.sensed.mode, self.sensed.state) =
-                    (Some(Holder::Seat), Mode::Frozen, None);
+                (self.restraint, self.sensed.mode, self.sensed.state) =
+                    (Some(Restraint::Seat), Mode::Frozen, None);
             }
             BodyEvent::Jointed => self.correction.set_jointed(true),
             BodyEvent::Teleported => {
@@ -311,8 +311,9 @@ impl Body {
 
     /// Records that no local node holds the body any more. It stays frozen for another owner.
     pub fn let_go(&mut self, mover: Mover, engine: &mut dyn EngineBody) {
-        self.holder.take_if(|holder| *holder == Holder::Hand);
-        if self.holder != Some(Holder::Seat)
+        self.restraint
+            .take_if(|restraint| *restraint == Restraint::Hand);
+        if self.restraint != Some(Restraint::Seat)
             && matches!(mover, Mover::Owner(_))
             && self.freeze(engine)
         {
@@ -348,7 +349,7 @@ impl Body {
             Command::Thaw
         });
         engine.execute(Command::SetVelocities(Velocities::default()));
-        self.holder = is_followed.then_some(Holder::Stream);
+        self.restraint = is_followed.then_some(Restraint::Stream);
         self.motion = Motion::moved_by(mover, None);
         self.rest.restart();
         self.correction.moved();
@@ -356,7 +357,7 @@ impl Body {
 
     /// Leaves the body to this game's engine, because hands pull its mechanism in every game.
     pub fn begin_pull(&mut self, engine: &mut dyn EngineBody) {
-        if self.holder != Some(Holder::Seat) {
+        if self.restraint != Some(Restraint::Seat) {
             self.thaw(engine);
             self.handle(BodyEvent::Seated);
             self.handle(BodyEvent::Jointed);
@@ -366,8 +367,8 @@ impl Body {
     /// Ends [`Self::begin_pull`]. The body keeps its motion until its mover's stream begins.
     pub fn end_pull(&mut self, mover: Mover) {
         if self
-            .holder
-            .take_if(|holder| *holder == Holder::Seat)
+            .restraint
+            .take_if(|restraint| *restraint == Restraint::Seat)
             .is_some()
         {
             self.motion = Motion::moved_by(mover, None);
@@ -400,7 +401,7 @@ impl Body {
 
     /// Takes the body out of the simulation, so that a recording can move it at any speed.
     pub fn follow_recording(&mut self, engine: &mut dyn EngineBody) {
-        if self.holder != Some(Holder::Seat) {
+        if self.restraint != Some(Restraint::Seat) {
             self.freeze(engine);
         }
         self.sensed.mode = Mode::Frozen;
@@ -411,7 +412,7 @@ impl Body {
         self.note_launch(step);
         let mover = self.mover;
         let need = match mover {
-            _ if self.holder == Some(Holder::Seat) => {
+            _ if self.restraint == Some(Restraint::Seat) => {
                 // A player has released this part of a mechanism, which other hands still pull.
                 self.received
                     .skip_until(step.shown_at.since(step.tick.length + step.tick.length));
@@ -513,15 +514,19 @@ impl Body {
         let is_loose = !engine.is_frozen();
         if is_loose {
             engine.execute(Command::Freeze);
-            self.holder = Some(Holder::Stream);
+            self.restraint = Some(Restraint::Stream);
         }
         is_loose
     }
 
     /// Returns `false` if the body was not frozen for a stream.
     fn unfreeze(&mut self, engine: &mut dyn EngineBody) -> bool {
-        let holder = self.holder.take_if(|holder| *holder == Holder::Stream);
-        holder.inspect(|_| engine.execute(Command::Thaw)).is_some()
+        let restraint = self
+            .restraint
+            .take_if(|restraint| *restraint == Restraint::Stream);
+        restraint
+            .inspect(|_| engine.execute(Command::Thaw))
+            .is_some()
     }
 }
 
@@ -530,7 +535,7 @@ impl Body {
     /// Whether a local hand or seat holds the body.
     #[must_use]
     pub const fn is_held_locally(&self) -> bool {
-        matches!(self.holder, Some(Holder::Hand | Holder::Seat))
+        matches!(self.restraint, Some(Restraint::Hand | Restraint::Seat))
     }
 
     /// Whether local physics could move the body in the last tick.
@@ -543,13 +548,13 @@ impl Body {
     /// is synced like any live property.
     #[must_use]
     pub fn is_simulated(&self) -> bool {
-        self.is_dynamic() || self.holder == Some(Holder::Seat)
+        self.is_dynamic() || self.restraint == Some(Restraint::Seat)
     }
 
     /// Whether every game simulates the body, because hands pull its mechanism.
     #[must_use]
     pub fn is_pulled(&self) -> bool {
-        self.holder == Some(Holder::Seat) && self.correction.is_jointed()
+        self.restraint == Some(Restraint::Seat) && self.correction.is_jointed()
     }
 
     /// Whether the copy has missed a motion, and is still on its way to the confirmed pose.
@@ -608,7 +613,7 @@ impl Body {
     }
 
     pub(crate) fn is_awake(&self) -> bool {
-        self.sensed.mode == Mode::Awake && self.holder != Some(Holder::Seat)
+        self.sensed.mode == Mode::Awake && self.restraint != Some(Restraint::Seat)
     }
 
     /// Whether the copy moves as its present mover has sent it.

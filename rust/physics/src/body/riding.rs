@@ -6,7 +6,7 @@
 use glam::Vec3;
 use synced_protocol::value::BodyState;
 
-use super::{Body, Holder};
+use super::{Body, Restraint};
 use crate::{
     received_motion::BodyMotion,
     thresholds::{FAST_M_S, LEAD_MAX_S, NEAR_M},
@@ -16,7 +16,7 @@ use crate::{
 impl Body {
     /// Measures how far the first state of a released body is behind the hand on this screen.
     pub(super) fn detect_ride(&mut self, step: &Step<'_>) {
-        if self.holder == Some(Holder::Stream)
+        if self.restraint == Some(Restraint::Stream)
             && let Some((_, BodyMotion::Simulated(remote) | BodyMotion::Teleported(remote))) =
                 self.received.newest_until(step.shown_at)
         {

@@ -5,7 +5,7 @@ use synced_protocol::{time::Micros, value::BodyState};
 
 use super::{
     Baseline, Body, BodyEvent,
-    states::{Holder, Motion},
+    states::{Motion, Restraint},
 };
 use crate::{
     contacts::{Action, Contact, Impact, ImpactMeter, Party, PushContext},
@@ -28,7 +28,7 @@ impl Body {
     ) -> bool {
         let (was_awake, mut before) = (self.is_awake(), None);
         self.is_governed = ownership.stands_in();
-        if self.holder == Some(Holder::Seat) {
+        if self.restraint == Some(Restraint::Seat) {
             self.motion.take_flight();
         } else {
             let mover = ownership.mover(tick.me);
@@ -162,7 +162,7 @@ impl Body {
 
     /// Records that this game is behind the session. Returns whether that affects the body.
     pub(crate) fn mark_stale(&mut self, engine: &dyn EngineBody) -> bool {
-        let is_affected = engine.mode() == Mode::Awake || self.holder == Some(Holder::Stream);
+        let is_affected = engine.mode() == Mode::Awake || self.restraint == Some(Restraint::Stream);
         self.is_stale |= is_affected;
         is_affected
     }
@@ -190,7 +190,7 @@ impl Body {
             || self.config.confirms_contacts
             || (self.mover == Mover::Me && self.motion.flight().is_some());
         let can_be_pushed =
-            self.is_dynamic() && self.holder != Some(Holder::Seat) && !self.config.is_vehicle;
+            self.is_dynamic() && self.restraint != Some(Restraint::Seat) && !self.config.is_vehicle;
         self.sensed.baseline = if matters && can_be_pushed && engine.is_alive() {
             Baseline::Known(engine.velocities())
         } else {

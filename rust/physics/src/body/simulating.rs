@@ -19,7 +19,7 @@ impl Body {
         let flight = self.motion.take_flight();
         // An unowned body that the game has frozen counts as resting, unless a script moves it.
         let (ownership, me) = (step.ownership, step.tick.me);
-        let is_stuck = self.is_pinned() && !ownership.is_held_by(me) && !ownership.carries(me);
+        let is_stuck = self.is_pinned() && !ownership.is_claimed_by(me) && !ownership.carries(me);
         if !self.is_dynamic() && !is_stuck {
             self.leave_rest();
             return None;

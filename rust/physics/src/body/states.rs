@@ -135,7 +135,7 @@ impl Deflection {
 
 /// What keeps a body out of the local simulation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Holder {
+pub(super) enum Restraint {
     /// A local hand, whose toolkit has frozen the body.
     Hand,
     /// An attachment, by which every game places the body or pulls its mechanism.

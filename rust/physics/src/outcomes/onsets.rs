@@ -82,7 +82,7 @@ impl Onsets {
                 Contact::Collision(object, party) if self.colliders.notice(object) => match party {
                     Party::Me => is_touched = true,
                     // That player takes an unowned body over, and reports a touch.
-                    Party::Player(_) if !step.ownership.is_held_by(step.tick.me) => {}
+                    Party::Player(_) if !step.ownership.is_claimed_by(step.tick.me) => {}
                     _ if self.waking_ticks > 0 => {}
                     _ => found(Onset::Hit(object)),
                 },

@@ -41,7 +41,7 @@ pub(super) fn party_of(collider: Collider, scene: &impl Scene) -> Party {
         Collider::Synced(id) => scene.ownership(id),
     };
     match ownership {
-        Some(node) if node.is_held_by(scene.me()) => Party::Me,
+        Some(node) if node.is_claimed_by(scene.me()) => Party::Me,
         Some(node) if node.owner() != PlayerId::SERVER => Party::Player(node.owner()),
         Some(node) if node.mover(scene.me()) == Mover::Me => Party::OwnBody(node.simulator()),
         _ => Party::Nobody,

@@ -91,7 +91,7 @@ fn refused<G: Game>(game: &mut G, id: NodeId, reason: Rejection, work: &mut Work
                 rounds::end_node(game, id, work);
             }
         }
-        // The node has outlasted the carrier that it was declared below.
+        // The node has outlasted the ancestor that it was declared below.
         Rejection::NodeMissing(anchor) if !has_arrived && has_left(game, id, anchor) => {
             withdraw(game, id)
         }

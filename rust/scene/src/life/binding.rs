@@ -94,7 +94,7 @@ fn is_opening<G: Game>(game: &G, id: NodeId) -> bool {
 /// Begins to bind a node of the session. Returns `false` if that must wait.
 fn begin<G: Game>(game: &G, id: NodeId, work: &mut Work<G>) -> bool {
     let is_opening = is_opening(game, id);
-    // Binding would move the node back to where it was before its freed carrier took it.
+    // Binding would move the node back to where it was before its freed ancestor took it.
     let is_ahead =
         game.lives().is_rescued(id) && game.proposals().has(&OptimisticChange::Reparent(id));
     if !is_opening && !is_ahead {

@@ -41,7 +41,7 @@ pub enum TreeCommand<G: Game> {
         /// Its new parent.
         parent: G::Object,
     },
-    /// Propose the present parent of a node that has lost its carrier.
+    /// Propose the present parent of a node that has lost its ancestor.
     Rehome(NodeId),
     /// Hide an unbound node, and emit [`NodeSignal::LeftView`].
     Hide(NodeId),

@@ -79,7 +79,7 @@ pub enum LifeEvent<'a, G: Game> {
         /// `None` if the session has removed the node, or another instance replaces it.
         departure: Option<Box<Departure<G>>>,
     },
-    /// An instance was moved out of a carrier that the game frees.
+    /// An instance was moved out of an ancestor that the game frees.
     Rescued(NodeId),
     /// A carried instance was taken out of a level that has left the tree.
     Parked {

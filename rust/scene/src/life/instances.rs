@@ -143,7 +143,7 @@ pub(super) fn is_traveling<G: Game>(game: &G, id: NodeId) -> bool {
         && (game.replicated().has_left_level(id)
             || origin.is_some_and(|origin| origin.taken_from().is_some())
             || game
-                .carrier(id)
+                .followed_player(id)
                 .is_some_and(|player| player != game.link().me))
 }
 
@@ -303,7 +303,7 @@ pub(super) fn poll_parked<G: Game>(game: &mut G, id: NodeId, root: G::Object, wo
         // The session has taken the node from the parked instance above it.
         return work.then_all([Step::Command(TreeCommand::Remove(root)), Step::Poll(id)]);
     }
-    let has_stayed = || !game.replicated().has_left_level(id) && game.carrier(id).is_none();
+    let has_stayed = || !game.replicated().has_left_level(id) && game.followed_player(id).is_none();
     match tree::replicated_parent(game, id).filter(|_| presence != Presence::Freed) {
         Some(_) if has_namesake(game, id) => {}
         // Nobody knows where the node is until it is back in its player's hand.

@@ -38,7 +38,7 @@ pub(super) fn show<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
         return;
     }
     if game.instance(id).is_none() {
-        // A spawned scene may have been freed locally along with its carrier.
+        // A spawned scene may have been freed locally along with its ancestor.
         if !game.proposals().has_node(id) || game.replicated().has_left_level(id) {
             instances::want(game, id);
         }

@@ -88,7 +88,7 @@ pub(super) enum Turn {
 struct Entry<O> {
     life: Life<O>,
     turn: Turn,
-    /// Whether the instance was moved out of a freed carrier, which the session has yet to decide.
+    /// Whether the instance was moved out of a freed ancestor, which the session has yet to decide.
     is_rescued: bool,
     update: Option<UpdateStage>,
     /// Where a missing authored node is restored if its round ends before it is found.
@@ -262,7 +262,7 @@ impl<G: Game> Lives<G> {
         matches!(self.life(id), Some(Life::Gone(_) | Life::Returning(_)))
     }
 
-    /// Whether a node's instance was moved out of a freed carrier, and has no place in the session
+    /// Whether a node's instance was moved out of a freed ancestor, and has no place in the session
     /// yet.
     #[must_use]
     pub fn is_rescued(&self, id: NodeId) -> bool {

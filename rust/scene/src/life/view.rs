@@ -120,19 +120,19 @@ pub(super) fn leave<G: Game>(game: &mut G, top: NodeId, work: &mut Work<G>) {
 }
 
 /// Returns a carried authored node to its original parent, so that it is not freed with its
-/// carrier.
+/// ancestor.
 fn move_out_of_spawned<G: Game>(game: &G, id: NodeId) -> Option<TreeCommand<G>> {
     let instance = game.instance(id)?;
     let path = instance.home?;
     let is_spawned = |above: &G::Object| game.id_of(above).is_some_and(|id| !id.is_derived());
-    let carrier = tree::lineage(game, instance.root)
+    let ancestor = tree::lineage(game, instance.root)
         .filter(is_spawned)
         .last()?;
-    let home = tree::home_parent(game, path).filter(|home| !tree::is_within(game, home, &carrier));
+    let home = tree::home_parent(game, path).filter(|home| !tree::is_within(game, home, &ancestor));
     Some(TreeCommand::Move {
         id: None,
         root: instance.root.clone(),
-        parent: home.or_else(|| game.parent(&carrier))?,
+        parent: home.or_else(|| game.parent(&ancestor))?,
     })
 }
 

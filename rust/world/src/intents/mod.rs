@@ -277,7 +277,7 @@ impl Intents {
 }
 
 /// Returns an upper bound on what an intent adds to the world. The memory cost of any step exceeds
-/// its encoded size. A node that is detached takes the path of its carrier, which no step contains.
+/// its encoded size. A detached node takes the path of its ancestor, which no step contains.
 pub(crate) fn growth_of(intent: &Intent, locks: &Locks) -> Amount {
     let transaction = &intent.part.transaction;
     let nodes = transaction

@@ -219,7 +219,7 @@ impl TransactionExecutor<'_> {
             self.tree.set_uninvited(node, is_uninvited)?;
             self.effects.push(Effect::Detached {
                 node,
-                carrier: top,
+                ancestor: top,
                 parent: Box::new(parent.clone()),
             });
         }

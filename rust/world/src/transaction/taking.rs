@@ -126,7 +126,7 @@ impl TransactionExecutor<'_> {
             self.tree.reparent(node, parent.clone())?;
             self.effects.push(Effect::Detached {
                 node,
-                carrier: former,
+                ancestor: former,
                 parent: Box::new(parent),
             });
         }

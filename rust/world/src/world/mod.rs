@@ -472,7 +472,7 @@ impl World {
         let goes_with_owner =
             |node: &Node| node.goes_with(id) && (player.hosts || !is_protected(node));
         let mut owned = self.nodes_where(|node| node.owner() == id || node.goes_with(id));
-        // Carriers come first, so that no node is detached twice.
+        // Ancestors come first, so that no node is detached twice.
         owned.sort_by_cached_key(|node| self.tree.ancestors(*node).count());
         for node in owned {
             match self.node(node).map(goes_with_owner) {

@@ -29,10 +29,10 @@ fn add_below(session: &mut Session, player: PlayerId, anchor: NodeId, spawn: Spa
     add(session, player, Spawn { parent, ..spawn })
 }
 
-/// Returns an authored node that `player` has taken and reparented below `carrier`.
-fn carried_key(session: &mut Session, player: PlayerId, carrier: NodeId) -> NodeId {
+/// Returns an authored node that `player` has taken and reparented below `ancestor`.
+fn carried_key(session: &mut Session, player: PlayerId, ancestor: NodeId) -> NodeId {
     let key = add(session, B, spawn(authored("Key"), Policy::default()));
-    session.must(player, steps([give(key, player), reparent(key, carrier)]));
+    session.must(player, steps([give(key, player), reparent(key, ancestor)]));
     key
 }
 
@@ -99,17 +99,17 @@ fn another_players_avatar_survives_the_end_of_the_scene_that_carries_it() {
 }
 
 #[test]
-fn a_carried_authored_node_survives_every_removal_of_its_carrier() {
+fn a_carried_authored_node_survives_every_removal_of_its_ancestor() {
     for player in [A, HOST] {
         for removal in 0..3 {
             let mut session = Session::with_players();
             let room = add(&mut session, B, spawn(authored("Room"), OPEN));
-            let carrier = add_below(&mut session, player, room, instance(player, 1, AVATAR));
-            let node = carried_key(&mut session, player, carrier);
-            let nodes = vec![carrier];
+            let ancestor = add_below(&mut session, player, room, instance(player, 1, AVATAR));
+            let node = carried_key(&mut session, player, ancestor);
+            let nodes = vec![ancestor];
             let removed = match removal {
                 0 => session.leave(player),
-                1 => session.propose(player, despawn(carrier)),
+                1 => session.propose(player, despawn(ancestor)),
                 _ => session.propose(SERVER, Mutation::EndScene { nodes }),
             };
             assert_eq!(removed, Ok(Applied));
@@ -117,10 +117,10 @@ fn a_carried_authored_node_survives_every_removal_of_its_carrier() {
             let expected = [
                 Effect::Detached {
                     node,
-                    carrier,
+                    ancestor,
                     parent,
                 },
-                Effect::Despawned { node: carrier },
+                Effect::Despawned { node: ancestor },
             ];
             session
                 .effects
@@ -132,9 +132,9 @@ fn a_carried_authored_node_survives_every_removal_of_its_carrier() {
 }
 
 #[test]
-fn despawning_nested_carriers_detaches_each_node_once() {
+fn despawning_nested_ancestors_detaches_each_node_once() {
     let mut session = Session::with_players();
-    // The inner carrier has the lower id.
+    // The inner ancestor has the lower id.
     let bag = add(&mut session, A, instance(A, 1, AVATAR));
     let avatar = add(&mut session, A, instance(A, 2, AVATAR));
     let hand = Spawn {
@@ -189,7 +189,7 @@ fn a_despawn_includes_the_players_carried_scenes_and_rolls_back_atomically() {
 }
 
 #[test]
-fn a_node_at_its_size_limit_does_not_block_removal_of_its_carrier() {
+fn a_node_at_its_size_limit_does_not_block_removal_of_its_ancestor() {
     let mut session = Session::with_players();
     let parent = ParentRef {
         anchor: NodeId::ROOT,
@@ -215,7 +215,7 @@ fn leaving_visits_each_node_once() {
     const NODES: u32 = 8_000;
     const DEPTH: u32 = 40;
     let mut session = Session::with_players();
-    // Chains of carriers whose ids decrease toward the root, each ending in a carried node.
+    // Chains of ancestors whose ids decrease toward the root, each ending in a carried node.
     for counter in 1..=NODES {
         let node = add(&mut session, A, instance(A, counter, AVATAR));
         session.now.0 += 1_000_000;

@@ -155,7 +155,7 @@ fn a_departure_cannot_remove_the_parent_that_an_intent_needs() {
 
 #[test]
 fn a_strangers_node_neither_travels_nor_blocks_however_it_was_attached() {
-    let [carrier, node] = [1, 2].map(|counter| NodeId::spawned(B, counter));
+    let [ancestor, node] = [1, 2].map(|counter| NodeId::spawned(B, counter));
     let at = |anchor, policy| placed(instance(B, 2, policy), under(anchor), "Stowaway");
     for route in [
         vec![at(SWORD, OWNED)],
@@ -168,11 +168,11 @@ fn a_strangers_node_neither_travels_nor_blocks_however_it_was_attached() {
         ],
         vec![at(NodeId::ROOT, OPEN), give(node, A), reparent(node, SWORD)],
         vec![
-            placed(instance(B, 1, OWNED), under(SWORD), "Carrier"),
+            placed(instance(B, 1, OWNED), under(SWORD), "Ancestor"),
             at(NodeId::ROOT, OWNED),
-            reparent(node, carrier),
+            reparent(node, ancestor),
             give(node, A),
-            despawn(carrier),
+            despawn(ancestor),
         ],
         vec![placed(
             spawn(authored("Stowaway"), OWNED),

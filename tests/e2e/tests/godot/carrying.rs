@@ -1,4 +1,4 @@
-//! Scene nodes that guests may not despawn, and carried nodes that outlive their carrier.
+//! Scene nodes that guests may not despawn, and carried nodes that outlive their parent.
 
 use synced_harness::{
     Outcome,

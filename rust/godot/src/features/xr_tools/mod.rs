@@ -3,7 +3,7 @@
 //! XR Tools is written in GDScript, so its methods are called by name. A local pickup becomes an
 //! attachment, and any other attachment of a pickable becomes a pickup in this game.
 
-mod carrier;
+mod local_holder;
 
 mod classes;
 mod companions;

@@ -5,7 +5,7 @@ use synced_physics::HoldEvent;
 use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
-use super::{carrier, levers, mirror, pickables, registry::XrTools, script, traveling};
+use super::{levers, local_holder, mirror, pickables, registry::XrTools, script, traveling};
 use crate::{
     features::{jumps::Jumps, sockets::Sockets},
     scene::report,
@@ -20,7 +20,7 @@ pub(crate) const HANDS: &str = "res://addons/synced_node/xr_tools/hands.tscn";
 #[derive(Debug, Default)]
 pub(crate) struct XrToolsPass {
     marked: Vec<InstanceId>,
-    carriers: Vec<Gd<Node>>,
+    local_holders: Vec<Gd<Node>>,
     /// The hands, and whether each has just closed.
     grips: Vec<(Gd<Node>, bool)>,
     /// This player's hands, once the session has confirmed them.
@@ -38,26 +38,26 @@ impl XrToolsPass {
         self.follow_grips(session, tools);
         self.follow_pickables(session, tools, sockets);
         tools.with(|tools| {
-            self.carriers.extend(
+            self.local_holders.extend(
                 tools
-                    .carriers()
-                    .filter_map(|carrier| carrier.follow(&jumps.borrow())),
+                    .local_holders()
+                    .filter_map(|holder| holder.follow(&jumps.borrow())),
             );
         });
-        for holder in self.carriers.drain(..) {
-            carrier::forget_motion(&holder);
+        for holder in self.local_holders.drain(..) {
+            local_holder::forget_motion(&holder);
             pickables::jumped(session, &holder);
         }
         tools.with(|tools| {
-            self.carriers.extend(
+            self.local_holders.extend(
                 tools
-                    .carriers()
-                    .filter_map(|carrier| carrier.follow_root(&jumps.borrow())),
+                    .local_holders()
+                    .filter_map(|holder| holder.follow_root(&jumps.borrow())),
             );
         });
-        self.carriers
+        self.local_holders
             .drain(..)
-            .for_each(|moved| carrier::forget_motion(&moved));
+            .for_each(|moved| local_holder::forget_motion(&moved));
 
         self.watch_hands(session, tools);
         spawn_hands(session, tools);
@@ -105,10 +105,10 @@ impl XrToolsPass {
 
     fn follow_grips(&mut self, session: &SessionHandle, tools: &Shared<XrTools>) {
         tools.with(|tools| {
-            for carrier in tools.carriers() {
-                if let Ok(is_gripping) = script::get(carrier.node(), "grip_pressed").try_to() {
+            for holder in tools.local_holders() {
+                if let Ok(is_gripping) = script::get(holder.node(), "grip_pressed").try_to() {
                     self.grips
-                        .push((carrier.node().clone(), carrier.follow_grip(is_gripping)));
+                        .push((holder.node().clone(), holder.follow_grip(is_gripping)));
                 }
             }
         });

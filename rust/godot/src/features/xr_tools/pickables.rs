@@ -137,7 +137,7 @@ fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, h
 fn synced_hand(state: &SessionState, pickup: &Gd<Node3D>, shown: Option<NodeId>) -> Option<NodeId> {
     let target = controller_of(pickup)?;
     let own = state.scene.trackers().filter(|(_, node, tracker)| {
-        tracker.target() == target && node.is_held_by(state.connection.me())
+        tracker.target() == target && node.is_claimed_by(state.connection.me())
     });
     own.max_by_key(|(_, node, _)| node.spawned_with() == shown)
         .map(|(id, ..)| id)

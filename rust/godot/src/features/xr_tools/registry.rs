@@ -6,9 +6,9 @@ use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
 
 use super::{
-    carrier::Carrier,
     handles::XrToolsHandle,
     hands::VisibleHands,
+    local_holder::LocalHolder,
     pickable::{Pickable, Stage},
     snap_zones::Withheld,
 };
@@ -27,7 +27,7 @@ pub(crate) struct XrTools {
     withheld: Vec<Withheld>,
     /// The hands, snap zones and player bodies whose signals are connected.
     connected: HashSet<InstanceId>,
-    carriers: Vec<Carrier>,
+    local_holders: Vec<LocalHolder>,
     /// The `XROrigin3D` that XR Tools has teleported in this frame.
     teleported: Option<InstanceId>,
     /// Pickables that the next pass must check.
@@ -153,14 +153,14 @@ impl XrTools {
         self.connected.insert(node)
     }
 
-    pub(super) fn add_carrier(&mut self, carrier: Carrier) {
-        self.carriers.push(carrier);
+    pub(super) fn add_local_holder(&mut self, holder: LocalHolder) {
+        self.local_holders.push(holder);
     }
 
-    /// The carriers that have not been freed.
-    pub(super) fn carriers(&mut self) -> impl Iterator<Item = &mut Carrier> {
-        self.carriers.retain(Carrier::is_alive);
-        self.carriers.iter_mut()
+    /// The local holders that have not been freed.
+    pub(super) fn local_holders(&mut self) -> impl Iterator<Item = &mut LocalHolder> {
+        self.local_holders.retain(LocalHolder::is_alive);
+        self.local_holders.iter_mut()
     }
 
     pub(super) const fn set_teleported(&mut self, origin: InstanceId) {

@@ -7,10 +7,10 @@ use godot::{
 };
 
 use super::{
-    carrier::Carrier,
     classes::{DRIVEN, XrClass, ancestor, is_worn, is_xr_class},
     companions::{Companion, is_everywhere},
     handles::XrToolsClass,
+    local_holder::LocalHolder,
     mirror,
     pickable::{Pickable, Stage},
     pickables,
@@ -260,7 +260,7 @@ fn share_holder(session: &SessionHandle, tools: &Shared<XrTools>, holder: &Gd<No
         return;
     }
     if is_worn(holder) {
-        tools.with(|tools| tools.add_carrier(Carrier::new(holder.clone())));
+        tools.with(|tools| tools.add_local_holder(LocalHolder::new(holder.clone())));
     }
     let by = holder.clone();
     connect(

@@ -34,8 +34,8 @@ fn successor(tools: &Shared<XrTools>, old: &OwnHolder) -> Option<Gd<Node3D>> {
     }
     tools.with(|tools| {
         tools
-            .carriers()
-            .filter_map(|carrier| carrier.node().clone().try_cast::<Node3D>().ok())
+            .local_holders()
+            .filter_map(|holder| holder.node().clone().try_cast::<Node3D>().ok())
             .find(|node| node.is_inside_tree() && old.is_at(node))
     })
 }

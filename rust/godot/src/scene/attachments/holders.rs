@@ -186,8 +186,9 @@ pub(super) fn key(state: &SessionState, id: NodeId) -> Option<HolderKey> {
 
 /// Returns this player's node in the same place, or else any that follows the same controller.
 pub(crate) fn find(state: &SessionState, wanted: &HolderKey) -> Option<NodeId> {
-    let is_own =
-        |node: &SceneNode| node.is_held_by(state.connection.me()) || state.connection.is_implicit();
+    let is_own = |node: &SceneNode| {
+        node.is_claimed_by(state.connection.me()) || state.connection.is_implicit()
+    };
     let own = state.scene.iter().filter(|(_, node)| is_own(node));
     let keyed = own.filter_map(|(id, _)| Some((key(state, id)?, id)));
     let alike = keyed

@@ -384,7 +384,7 @@ fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool)
     } else {
         Sequel::Stay
     };
-    (!ownership.is_held_by(me)).then_some(sequel)
+    (!ownership.is_claimed_by(me)).then_some(sequel)
 }
 
 /// Undoes what the former role has done and the new one does not. `id` is `None` for an instance

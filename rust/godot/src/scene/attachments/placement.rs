@@ -53,7 +53,7 @@ pub(crate) fn place(session: &SessionHandle, moment: Moment) {
     for id in (0..).map_while(|index| session.with(|state| state.attachments.nth(index))) {
         let moved = session.with(|state| {
             if is_rearranged {
-                ignore_carriers(state, id);
+                ignore_holders(state, id);
             }
             let stays = moment == Moment::Change
                 && state
@@ -263,7 +263,7 @@ fn is_from_elsewhere(state: &SessionState, id: NodeId, body: &BodyState) -> bool
 }
 
 /// Keeps a node from colliding with the bodies that carry it. It would push them forever.
-fn ignore_carriers(state: &mut SessionState, id: NodeId) {
+fn ignore_holders(state: &mut SessionState, id: NodeId) {
     let chain = state
         .attachments
         .chain(id, &state.replicated)

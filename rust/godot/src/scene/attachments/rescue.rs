@@ -75,7 +75,9 @@ fn confirm_pose(session: &SessionHandle, id: NodeId) {
                 .get(id)
                 .is_some_and(|node| node.config().is_pose(property.0.into()))
         });
-        if !state.lives.is_ending(id) && travel::carrier(state, id) == Some(state.connection.me()) {
+        if !state.lives.is_ending(id)
+            && travel::followed_player(state, id) == Some(state.connection.me())
+        {
             confirm::propose_settled(
                 state,
                 id,

@@ -311,9 +311,9 @@ impl SceneNode {
     }
 
     /// Whether this player owns the node or has requested it.
-    pub(crate) fn is_held_by(&self, me: PlayerId) -> bool {
+    pub(crate) fn is_claimed_by(&self, me: PlayerId) -> bool {
         self.ownership()
-            .is_some_and(|ownership| ownership.is_held_by(me))
+            .is_some_and(|ownership| ownership.is_claimed_by(me))
     }
 
     /// Whether this player is the source of the node's live properties: it holds the node, or is
@@ -325,7 +325,9 @@ impl SceneNode {
     /// The same for either the state of a body or the other live properties.
     pub(crate) fn streams(&self, me: PlayerId, is_body: bool) -> bool {
         self.ownership().is_some_and(|ownership| {
-            ownership.is_held_by(me) || ownership.carries(me) || (ownership.stands_in() && !is_body)
+            ownership.is_claimed_by(me)
+                || ownership.carries(me)
+                || (ownership.stands_in() && !is_body)
         })
     }
 
@@ -392,7 +394,7 @@ impl SceneNode {
     /// Returns the node's body to the physics simulation if this player controls it or the node is
     /// unbound.
     pub(crate) fn apply_authority(&mut self, me: PlayerId) {
-        let is_elsewhere = self.binding.is_some() && !self.is_held_by(me);
+        let is_elsewhere = self.binding.is_some() && !self.is_claimed_by(me);
         if let Some(body) = self.living_body().filter(|_| !is_elsewhere) {
             body.thaw();
         }

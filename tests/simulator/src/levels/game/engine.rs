@@ -114,7 +114,7 @@ impl TreeGame {
             is_held: self.replicated.is_owned_by(id, self.link.me),
             may_despawn: self.may_despawn(id, false),
             is_opened_scene: self.is_scene_root(&root),
-            may_travel: (self.carrier(id).is_some() || self.objects[root].has_traveled)
+            may_travel: (self.followed_player(id).is_some() || self.objects[root].has_traveled)
                 && !self.objects[root].is_queued,
             listed: 1,
             last_values: Vec::new(),

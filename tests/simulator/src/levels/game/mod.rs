@@ -325,7 +325,7 @@ impl Game for TreeGame {
             || (or_found || self.open.is_empty()) && self.found_spawners.contains(&spawner)
     }
 
-    fn carrier(&self, id: NodeId) -> Option<PlayerId> {
+    fn followed_player(&self, id: NodeId) -> Option<PlayerId> {
         let anchor = self.replicated.get(id)?.spawn().parent.anchor;
         self.hand_above(id)
             .filter(|_| !id.is_part() && self.hand_above(anchor).is_none())

@@ -189,7 +189,7 @@ impl Game {
             .values()
             .any(|pending| *pending == Pending::Pose(id));
         if !ball.body.is_simulated() {
-            if !ball.ownership.is_held_by(self.me) {
+            if !ball.ownership.is_claimed_by(self.me) {
                 ball.sphere.move_to(ball.confirmed);
             }
         } else if is_own {
@@ -207,7 +207,7 @@ impl Game {
         let Some(ball) = self
             .balls
             .get_mut(id)
-            .filter(|ball| !ball.ownership.is_held_by(self.me))
+            .filter(|ball| !ball.ownership.is_claimed_by(self.me))
         else {
             return;
         };

@@ -10,7 +10,7 @@ use crate::{engine::hierarchy::self_and_ancestors, features::jumps::Jumps, track
 
 /// A pickup function or a snap zone below the `XROrigin3D`.
 #[derive(Debug)]
-pub(super) struct Carrier {
+pub(super) struct LocalHolder {
     node: Gd<Node>,
     is_tracked: bool,
     is_gripping: bool,
@@ -18,7 +18,7 @@ pub(super) struct Carrier {
     shift: FollowerJump,
 }
 
-impl Carrier {
+impl LocalHolder {
     pub(super) fn new(node: Gd<Node>) -> Self {
         Self {
             node,
@@ -61,10 +61,10 @@ impl Carrier {
     }
 }
 
-/// Excludes a carrier's motion so far from a throw. XR Tools averages the global steps of the last
+/// Excludes a holder's motion so far from a throw. XR Tools averages the global steps of the last
 /// frames, including jumps, and has no public way to reset them.
-pub(super) fn forget_motion(carrier: &Gd<Node>) {
-    let averager = script::get(carrier, "_velocity_averager").try_to::<Gd<RefCounted>>();
+pub(super) fn forget_motion(holder: &Gd<Node>) {
+    let averager = script::get(holder, "_velocity_averager").try_to::<Gd<RefCounted>>();
     if let Some(averager) = averager
         .ok()
         .filter(|averager| averager.has_method("clear"))

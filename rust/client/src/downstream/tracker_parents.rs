@@ -14,14 +14,14 @@ const LIST_LIFETIME: Micros = Micros::from_millis(100);
 
 /// The nodes that trackers move with, such as an avatar's root or a vehicle.
 #[derive(Debug, Default)]
-pub(super) struct Carriers {
-    /// Each node with the owner of a tracker that it carries, in ascending order.
+pub(super) struct TrackerParents {
+    /// Each node with the owner of a tracker below it, in ascending order.
     nodes: Vec<(NodeId, PlayerId)>,
     listed_at: Micros,
 }
 
-impl Carriers {
-    /// Lists the carriers of `trackers`, if that is due at the session time `now`.
+impl TrackerParents {
+    /// Lists the nodes above `trackers`, if that is due at the session time `now`.
     pub(super) fn update(
         &mut self,
         now: Micros,
@@ -38,9 +38,9 @@ impl Carriers {
         self.listed_at = now;
         self.nodes.clear();
         for tracker in trackers.filter_map(|id| world.node(id)) {
-            let carriers = iter::successors(above(&tracker), above).take(MAX_TREE_DEPTH);
+            let parents = iter::successors(above(&tracker), above).take(MAX_TREE_DEPTH);
             self.nodes
-                .extend(carriers.map(|node| (node.id(), tracker.owner())));
+                .extend(parents.map(|node| (node.id(), tracker.owner())));
         }
         self.nodes.sort_unstable();
     }
