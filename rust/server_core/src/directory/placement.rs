@@ -134,12 +134,13 @@ impl Placement {
         cluster: &mut Cluster,
         config: &RoomsConfig,
     ) -> Vec<DirectoryChange> {
+        let is_lost = |server| self.is_lost(server, now, config);
         let is_needed = |server| {
             let holds = |room: &RoomRecord| {
                 room.target.contains(&server)
                     || cluster.directory().contains(server)
-                        && !self.is_lost(server, now, config)
-                        && room.involves(server)
+                        && !is_lost(server)
+                        && room.may_be_on(server, is_lost)
             };
             state.rooms_from(GroupId::DEFAULT_ROOM).any(holds)
         };

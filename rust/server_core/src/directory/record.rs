@@ -241,6 +241,12 @@ impl RoomRecord {
             || self.members().any(|member| member == server)
     }
 
+    /// Whether a server may be one of the room's voters. Until a room has arrived, it may be on
+    /// the servers of any earlier target, unless it has lost the quorum for a move.
+    pub(super) fn may_be_on(&self, server: ServerId, is_lost: impl Fn(ServerId) -> bool) -> bool {
+        self.involves(server) || !self.has_arrived() && self.has_quorum(|member| !is_lost(member))
+    }
+
     /// Whether the room has reported that it is on its target servers.
     pub(crate) fn has_arrived(&self) -> bool {
         self.is_reported
@@ -272,5 +278,22 @@ impl RoomRecord {
         } else {
             1
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_room_may_be_on_an_abandoned_target_until_it_arrives() {
+        let members = [1, 2, 3].map(|server| ReplicaId::new(ServerId(server), 0));
+        let mut room = RoomRecord::new(GroupId::DEFAULT_ROOM, None, members.into());
+        let abandoned = ServerId(6);
+        room.is_reported = false;
+        assert!(room.may_be_on(abandoned, |_| false));
+        assert!(!room.may_be_on(abandoned, |server| server.0 < 3));
+        room.is_reported = true;
+        assert!(!room.may_be_on(abandoned, |_| false));
     }
 }
