@@ -140,6 +140,10 @@ impl Referee {
                         "{actor:?} has taken {} out of its level",
                         old.name()
                     );
+                    // The totals cover only the chests in a level.
+                    if rules_of(&before, old).is_some() && rules_of(world, new).is_none() {
+                        self.coins -= last_coins(old, &before).map_or(0, i128::from);
+                    }
                 }
                 (None, Some(new))
                     if new.origin().taken_from().is_some()
