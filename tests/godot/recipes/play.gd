@@ -255,6 +255,8 @@ func _box() -> void:
 	var punch := func() -> void:
 		var steps := create_tween()
 		steps.tween_property(me.right_hand, "position", Vector3(0, 1.6, -0.95), 0.2)
+		# At a low frame rate, no frame would show the fist at its full reach.
+		steps.tween_interval(0.2)
 		steps.tween_property(me.right_hand, "position", me.right_hand.position, 0.2)
 		await steps.finished
 	for who: int in [1, 2]:
