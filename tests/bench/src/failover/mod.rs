@@ -46,8 +46,8 @@ const TARGETS: [Limit; 3] = [
 const ABOUT: &str = "\
 Two players write continuously to a room on five server processes, each in its own network \
 namespace with the kernel's limits on ICMP. The leader fails and is restarted, again and again. It \
-is killed with SIGKILL, so that its port closes. In the rows marked *silent*, it is frozen instead, \
-like a machine that has died. All times run from the failure: *detection* until the next leader \
+is killed with SIGKILL, so that its port closes. In the rows marked *silent*, it is frozen, like \
+a machine that has died. All times run from the failure: *detection* until the next leader \
 campaigns, *election* until the first follower hears that it has won, and then its *first \
 commit*. The *gap between confirmations* is the pause that the players see. The run fails if a \
 confirmed write is lost.";
