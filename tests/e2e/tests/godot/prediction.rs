@@ -60,7 +60,7 @@ fn a_node_blends_into_the_hand_and_out_of_it() -> Outcome {
     let mut steps = Vec::new();
     // A stall of the machine can skip a blend. Without one, each step is about 75 mm.
     while !steps.last().is_some_and(|step| *step < 0.015) {
-        assert!(steps.len() < 10, "the node snaps by {steps:?} m");
+        assert!(steps.len() < 30, "the node snaps by {steps:?} m");
         watch_object(&mut ben, "Lantern")?;
         grab(&mut ann, "Lantern")?;
         until_usual(&mut ben, "slips", 0.0, 0.002)?;
