@@ -77,6 +77,9 @@ pub(crate) const INTERACTION_PAUSE: Micros = Micros::from_secs(2);
 pub(crate) const SILENCE_MAX: Micros = Micros::from_millis(200);
 /// Each further player waits this much longer, so that few players claim at once.
 pub(crate) const RANK_DELAY: Micros = Micros::from_millis(40);
+/// A player who has not seen an interrupted motion waits this much longer still. The others often
+/// stall at that time, because they load the new player's avatar.
+pub(crate) const NEW_COPY_DELAY: Micros = Micros::from_secs(3);
 /// This near to the end of a view, a body's support may be missing.
 pub const VIEW_EDGE_M: f32 = 2.0;
 /// A notice is unreliable, so it is sent in this many consecutive ticks.

@@ -9,6 +9,8 @@ func _test() -> void:
 		await take("Cup", "left_hand")
 		at("Camera3D").position.z += 5.0
 	await all_see("player 2 has walked off", func() -> bool: return holder_of("Key") == 2 and at("Cup").global_position.z > 4.0)
+	# The restarted game is then the first that could continue the cup, although it has not seen it.
+	SyncedSession.player_returned.connect(func(_id: int) -> void: OS.delay_msec(600))
 	var began: float = await value_of(2, now())
 	if player == 2:
 		crash(true)
@@ -29,7 +31,8 @@ func _test_after_restart() -> void:
 func _lose_the_host() -> void:
 	await all_see("player 2 is back", func() -> bool:
 		return not SyncedSession.is_away(2) and avatar(2) and holder_of("Key") == 3 and at("Wave").is_running)
-	await all_see("the cup has fallen where it was held", func() -> bool: return holder_of("Cup") == 0 and at("Cup").global_position.z > 4.0)
+	await all_see("the cup has fallen where it was held", func() -> bool:
+		return holder_of("Cup") == 0 and at("Cup").global_position.z > 4.0)
 	var began: float = await value_of(1, now())
 	if player == 1:
 		crash()

@@ -57,6 +57,7 @@ pub(super) fn level_changed(session: &SessionHandle, level: SceneKey, entry: Opt
 pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
     let (id, is_listed) = (player.player, !player.is_game_server());
     session.with(|state| {
+        state.attachments.holder_restarted(id);
         let mut peer = state.peer();
         peer.forget(id);
         peer.greet(id);

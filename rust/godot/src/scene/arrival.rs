@@ -3,7 +3,7 @@
 //! Its confirmed pose is where it last rested. If it is moving, only its stream tells where it is,
 //! and no area may detect it until then.
 
-use synced_physics::{BodyEvent, Velocities};
+use synced_physics::{BodyEvent, NodeOwnership, Velocities};
 use synced_protocol::id::{LogIndex, NodeId, PlayerId};
 use synced_transport::clock;
 
@@ -54,9 +54,12 @@ pub(super) fn begin(state: &mut SessionState, id: NodeId, before: Option<[f32; 3
     // wait, and at the edge of the range, bodies are put back if they slip.
     let keeps_load = is_in_snapshot || known.visibility().radius_cm > 0;
     let (root, is_owned) = (node.root().clone(), known.owner() != PlayerId::SERVER);
+    let is_interrupted = node.ownership().is_some_and(NodeOwnership::is_interrupted);
     if let Some(shared) = state.scene.get_mut(id).and_then(SceneNode::body_mut) {
         if is_streamed {
             shared.handle(BodyEvent::Arrived);
+        } else if is_interrupted {
+            shared.handle(BodyEvent::ArrivedInterrupted { at: clock::now() });
         }
         // The velocity is that of the spawn, or of the time before the session.
         shared.engine_body().set_velocities(Velocities::default());

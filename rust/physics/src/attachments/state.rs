@@ -315,6 +315,17 @@ impl AttachmentState {
         }
     }
 
+    /// Shows the present commit at once if the node is in the hand of a `player` whose game has
+    /// restarted. The new game's hand would otherwise take the node along.
+    pub fn holder_restarted(&mut self, player: PlayerId) {
+        if self
+            .shown()
+            .is_some_and(|held| held.hand_of(player).is_some())
+        {
+            self.due = Due::Now;
+        }
+    }
+
     /// Applies the log's attachment, which was committed at about the time `at`.
     pub fn confirm(&mut self, attachment: Option<Attachment>, at: Micros) {
         let due = match (&attachment, &self.shown) {

@@ -8,14 +8,17 @@ use synced_protocol::{
     value::Value,
 };
 
-use super::{Body, states::Restraint};
+use super::{
+    Body,
+    states::{Arrival, Restraint},
+};
 use crate::{
     contacts::Party,
     correction::BodyOffset,
     engine::{Command, EngineBody, speed},
     ownership::{Mover, NodeOwnership},
     takeover::Interaction,
-    thresholds::{CONTACT_PAUSE, LONG_REACH_M, REACH_M, RIVALRY, SLOW_M_S},
+    thresholds::{CONTACT_PAUSE, LONG_REACH_M, NEW_COPY_DELAY, REACH_M, RIVALRY, SLOW_M_S},
     tick::{Step, Tick},
 };
 
@@ -77,8 +80,15 @@ impl Body {
         self.is_awake() || self.restraint == Some(Restraint::Stream)
     }
 
-    pub(crate) const fn mover_changed_at(&self) -> Micros {
-        self.mover_changed_at
+    /// For how long an interrupted body has waited for this player. A new copy would take the body
+    /// back to its confirmed pose, so it ranks behind those of any other players.
+    pub(crate) fn time_without_mover(&self, now: Micros, has_company: bool) -> Micros {
+        let time = now.since(self.mover_changed_at);
+        if has_company && self.arrival == Arrival::Interrupted {
+            time.since(NEW_COPY_DELAY)
+        } else {
+            time
+        }
     }
 
     /// Whether a script has struck the body near this player. A more distant stroke may happen on

@@ -4,7 +4,7 @@ use synced_protocol::value::BodyState;
 
 use super::{
     Body,
-    states::{Motion, Restraint},
+    states::{Arrival, Motion, Restraint},
 };
 use crate::{
     correction::{BodyOffset, nearly_rests_alike},
@@ -18,7 +18,8 @@ impl Body {
     /// Applies the stream. Returns `false` if the body rests, and there is nothing to apply.
     pub(super) fn follow(&mut self, step: &mut Step<'_>) -> bool {
         self.detect_ride(step);
-        if self.ride_lead_s.is_none() && !self.is_arriving && self.follow_flight(step) {
+        let is_arriving = self.arrival != Arrival::Complete;
+        if self.ride_lead_s.is_none() && !is_arriving && self.follow_flight(step) {
             return true;
         }
         let time_scale = step.tick.simulated.as_secs_f64() / step.tick.length.as_secs_f64();
@@ -29,7 +30,9 @@ impl Body {
         } else {
             self.received.take_until(step.shown_at, time_scale)
         };
-        let is_first = motion.is_some() && std::mem::take(&mut self.is_arriving);
+        if motion.is_some() {
+            self.arrival = Arrival::Complete;
+        }
         match motion {
             Some(BodyMotion::Held) => {
                 self.leave_rest();
@@ -42,7 +45,7 @@ impl Body {
                 }
                 self.sensed.mode = Mode::Frozen;
             }
-            Some(BodyMotion::Simulated(remote)) if !is_first => {
+            Some(BodyMotion::Simulated(remote)) if !is_arriving => {
                 let remote = self.ride(remote, step);
                 let was_held =
                     self.restraint == Some(Restraint::Stream) && !self.correction.is_jointed();

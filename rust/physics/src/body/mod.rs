@@ -26,7 +26,7 @@ use synced_protocol::{
 
 use self::{
     notices::Notices,
-    states::{Motion, Restraint},
+    states::{Arrival, Motion, Restraint},
 };
 use crate::{
     attachments::Role,
@@ -60,6 +60,12 @@ pub enum BodyEvent {
     /// This player has got the body late, while another player moves it. The confirmed pose is only
     /// where it last rested.
     Arrived,
+    /// This player has got the body late, while its simulation is interrupted. The confirmed pose
+    /// may be from long before the interruption.
+    ArrivedInterrupted {
+        /// The local time.
+        at: Micros,
+    },
     /// The log has another player's resting pose, which supersedes the earlier stream.
     Confirmed,
     /// The log has another player's teleport.
@@ -138,9 +144,7 @@ pub struct Body {
     is_governed: bool,
     /// Whether the local motion continues from before a stall of this game.
     is_stale: bool,
-    /// Whether the body has [arrived](BodyEvent::Arrived), and its place is still unknown. There is
-    /// no motion to keep smooth, so its first state is placed and not corrected.
-    is_arriving: bool,
+    arrival: Arrival,
     sensed: Sensed,
     pushes: LocalPushes,
     rivalry: Rivalry,
@@ -217,7 +221,7 @@ impl Body {
             passing: Micros::ZERO,
             is_governed: false,
             is_stale: false,
-            is_arriving: false,
+            arrival: Arrival::Complete,
             sensed: Sensed {
                 mode,
                 state: None,
@@ -246,7 +250,10 @@ impl Body {
     pub fn handle(&mut self, event: BodyEvent) {
         self.displacement = None;
         match event {
-            BodyEvent::Arrived => self.is_arriving = true,
+            BodyEvent::Arrived => self.arrival = Arrival::Streamed,
+            BodyEvent::ArrivedInterrupted { at } => {
+                (self.arrival, self.mover_changed_at) = (Arrival::Interrupted, at);
+            }
             BodyEvent::Confirmed => {
                 self.received.clear();
                 self.motion = Motion::SETTLING;
@@ -372,7 +379,7 @@ impl Body {
             .is_some()
         {
             self.motion = Motion::moved_by(mover, None);
-            self.is_arriving = false;
+            self.arrival = Arrival::Complete;
             self.rest.restart();
             self.correction.moved();
         }
@@ -447,7 +454,12 @@ impl Body {
         let former = std::mem::replace(&mut self.mover, mover);
         self.mover_changed_at = now;
         self.displacement = None;
-        self.is_arriving &= mover != Mover::Me;
+        if self.arrival != Arrival::Complete {
+            self.arrival = match mover {
+                Mover::Me => Arrival::Complete,
+                _ => Arrival::Streamed,
+            };
+        }
         if former == Mover::Me {
             self.rivalry.lost_at = now;
             self.mark = TeleportMark::default();

@@ -2,7 +2,10 @@
 
 use synced_protocol::{time::Micros, value::BodyState};
 
-use super::{Body, Displacement, Need, Placement, states::Motion};
+use super::{
+    Body, Displacement, Need, Placement,
+    states::{Arrival, Motion},
+};
 use crate::{
     correction::BodyOffset,
     engine::{Velocities, speed},
@@ -84,9 +87,11 @@ impl Body {
                 is_undone: true,
                 ..moved
             });
-        let is_first = self.is_arriving;
-        // An owner's stream may still follow, and tell that the body is elsewhere.
-        self.is_arriving &= matches!(self.mover, Mover::Owner(_));
+        let is_first = self.arrival != Arrival::Complete;
+        // The stream of an owner or of the next mover may still tell that the body is elsewhere.
+        if self.arrival == Arrival::Streamed && !matches!(self.mover, Mover::Owner(_)) {
+            self.arrival = Arrival::Complete;
+        }
         let from = match self.motion {
             Motion::Settling { .. } if is_first => *confirmed,
             // Nothing but damping would stop a body on a hinge there.
@@ -228,6 +233,20 @@ mod tests {
             body.handle(BodyEvent::Confirmed);
             assert_eq!(body.place(&pose(0.6, 0.0), &pose(0.0, 0.0), TICK), expected);
         }
+    }
+
+    #[test]
+    fn a_copy_that_has_not_seen_an_interrupted_motion_waits_longer_for_a_mover() {
+        let (mut old, mut new) = (sleeping_body(), sleeping_body());
+        new.handle(BodyEvent::ArrivedInterrupted { at: Micros::ZERO });
+        for body in [&mut old, &mut new] {
+            body.handle(BodyEvent::Confirmed);
+            body.place(&pose(0.0, 0.0), &pose(0.0, 0.0), TICK);
+        }
+        let now = Micros::from_secs(1);
+        assert_eq!(old.time_without_mover(now, true), now);
+        assert_eq!(new.time_without_mover(now, true), Micros::ZERO);
+        assert_eq!(new.time_without_mover(now, false), now, "alone");
     }
 
     #[test]

@@ -33,6 +33,17 @@ pub(super) enum Motion {
     Placing { glide: Option<BodyState> },
 }
 
+/// Whether a new copy knows where its body is. Until it does, it has no motion to keep smooth, so
+/// its first state is placed and not corrected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Arrival {
+    /// The body has lost its mover, and only older copies know how far it had come.
+    Interrupted,
+    /// The mover's stream will tell.
+    Streamed,
+    Complete,
+}
+
 impl Motion {
     pub(super) const SETTLING: Self = Self::Settling { attempts: 0 };
     pub(super) const PLACING: Self = Self::Placing { glide: None };

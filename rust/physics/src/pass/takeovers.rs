@@ -79,10 +79,8 @@ fn replace_silent(scene: &mut impl Scene, from: PlayerId) -> Option<SimulationCl
 
 /// Claims a body whose mover has left before it came to rest.
 fn resume(scene: &mut impl Scene, id: NodeId, now: Micros) -> Option<SimulationClaim> {
-    let (from, silence) = (
-        PlayerId::SERVER,
-        now.since(scene.body(id)?.body.mover_changed_at()),
-    );
+    let (from, has_company) = (PlayerId::SERVER, scene.players().nth(1).is_some());
+    let silence = scene.body(id)?.body.time_without_mover(now, has_company);
     if !takes_over(scene.me(), from, silence, scene.players())
         || !scene.may_simulate(id)
         || scene.is_at_edge(id)

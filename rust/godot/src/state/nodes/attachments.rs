@@ -261,6 +261,15 @@ impl Attachments {
         }
     }
 
+    /// See [`AttachmentState::holder_restarted`].
+    pub(crate) fn holder_restarted(&mut self, player: PlayerId) {
+        for id in &self.active {
+            self.states
+                .entry(*id)
+                .and_modify(|state| state.holder_restarted(player));
+        }
+    }
+
     /// Hands the hold of an authored node over to the scene that replaces it.
     pub(crate) fn rename(&mut self, former: NodeId, id: NodeId) {
         self.activate(former);
