@@ -74,6 +74,8 @@ pub enum BodyEvent {
     OwnPoseConfirmed,
     /// This player's resting pose was refused, or could not be proposed.
     RestRefused,
+    /// This player's resting pose is not proposed yet, because its mechanism still moves.
+    RestPostponed,
     /// Another player has streamed the body.
     Received {
         /// The player who moves the body.
@@ -269,6 +271,7 @@ impl Body {
                 self.leave_rest();
                 self.rest.restart();
             }
+            BodyEvent::RestPostponed => self.leave_rest(),
             BodyEvent::Received {
                 sender,
                 stamp,

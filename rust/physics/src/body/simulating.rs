@@ -67,6 +67,18 @@ impl Body {
         }
     }
 
+    /// Whether a hand has pulled the body on a joint.
+    #[must_use]
+    pub const fn is_jointed(&self) -> bool {
+        self.correction.is_jointed()
+    }
+
+    /// Whether this player moves the body, and has not found it at rest.
+    #[must_use]
+    pub const fn is_simulating(&self) -> bool {
+        matches!(self.motion, Motion::Simulating { .. })
+    }
+
     pub(super) fn wake(&mut self, step: &mut Step<'_>) {
         if self.sensed.mode == Mode::Asleep {
             step.engine.execute(Command::Wake);

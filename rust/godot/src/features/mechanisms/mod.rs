@@ -11,4 +11,5 @@ mod parts;
 mod registry;
 
 pub(crate) use assembly::is_pulled;
+pub(crate) use parts::rest_together;
 pub(crate) use registry::{Mechanisms, check_joints, update};

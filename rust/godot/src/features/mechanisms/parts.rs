@@ -1,9 +1,10 @@
 //! Takes the parts of a mechanism out of the ordinary replication, and returns them to it.
 
-use synced_physics::{Mover, Request, Scene};
+use synced_physics::{Body, BodyEvent, Mover, Request, Scene};
 use synced_protocol::{id::NodeId, simulation::SimulationClaim};
 use synced_transport::clock;
 
+use super::assembly::Assembly;
 use crate::{scene::physics::PhysicsScene, state::SessionState};
 
 /// Leaves a part to this game's engine. A new binding undoes that.
@@ -25,6 +26,30 @@ pub(super) fn claim(state: &mut SessionState, parts: &[NodeId]) {
     let free = Vec::from_iter(parts.iter().copied().filter(is_free));
     if !free.is_empty() {
         PhysicsScene::new(state).send(Request::Claim(free, SimulationClaim::Touch { since }));
+    }
+}
+
+/// Takes those out of the `rested` bodies whose mechanism has a part that still moves. Parts that
+/// are put to rest in turns strain their joints, and can wake each other forever.
+pub(crate) fn rest_together(state: &mut SessionState, rested: &mut Vec<NodeId>) {
+    let logic = |id: NodeId| Some(state.scene.alive(id)?.body()?.logic());
+    let has_moving_part = |id: &mut NodeId| {
+        let jointed = state
+            .scene
+            .alive(*id)
+            .filter(|_| logic(*id).is_some_and(Body::is_jointed));
+        let body = jointed.and_then(|node| node.root().clone().try_cast().ok());
+        let parts = body.map(|body| Assembly::around(state, &body).ids(state));
+        parts
+            .into_iter()
+            .flatten()
+            .filter_map(logic)
+            .any(Body::is_simulating)
+    };
+    for id in Vec::from_iter(rested.extract_if(.., has_moving_part)) {
+        if let Some(node) = state.scene.get_mut(id) {
+            node.tell_body(BodyEvent::RestPostponed);
+        }
     }
 }
 
