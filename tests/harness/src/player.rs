@@ -97,6 +97,14 @@ impl Player {
         self.receive(statements).map(drop)
     }
 
+    /// Gives the player a round trip of 80 ms, unless its game runs the server.
+    ///
+    /// # Errors
+    /// Fails if the player has exited.
+    pub fn add_latency(&mut self) -> Outcome {
+        self.run("SyncedSession.debug.set_network_conditions({round_trip_msec = 80})")
+    }
+
     /// Returns the value of a GDScript expression.
     ///
     /// # Errors

@@ -47,6 +47,20 @@ fn a_ball_that_one_player_throws_is_caught_in_flight_by_another() -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
+fn a_gun_that_reads_its_controller_fires_in_every_game() -> Outcome {
+    let room = Room::open("gun")?;
+    let mut both = [room.join("ann")?, room.join("ben")?];
+    all_run(&mut both, "world.arm_ball()")?;
+    let [ann, ben] = &mut both;
+    ben.add_latency()?;
+    ben.run("await world.take('Ball'); world.right_hand.set_trigger(true)")?;
+    ben.until("world.shots == [[true, true]]")?;
+    ann.until("world.shots == [[false, false]]")?;
+    room.close(both.into())
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome {
     let room = Room::open("contest")?;
     let mut both = [room.join("ann")?, room.join("ben")?];

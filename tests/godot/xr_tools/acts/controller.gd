@@ -50,6 +50,11 @@ func release_grip() -> void:
 	_tracker.set_input(&"grip", RELEASED)
 
 
+func set_trigger(is_pressed: bool) -> void:
+	_tracker.set_input(&"trigger", PRESSED if is_pressed else RELEASED)
+	_tracker.set_input(&"trigger_click", is_pressed)
+
+
 func push_stick(to: Vector2) -> void:
 	_tracker.set_input(&"primary", to)
 

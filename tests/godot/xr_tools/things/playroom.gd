@@ -7,6 +7,8 @@ const METERS_PER_SEC := 3.0
 
 ## The name and owner of each object whose pickup was denied.
 var denied: Array = []
+## For each shot of [method arm_ball], whether the trigger was down and this player held the gun.
+var shots: Array = []
 var body: Node3D
 
 @onready var right_hand := Controller.plug_in(self, &"right_hand", Vector3(0.0, 1.4, 0.8))
@@ -26,6 +28,22 @@ func add_lever(lever_name: String, place: Vector3) -> void:
 	lever.name = lever_name
 	lever.position = place
 	add_child(lever)
+
+
+## Makes the ball a gun that uses its controller without a check, as single-player games do.
+func arm_ball() -> void:
+	var controller: XRController3D = $XROrigin3D/RightHand
+	var rumbler: Node = load("res://addons/godot-xr-tools/rumble/rumbler.gd").new()
+	rumbler.name = "Rumbler"
+	controller.add_child(rumbler)
+	rumbler.owner = self
+	var gun := pickable("Ball")
+	gun.connect(&"picked_up", func(_gun: Node) -> void: gun.set_meta(&"controller", gun.call(&"get_picked_up_by_controller")))
+	gun.connect(&"action_pressed", func(_gun: Node) -> void:
+		var held_by: XRController3D = gun.get_meta(&"controller")
+		held_by.find_child("Rumbler").call(&"rumble")
+		held_by.find_child("*Hand").rotate_x(0.0)
+		shots.append([held_by.is_button_pressed("trigger_click"), gun.call(&"get_picked_up_by") == pickup]))
 
 
 ## Adds a body that turns and teleports the player, but neither walks nor falls.

@@ -51,13 +51,12 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
             .cloned()
             .filter(is_for_tools)
     });
+    let placeholder = wanted.as_ref().and_then(|wanted| placeholder(node, wanted));
     if let Some(present) = present {
         let is_right = wanted
             .as_ref()
             .is_some_and(|wanted| match wanted.mount.kind {
-                HolderKind::Hand | HolderKind::Holster => {
-                    Companion::REMOTE_HAND.get(node).as_ref() == Some(&present)
-                }
+                HolderKind::Hand | HolderKind::Holster => placeholder.as_ref() == Some(&present),
                 HolderKind::Socket | HolderKind::Node => wanted.frame() == Some(&present),
                 HolderKind::Rack => wanted.frame() == snap_zones::path_of(&present).as_ref(),
             });
@@ -70,10 +69,7 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
         return;
     };
     let holder = match wanted.mount.kind {
-        HolderKind::Hand | HolderKind::Holster => {
-            Companion::REMOTE_HAND.add_to(&node.clone().upcast());
-            Companion::REMOTE_HAND.get(node)
-        }
+        HolderKind::Hand | HolderKind::Holster => placeholder.filter(Gd::is_instance_valid),
         HolderKind::Socket | HolderKind::Node => wanted.frame().cloned(),
         HolderKind::Rack => snap_zones::add_to_path(&wanted, node),
     };
@@ -91,6 +87,21 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
     if !tools.borrow().was_joined() || matches!(pickable.stage, Stage::New { .. }) {
         snap_zones::silence(&holder);
     }
+}
+
+/// Returns the node that stands in for a holder, if that is another player's hand or holster.
+fn placeholder(node: &Gd<Node3D>, holder: &Holder) -> Option<Gd<Node3D>> {
+    if !matches!(holder.mount.kind, HolderKind::Hand | HolderKind::Holster) {
+        return None;
+    }
+    Companion::REMOTE_HAND.add_to(&node.clone().upcast());
+    let placeholder = Companion::REMOTE_HAND.get(node)?;
+    script::set(
+        &placeholder,
+        "is_hand",
+        &holder.mount.is_hand().to_variant(),
+    );
+    Some(placeholder)
 }
 
 /// Puts a pickable back into its zone if a node that this game lacks has pushed it out.
