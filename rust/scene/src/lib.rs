@@ -23,6 +23,7 @@
 
 mod former_paths;
 mod game;
+mod label;
 mod level_state;
 pub mod levels;
 mod life;
@@ -43,6 +44,7 @@ mod write_order;
 
 pub use former_paths::FormerPaths;
 pub use game::{Departure, Game, Home, Instance, Link, LinkStatus, Presence};
+pub use label::{DataLabel, Label, OperationLabel, PartLabel, TransactionLabel};
 pub use level_state::LevelState;
 pub use life::{
     Answer, Fault, LevelSignal, LifeEvent, Lives, NodeSignal, SMALL_SCENE_NODES, TreeCommand, Work,
@@ -51,10 +53,7 @@ pub use life::{
 pub use node_map::{IdHasher, NodeMap};
 pub use pool_name::{is_earlier_name, respawned_name};
 pub use property_key::PropertyKey;
-pub use proposals::{
-    DataLabel, OperationLabel, OptimisticChange, PartLabel, PendingProposals, Proposal,
-    TransactionLabel,
-};
+pub use proposals::{OptimisticChange, Pending, PendingProposals, Proposal};
 pub use queries::SessionQueries;
 pub use references::NodeReferences;
 pub use reparent_limit::ReparentLimit;

@@ -2,22 +2,24 @@
 
 use std::{
     collections::{HashMap, VecDeque, hash_map::Entry},
-    hash::{DefaultHasher, Hash, Hasher},
-    mem::discriminant,
+    mem::{Discriminant, discriminant},
     ops::RangeInclusive,
 };
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
-    mutation::{Guard, Mutation, Transaction},
+    mutation::{Mutation, Transaction},
     simulation::SimulationClaim,
     whereabouts::SceneKey,
 };
 
-use crate::property_key::PropertyKey;
+use crate::{
+    label::{Label, TransactionLabel},
+    property_key::PropertyKey,
+};
 
-/// A change that is applied before its proposal is decided. It is reverted if the proposal is
-/// rejected.
+/// What a proposal does to a node or to this player's level. The game shows or expects the change
+/// until the proposal is decided, and reverts it after a rejection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OptimisticChange {
     /// Writes a property.
@@ -42,14 +44,8 @@ pub enum OptimisticChange {
     Simulate(NodeId, SimulationClaim),
     /// Confirms the resting pose of a body, or the last values of an unloaded node.
     Rest(NodeId),
-    /// Changes nothing. Its answer shows that the commits from the time of a stall have arrived.
-    CatchUp,
-    /// Reports a body's contacts, or asks for its last toucher.
-    Contacts,
     /// Reports this player's level.
     Whereabouts,
-    /// Removes a guest whom peer 1 has disconnected.
-    Kick,
     /// Gives a node another parent.
     Reparent(NodeId),
     /// Despawns a node with its descendants.
@@ -57,76 +53,20 @@ pub enum OptimisticChange {
     /// The game freed an ancestor of the node. The session may have reparented the node in the
     /// meantime.
     FreedBelow(NodeId),
-    /// This player, whose game runs the server, resets the world.
-    Reset,
     /// This player ends a level's round, and does not show these nodes until that is decided.
     EndRound(SceneKey, Box<[NodeId]>),
     /// Declares a node again, so that a spawn below it does not depend on a round that may end.
     Anchor(NodeId),
-    /// A call of the method with this name.
-    Call(NodeId, Box<str>),
-    /// A call of an authority-only method that only other players receive.
-    AuthorityCall(NodeId, Box<str>),
+    /// Calls a method of the node.
+    Call(NodeId),
     /// A step of a `SyncedTransaction`, which is applied only once it is confirmed.
     Step(NodeId),
-    /// A step of a `SyncedTransaction` that changes a player's data.
-    DataStep(Box<DataLabel>),
-    /// A part of a transaction between rooms. It changes nothing here, and explains a rejection.
-    InRoom(Box<PartLabel>),
-    /// Describes a whole `SyncedTransaction`. It changes nothing, and explains a rejection.
-    Transaction(Box<TransactionLabel>),
-    /// Changes who sees the node. With [`NodeId::ROOT`], changes a player.
+    /// Changes who sees the node.
     Visibility(NodeId),
-    /// Reports the locations of nodes with a radius.
-    Locate,
     /// Changes what holds the node.
     Attachment(NodeId),
     /// Releases the ownership that an attachment has needed.
     Return(NodeId),
-    /// Opens a section of this player's data, or sends its assignments.
-    PlayerData,
-}
-
-/// What a script's transaction consists of, for messages.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TransactionLabel {
-    /// The conditions of the transaction.
-    pub guards: Vec<Guard>,
-    /// Equal for transactions that differ only in values and in spawned nodes.
-    pub kind: u64,
-}
-
-/// The property of a player's data that a step changes, for messages.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DataLabel {
-    /// The node that stands for the section of the data.
-    pub mirror: NodeId,
-    /// The path of the `SyncedPlayerData`.
-    pub path: String,
-    /// The name of the property.
-    pub property: String,
-}
-
-/// What a script has asked of another room, for messages.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartLabel {
-    /// The code of the room.
-    pub room: String,
-    /// The guards and the steps, in their order.
-    pub operations: Vec<OperationLabel>,
-    /// Describes each transfer.
-    pub transfers: Vec<String>,
-}
-
-/// A guard or a step in another room, for messages.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OperationLabel {
-    /// The path of the node.
-    pub path: String,
-    /// The property or the method, or an empty string.
-    pub member: String,
-    /// Whether the operation only checks something.
-    pub is_guard: bool,
 }
 
 impl OptimisticChange {
@@ -140,18 +80,12 @@ impl OptimisticChange {
                 | Self::Grab(_)
                 | Self::Simulate(..)
                 | Self::Rest(_)
-                | Self::CatchUp
                 | Self::Whereabouts
-                | Self::Contacts
-                | Self::Kick
                 | Self::EndRound(..)
                 | Self::Anchor(_)
                 | Self::EffectEnd(_)
-                | Self::Locate
                 | Self::Attachment(_)
                 | Self::Return(_)
-                | Self::Transaction(_)
-                | Self::PlayerData
         )
     }
 
@@ -173,21 +107,11 @@ impl OptimisticChange {
             | Self::Attachment(node)
             | Self::Return(node)
             | Self::Anchor(node)
-            | Self::Call(node, _)
-            | Self::AuthorityCall(node, _)
+            | Self::Call(node)
             | Self::Visibility(node)
             | Self::Step(node) => *node,
-            Self::DataStep(label) => label.mirror,
-            Self::InRoom(_) | Self::Reset => NodeId::ROOT,
-            // No node has this id, so none counts as pending while locations are reported.
-            Self::CatchUp
-            | Self::Contacts
-            | Self::PlayerData
-            | Self::Whereabouts
-            | Self::Kick
-            | Self::Locate
-            | Self::Transaction(_)
-            | Self::EndRound(..) => NodeId(u64::MAX),
+            // No node has this id.
+            Self::Whereabouts | Self::EndRound(..) => NodeId(u64::MAX),
         }
     }
 }
@@ -199,15 +123,42 @@ pub struct Proposal {
     pub transaction: Transaction,
     /// What the game shows until then.
     pub changes: Vec<OptimisticChange>,
+    /// What the proposal is for.
+    pub label: Label,
 }
 
 impl Proposal {
     /// A proposal with one step.
     pub fn new(mutation: Mutation, change: OptimisticChange) -> Self {
+        Self::with_changes(mutation.into(), vec![change])
+    }
+
+    /// A proposal whose changes tell its purpose.
+    pub const fn with_changes(transaction: Transaction, changes: Vec<OptimisticChange>) -> Self {
         Self {
-            transaction: mutation.into(),
-            changes: vec![change],
+            transaction,
+            changes,
+            label: Label::Changes,
         }
+    }
+
+    /// A proposal that changes no node in this game.
+    pub fn labeled(transaction: impl Into<Transaction>, label: Label) -> Self {
+        Self {
+            transaction: transaction.into(),
+            changes: Vec::new(),
+            label,
+        }
+    }
+
+    /// Separates what is sent from what is kept until the answer.
+    pub fn split(self) -> (Transaction, Pending) {
+        let Self {
+            transaction,
+            changes,
+            label,
+        } = self;
+        (transaction, Pending { changes, label })
     }
 
     /// Transfers a node to another player, or releases it.
@@ -216,60 +167,66 @@ impl Proposal {
         Self::new(transfer, OptimisticChange::GiveAway(node, to))
     }
 
-    /// Adds the [`TransactionLabel`].
-    pub fn labeled(mut self) -> Self {
-        let hasher = &mut DefaultHasher::new();
-        let lasting = |node: NodeId| node.is_derived().then_some(node);
-        let guards = self.transaction.guards.clone();
-        for guard in &guards {
-            discriminant(guard).hash(hasher);
-            match *guard {
-                Guard::Exists { node } | Guard::OwnerIs { node, .. } => lasting(node).hash(hasher),
-                Guard::VersionIs { node, property, .. } => (lasting(node), property).hash(hasher),
-                Guard::SpawnLimit { .. } | Guard::ValueIs { .. } => {}
-            }
-        }
-        for step in &self.transaction.steps {
-            discriminant(step).hash(hasher);
-            match step {
-                Mutation::SetProperties { properties, .. } => properties
-                    .iter()
-                    .for_each(|(property, _)| property.hash(hasher)),
-                Mutation::Add(addition) => addition.property.hash(hasher),
-                Mutation::Call { method, .. } => method.hash(hasher),
-                _ => {}
-            }
-        }
-        let kind = hasher.finish();
-        let label = Box::new(TransactionLabel { guards, kind });
-        self.changes.push(OptimisticChange::Transaction(label));
-        self
-    }
-
     /// Despawns a node with its descendants.
     pub fn despawn(node: NodeId) -> Self {
         Self::new(Mutation::Despawn { node }, OptimisticChange::Despawn(node))
     }
 }
 
+/// A proposal that has been sent.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Pending {
+    /// What the game shows until the answer.
+    pub changes: Vec<OptimisticChange>,
+    /// What the proposal is for.
+    pub label: Label,
+}
+
+impl Pending {
+    /// Whether the extension has made the proposal on its own. Scripts are not told the result.
+    pub fn is_automatic(&self) -> bool {
+        match self.label {
+            Label::Changes => self.changes.iter().all(OptimisticChange::is_automatic),
+            Label::Call { .. } | Label::Transaction(_) | Label::Moderation | Label::Reset => false,
+            Label::CatchUp
+            | Label::Contacts
+            | Label::Action
+            | Label::Disconnect
+            | Label::Locations
+            | Label::PlayerData => true,
+        }
+    }
+
+    /// The description of a script's `SyncedTransaction`, if the proposal is one.
+    pub fn transaction(&self) -> Option<&TransactionLabel> {
+        match &self.label {
+            Label::Transaction(label) => Some(label),
+            _ => None,
+        }
+    }
+}
+
 /// This player's pending proposals, in the order in which they will be decided.
 #[derive(Debug, Default)]
 pub struct PendingProposals {
-    queue: VecDeque<(ClientSeq, Vec<OptimisticChange>)>,
+    queue: VecDeque<(ClientSeq, Pending)>,
     /// The number of queued changes per node, and the proposals among which they are.
     counts: HashMap<NodeId, (u32, RangeInclusive<ClientSeq>)>,
+    /// The number of queued proposals with each kind of label.
+    labels: HashMap<Discriminant<Label>, u32>,
     /// The last proposal for which `transaction_decided` was emitted.
     decided: Option<ClientSeq>,
 }
 
 impl PendingProposals {
     /// Adds a proposal, whose number must be the highest so far.
-    pub fn push(&mut self, seq: ClientSeq, changes: Vec<OptimisticChange>) {
-        for change in &changes {
+    pub fn push(&mut self, seq: ClientSeq, pending: Pending) {
+        *self.labels.entry(discriminant(&pending.label)).or_default() += 1;
+        for change in &pending.changes {
             let (count, span) = self.counts.entry(change.node()).or_insert((0, seq..=seq));
             (*count, *span) = (*count + 1, *span.start()..=seq);
         }
-        self.queue.push_back((seq, changes));
+        self.queue.push_back((seq, pending));
     }
 
     /// The number of pending proposals.
@@ -287,12 +244,14 @@ impl PendingProposals {
         Some(self.queue.front()?.0..=self.queue.back()?.0)
     }
 
-    /// Removes a decided proposal, and returns its changes.
-    pub fn resolve(&mut self, seq: ClientSeq) -> Vec<OptimisticChange> {
+    /// Removes and returns a decided proposal, unless it is not pending.
+    pub fn resolve(&mut self, seq: ClientSeq) -> Option<Pending> {
         let index = self.queue.binary_search_by_key(&seq, |(seq, _)| *seq).ok();
-        let resolved = index.and_then(|index| self.queue.remove(index));
-        let changes = resolved.map(|(_, changes)| changes).unwrap_or_default();
-        for change in &changes {
+        let (_, pending) = self.queue.remove(index?)?;
+        self.labels
+            .entry(discriminant(&pending.label))
+            .and_modify(|count| *count -= 1);
+        for change in &pending.changes {
             if let Entry::Occupied(mut count) = self.counts.entry(change.node()) {
                 count.get_mut().0 -= 1;
                 if count.get().0 == 0 {
@@ -300,33 +259,28 @@ impl PendingProposals {
                 }
             }
         }
-        changes
+        Some(pending)
     }
 
     /// Records that a transaction between rooms is certain to commit. Returns whether that is news
     /// for a script.
     pub fn decide(&mut self, seq: ClientSeq) -> bool {
-        let is_automatic = |(proposed, changes): &(_, Vec<_>)| {
-            *proposed == seq && changes[..] == [OptimisticChange::PlayerData]
-        };
+        let is_automatic =
+            |(proposed, pending): &(_, Pending)| *proposed == seq && pending.is_automatic();
         self.decided.replace(seq) != Some(seq) && !self.queue.iter().any(is_automatic)
     }
 
     /// Returns the pending proposals that open or write players' data.
     pub fn of_player_data(&self) -> Vec<ClientSeq> {
-        let is_data = |change: &OptimisticChange| {
-            *change == OptimisticChange::PlayerData || change.node().is_mirror()
-        };
-        let found = self
-            .queue
-            .iter()
-            .filter(|(_, changes)| changes.iter().any(is_data));
+        let found = self.queue.iter().filter(|(_, Pending { changes, label })| {
+            *label == Label::PlayerData || changes.iter().any(|change| change.node().is_mirror())
+        });
         found.map(|(seq, _)| *seq).collect()
     }
 
     /// The nodes to which a pending proposal may give another parent.
     pub fn reparented(&self) -> impl Iterator<Item = NodeId> {
-        let changes = self.queue.iter().flat_map(|(_, changes)| changes);
+        let changes = self.queue.iter().flat_map(|(_, pending)| &pending.changes);
         changes.filter_map(|change| match change {
             OptimisticChange::Reparent(node) | OptimisticChange::Step(node) => Some(*node),
             _ => None,
@@ -357,10 +311,10 @@ impl PendingProposals {
 
     /// Whether a pending proposal may change who has the node, who sees it, or who may call it.
     pub fn may_change_access(&self, id: NodeId) -> bool {
-        use OptimisticChange::{AuthorityCall, Call, EffectEnd, Property, Rest, Settle, Simulate};
+        use OptimisticChange::{Call, EffectEnd, Property, Rest, Settle, Simulate};
         self.any(id, |change| {
             let is_write = matches!(change, Property(_) | Settle(_) | EffectEnd(_) | Rest(_));
-            !is_write && !matches!(change, Simulate(..) | Call(..) | AuthorityCall(..))
+            !is_write && !matches!(change, Simulate(..) | Call(_))
         })
     }
 
@@ -382,7 +336,11 @@ impl PendingProposals {
     pub(crate) fn may_end(&self, id: NodeId) -> bool {
         use OptimisticChange::{Anchor, Declare, EndRound, Whereabouts};
         let declares = |change: &OptimisticChange| *change == Declare(id) || *change == Anchor(id);
-        let changes = self.queue.iter().rev().flat_map(|(_, changes)| changes);
+        let changes = self
+            .queue
+            .iter()
+            .rev()
+            .flat_map(|(_, pending)| &pending.changes);
         let mut later = changes.take_while(|change| !declares(change));
         let is_declared = self.any(id, declares);
         later.any(|change| matches!(change, EndRound(..)) || is_declared && *change == Whereabouts)
@@ -393,19 +351,23 @@ impl PendingProposals {
         self.any(wanted.node(), |change| change == wanted)
     }
 
+    /// Whether a pending proposal has a label of this kind.
+    pub fn has_label(&self, label: &Label) -> bool {
+        self.labels
+            .get(&discriminant(label))
+            .is_some_and(|count| *count > 0)
+    }
+
     /// Removes all proposals. Returns their sequence numbers, except for automatic proposals, which
     /// the game does not know about.
     pub fn take_all(&mut self) -> Vec<ClientSeq> {
-        let is_given = |changes: &[OptimisticChange]| {
-            let mut changes = changes.iter();
-            changes.any(|change| !change.is_automatic())
-        };
         self.counts.clear();
+        self.labels.clear();
         self.decided = None;
         let pending = self
             .queue
             .drain(..)
-            .filter(|(_, changes)| is_given(changes));
+            .filter(|(_, pending)| !pending.is_automatic());
         pending.map(|(seq, _)| seq).collect()
     }
 
@@ -418,7 +380,7 @@ impl PendingProposals {
             .queue
             .range(first..)
             .take_while(|(seq, _)| span.contains(seq));
-        let mut changes = within.flat_map(|(_, changes)| changes);
+        let mut changes = within.flat_map(|(_, pending)| &pending.changes);
         changes.any(|change| change.node() == node && is_wanted(change))
     }
 }

@@ -31,7 +31,7 @@ use crate::{
         room_parts::{self, RoomParts},
         written,
     },
-    state::{DataLabel, OptimisticChange, PropertyKey, Proposal, Urgency},
+    state::{DataLabel, OptimisticChange, PropertyKey, Proposal, TransactionLabel, Urgency},
 };
 
 /// A group of changes that are applied atomically, and only if all requirements are met.
@@ -52,6 +52,7 @@ use crate::{
 #[class(init, base = RefCounted)]
 pub(crate) struct SyncedTransaction {
     proposal: Proposal,
+    label: TransactionLabel,
     rooms: RoomParts,
     /// The guards of `set_player_data`. They come last, so that the script's keep their numbers.
     data_guards: Vec<Guard>,
@@ -372,6 +373,7 @@ impl SyncedTransaction {
             std::mem::take(&mut self.proposal),
             std::mem::take(&mut self.rooms),
         );
+        let mut label = std::mem::take(&mut self.label);
         proposal.transaction.guards.append(&mut self.data_guards);
         self.fault.take().map_or(Ok(()), Err)?;
         let session = context::session();
@@ -390,11 +392,12 @@ impl SyncedTransaction {
         if proposal.transaction.is_between_rooms() {
             player_data::send(&session, Urgency::Now);
         }
-        rooms.add_to(&session, &mut proposal).map_err(Fault::new)?;
+        label.parts = rooms.add_to(&session, &mut proposal).map_err(Fault::new)?;
         if proposal.transaction.steps.is_empty() {
             return Err(Fault::new("it has no changes"));
         }
-        let seq = session.with(|state| state.propose(proposal.labeled()));
+        proposal.label = label.of(&proposal.transaction);
+        let seq = session.with(|state| state.propose(proposal));
         seq.map(Some).ok_or_else(|| Fault::new(advice::NOT_JOINED))
     }
 
@@ -464,14 +467,12 @@ impl SyncedTransaction {
         match found.and_then(|found| build(&mut self.data_guards, found)) {
             Ok(step) => {
                 if let Some(mirror) = step.written_mirror() {
-                    let label = Box::new(DataLabel {
+                    self.label.data.push(DataLabel {
                         mirror,
                         path,
                         property: property.to_string(),
                     });
-                    self.proposal
-                        .changes
-                        .push(OptimisticChange::DataStep(label));
+                    self.proposal.changes.push(OptimisticChange::Step(mirror));
                 }
                 self.proposal.transaction.steps.push(step);
                 self.to_gd()

@@ -16,7 +16,7 @@ use synced_transport::clock;
 use crate::{
     engine::viewpoint,
     scene::{report, view},
-    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{Label, NodeHandle, Proposal, SessionHandle, SessionState},
 };
 
 /// The number of nodes of each kind that a frame checks.
@@ -132,9 +132,9 @@ impl ViewPass {
             }
         }
         if !nodes.is_empty() {
-            state.propose(Proposal::new(
+            state.propose(Proposal::labeled(
                 Mutation::Locate { nodes },
-                OptimisticChange::Locate,
+                Label::Locations,
             ));
         }
     }

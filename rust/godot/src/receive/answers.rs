@@ -22,32 +22,46 @@ use crate::{
         attachments, audience, confirm, confirmed_write::show_confirmed, levels, player_data,
         report,
     },
-    state::{OptimisticChange, PropertyKey, SceneNode, SessionHandle},
+    state::{Label, OptimisticChange, Pending, PropertyKey, SceneNode, SessionHandle},
 };
 
 pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
-    let changes = session.with(|state| state.resolve(seq, Answer::Confirmed));
-    for change in &changes {
+    let pending = session.with(|state| state.resolve(seq, Answer::Confirmed));
+    if let Some(pending) = &pending {
+        apply_confirmation(session, seq, pending);
+    }
+    if !pending.is_some_and(|pending| pending.is_automatic()) {
+        session.emit("mutation_confirmed", &[seq.0.cast_signed().to_variant()]);
+    }
+}
+
+fn apply_confirmation(session: &SessionHandle, seq: ClientSeq, pending: &Pending) {
+    match (&pending.label, &pending.changes[..]) {
+        (Label::PlayerData, _) => answer_player_data(session, seq, Ok(())),
+        (
+            Label::Call {
+                method,
+                needs_authority: true,
+            },
+            [call],
+        ) => {
+            rpc_call::check_delivered(session, call.node(), &StringName::from(&**method));
+        }
+        _ => {}
+    }
+    for change in &pending.changes {
         match *change {
             OptimisticChange::Property(at) | OptimisticChange::EffectEnd(at) => {
                 show_confirmed(session, at, |state| {
                     confirm::own_write_decided(state, at, seq)
                 });
             }
-            OptimisticChange::PlayerData => answer_player_data(session, seq, Ok(())),
             OptimisticChange::Visibility(node) => {
                 session.with(|state| audience::reconcile(state, node))
-            }
-            OptimisticChange::AuthorityCall(node, ref method) => {
-                rpc_call::check_delivered(session, node, &StringName::from(&**method))
             }
             _ => _ = session.report(LifeEvent::Answered(change, Answer::Confirmed)),
         }
     }
-    if !changes.is_empty() && changes.iter().all(OptimisticChange::is_automatic) {
-        return;
-    }
-    session.emit("mutation_confirmed", &[seq.0.cast_signed().to_variant()]);
 }
 
 fn answer_player_data(session: &SessionHandle, seq: ClientSeq, answer: Result<(), Rejection>) {
@@ -66,47 +80,50 @@ pub(super) fn rejected(
     session: &SessionHandle,
     seq: ClientSeq,
     reason: Rejection,
-    in_other_room: impl FnOnce(&[OptimisticChange]) -> Option<String>,
+    in_other_room: impl FnOnce(&Pending) -> Option<String>,
 ) {
-    let changes = session.with(|state| state.resolve(seq, Answer::Rejected(reason)));
-    if changes == [OptimisticChange::PlayerData] {
+    let Some(pending) = &session.with(|state| state.resolve(seq, Answer::Rejected(reason))) else {
+        return;
+    };
+    if pending.label == Label::PlayerData {
         return answer_player_data(session, seq, Err(reason));
     }
-    for change in &changes {
+    let changes = &pending.changes[..];
+    for change in changes {
         if let OptimisticChange::Grab(node) = *change {
             attachments::drop_from_hand(session, node);
         }
     }
-    if changes.iter().all(OptimisticChange::is_automatic) {
-        return automatic_rejected(session, seq, &changes, reason);
+    if pending.is_automatic() {
+        return automatic_rejected(session, seq, pending, reason);
     }
     let code = rejection_code(reason);
     let is_meant = |change: &&OptimisticChange| !matches!(change, OptimisticChange::FreedBelow(_));
     let meant = changes.iter().filter(is_meant);
     let mut nodes: Vec<_> = meant.map(OptimisticChange::node).collect();
     nodes.dedup();
-    let in_other_room = in_other_room(&changes).or_else(|| player_data::explain(reason));
+    let in_other_room = in_other_room(pending).or_else(|| player_data::explain(reason));
     let is_here = in_other_room.is_none();
     let described = in_other_room
-        .or_else(|| session.with(|state| rejections::failed_guard(state, &changes, reason)))
+        .or_else(|| session.with(|state| rejections::failed_guard(state, pending, reason)))
         .unwrap_or_else(|| describe(session, reason, &nodes));
-    let described = with_data_properties(described, &changes, reason);
+    let described = with_data_properties(described, pending, reason);
     let message = GString::from(&described);
     report::rejection(session, nodes.first().copied(), code, |_| described.clone());
     let is_spawn = matches!(*changes, [OptimisticChange::Spawn(_)]);
     if !(is_spawn && session.with(|state| is_of_ended_round(state, reason))) {
-        let (changes, described) = (&changes, &described);
+        let described = &described;
         rejections::print(
             session,
             Rejected {
-                changes,
+                pending,
                 reason,
                 described,
                 is_here,
             },
         );
     }
-    for change in &changes {
+    for change in changes {
         revert(session, change, seq, Answer::Rejected(reason));
     }
     for id in nodes {
@@ -128,15 +145,16 @@ pub(super) fn rejected(
 fn automatic_rejected(
     session: &SessionHandle,
     seq: ClientSeq,
-    changes: &[OptimisticChange],
+    pending: &Pending,
     reason: Rejection,
 ) {
+    let changes = &pending.changes[..];
     if let [OptimisticChange::Grab(node)] = *changes {
         let described = &describe(session, reason, &[node]);
         rejections::print(
             session,
             Rejected {
-                changes,
+                pending,
                 reason,
                 described,
                 is_here: true,
@@ -176,15 +194,14 @@ pub(crate) fn describe(session: &SessionHandle, reason: Rejection, nodes: &[Node
 }
 
 /// Adds the properties of players' data that may have caused a rejection. The server names none.
-fn with_data_properties(text: String, changes: &[OptimisticChange], reason: Rejection) -> String {
+fn with_data_properties(text: String, pending: &Pending, reason: Rejection) -> String {
     let blamed = rejections::blamed(reason);
-    let names = changes.iter().filter_map(|change| match change {
-        OptimisticChange::DataStep(label) if blamed.is_none_or(|id| id == label.mirror) => {
-            Some(format!("\"{}\"", label.property))
-        }
-        _ => None,
-    });
-    let mut names: Vec<_> = names.collect();
+    let steps = pending
+        .transaction()
+        .into_iter()
+        .flat_map(|label| &label.data);
+    let steps = steps.filter(|step| blamed.is_none_or(|id| id == step.mirror));
+    let mut names = Vec::from_iter(steps.map(|step| format!("\"{}\"", step.property)));
     names.dedup();
     // A mod's reason is meant for the player.
     if names.is_empty() || matches!(reason, Rejection::AgainstRules(_)) {
@@ -196,19 +213,21 @@ fn with_data_properties(text: String, changes: &[OptimisticChange], reason: Reje
 /// Handles a proposal whose result was lost with the connection. Keeps the changes that the current
 /// state confirms, and reverts the others.
 pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
-    let changes = session.with(|state| state.resolve(seq, Answer::Unknown));
-    rejections::print_unknown(session, &changes);
-    for change in changes {
+    let pending = session
+        .with(|state| state.resolve(seq, Answer::Unknown))
+        .unwrap_or_default();
+    // The request is repeated unless its mirror has arrived.
+    if pending.label == Label::PlayerData {
+        return answer_player_data(session, seq, Err(Rejection::TooMany));
+    }
+    rejections::print_unknown(session, &pending);
+    for change in pending.changes {
         let is_granted = session.with(|state| {
             state
                 .replicated
                 .is_owned_by(change.node(), state.connection.me())
         });
         match change {
-            // The request is repeated unless its mirror has arrived.
-            OptimisticChange::PlayerData => {
-                return answer_player_data(session, seq, Err(Rejection::TooMany));
-            }
             OptimisticChange::Ownership(_) | OptimisticChange::Grab(_) if is_granted => {}
             change => revert(session, &change, seq, Answer::Unknown),
         }

@@ -11,7 +11,7 @@ use synced_protocol::{
 use super::{answers, fault};
 use crate::{
     scene::report,
-    state::{ChangeStage, OperationLabel, OptimisticChange, PartLabel, SessionHandle},
+    state::{ChangeStage, OperationLabel, PartLabel, SessionHandle},
 };
 
 /// The maximum number of operations that a message names.
@@ -47,12 +47,9 @@ pub(super) fn ended(session: &SessionHandle, seq: ClientSeq, outcome: Outcome) {
             answers::confirmed(session, seq);
         }
         Outcome::Aborted(Abort { part, reason }) => {
-            answers::rejected(session, seq, reason, |changes| {
-                let mut labels = changes.iter().filter_map(|change| match change {
-                    OptimisticChange::InRoom(label) => Some(label),
-                    _ => None,
-                });
-                Some(describe(labels.nth(part?.into())?, reason))
+            answers::rejected(session, seq, reason, |pending| {
+                let parts = &pending.transaction()?.parts;
+                Some(describe(parts.get(usize::from(part?))?, reason))
             })
         }
     }

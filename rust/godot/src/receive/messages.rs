@@ -9,7 +9,7 @@ use super::rpc_call;
 use crate::{
     engine::error_log,
     scene::physics::PhysicsScene,
-    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{Label, Proposal, SessionHandle, SessionState},
 };
 
 /// Delivers the messages that have arrived, until a budget of time is used up.
@@ -18,7 +18,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
     session.with(|state| {
         state.peer().close_if_freed();
         while let Some(removal) = state.peer().next_removal() {
-            state.propose(Proposal::new(removal, OptimisticChange::Kick));
+            state.propose(Proposal::labeled(removal, Label::Disconnect));
         }
         state.collect_messages();
     });

@@ -12,13 +12,15 @@ use crate::{
         advice::{self, Goal},
         report,
     },
-    state::{OptimisticChange, PropertyKey, SessionHandle, SessionState},
+    state::{
+        DataLabel, Label, OptimisticChange, Pending, PropertyKey, SessionHandle, SessionState,
+    },
 };
 
 /// A rejected proposal whose changes have not been reverted yet.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Rejected<'a> {
-    pub changes: &'a [OptimisticChange],
+    pub pending: &'a Pending,
     pub reason: Rejection,
     /// The reason, with paths instead of ids.
     pub described: &'a str,
@@ -29,30 +31,38 @@ pub(super) struct Rejected<'a> {
 /// Prints a rejection, unless a script handles it or has lost nothing by it.
 pub(super) fn print(session: &SessionHandle, rejected: Rejected<'_>) {
     let Rejected {
-        changes,
+        pending,
         reason,
         described,
         ..
     } = rejected;
-    let Some(change) = main_change(changes, blamed(reason)) else {
-        return;
-    };
-    if session.with(|state| is_excused(state, change, reason)) || is_handled(session, changes) {
+    let change = main_change(&pending.changes, blamed(reason));
+    if change.is_some_and(|change| session.with(|state| is_excused(state, change, reason)))
+        || is_handled(session, &pending.changes)
+    {
         return;
     }
-    let (place, (request, goal)) =
-        session.with(|state| (place(state, change), request(state, change, changes)));
+    let (place, (request, goal)) = session.with(|state| {
+        (
+            place(state, pending, change),
+            request(state, pending, change),
+        )
+    });
     let advice = session.with(|state| advise(state, rejected, change, goal));
     let (severity, outcome) = match (change, reason) {
-        (OptimisticChange::Spawn(_), _) => (Severity::Error, ", and the instance was removed"),
+        (Some(OptimisticChange::Spawn(_)), _) => {
+            (Severity::Error, ", and the instance was removed")
+        }
         (_, Rejection::NotDespawnable(_)) if rejected.is_here => (Severity::Error, ""),
         _ => (Severity::Warning, ""),
     };
     let signal = match change {
-        OptimisticChange::Grab(_) => "SyncedGrab.grab_denied",
-        OptimisticChange::Ownership(_) => "ownership_denied",
-        OptimisticChange::Spawn(_) => "SyncedSession.mutation_rejected",
-        _ if session.with(|state| state.scene.contains(change.node())) => "write_rejected",
+        Some(OptimisticChange::Grab(_)) => "SyncedGrab.grab_denied",
+        Some(OptimisticChange::Ownership(_)) => "ownership_denied",
+        Some(OptimisticChange::Spawn(_)) => "SyncedSession.mutation_rejected",
+        Some(change) if session.with(|state| state.scene.contains(change.node())) => {
+            "write_rejected"
+        }
         _ => "SyncedSession.mutation_rejected",
     };
     let text = format!(
@@ -61,22 +71,17 @@ pub(super) fn print(session: &SessionHandle, rejected: Rejected<'_>) {
     );
     let (described, advice) = (described.trim_end_matches('.'), report::sentence(&advice));
     let details = format!(": {described}{advice}. If this is expected, connect {signal}");
-    let kind = match changes.last() {
-        Some(OptimisticChange::Transaction(label)) => label.kind,
-        _ => 0,
-    };
+    let kind = pending.transaction().map_or(0, |label| label.kind);
     error_log::print_kind(severity, kind, &place, &text, &details);
 }
 
 /// Names the requirement of a script's transaction that has failed, if that is the reason.
 pub(super) fn failed_guard(
     state: &SessionState,
-    changes: &[OptimisticChange],
+    pending: &Pending,
     reason: Rejection,
 ) -> Option<String> {
-    let (Rejection::GuardFailed(index), Some(OptimisticChange::Transaction(label))) =
-        (reason, changes.last())
-    else {
+    let (Rejection::GuardFailed(index), Some(label)) = (reason, pending.transaction()) else {
         return None;
     };
     let path = |node| state.path_of(node);
@@ -97,14 +102,18 @@ pub(super) fn failed_guard(
 }
 
 /// Prints that the result of a script's request is unknown, unless a script handles that.
-pub(super) fn print_unknown(session: &SessionHandle, changes: &[OptimisticChange]) {
-    if let Some(change) = main_change(changes, None)
-        && !change.is_automatic()
-        && !matches!(change, OptimisticChange::Settle(_))
+pub(super) fn print_unknown(session: &SessionHandle, pending: &Pending) {
+    let change = main_change(&pending.changes, None);
+    if !pending.is_automatic()
+        && !matches!(change, Some(OptimisticChange::Settle(_)))
         && !session.is_handled("mutation_rejected")
     {
-        let (place, (request, _)) =
-            session.with(|state| (place(state, change), request(state, change, changes)));
+        let (place, (request, _)) = session.with(|state| {
+            (
+                place(state, pending, change),
+                request(state, pending, change),
+            )
+        });
         let text = format!("the result of {request} was lost with the connection (unknown)");
         let advice = report::sentence(advice::for_code("unknown").unwrap_or_default());
         error_log::print(Severity::Warning, &place, &text, &advice);
@@ -199,49 +208,62 @@ fn is_handled(session: &SessionHandle, changes: &[OptimisticChange]) -> bool {
     session.is_handled("mutation_rejected") || changes.iter().any(is_heard)
 }
 
-fn place(state: &SessionState, change: &OptimisticChange) -> String {
-    let id = change.node();
-    match (change, state.spawner_of(id)) {
+/// The first step on a player's data that a change stands for.
+fn data_step<'a>(pending: &'a Pending, change: Option<&OptimisticChange>) -> Option<&'a DataLabel> {
+    let id = change?.node();
+    pending
+        .transaction()?
+        .data
+        .iter()
+        .find(|step| step.mirror == id)
+}
+
+fn place(state: &SessionState, pending: &Pending, change: Option<&OptimisticChange>) -> String {
+    if let Some(step) = data_step(pending, change) {
+        return format!("SyncedPlayerData at {}", step.path);
+    }
+    let Some(change) = change else {
+        return "SyncedSession".to_owned();
+    };
+    match (change, state.spawner_of(change.node())) {
         // Each attempt has another instance.
         (OptimisticChange::Spawn(_), Some(spawner)) => report::place(&spawner),
-        (OptimisticChange::DataStep(label), _) => format!("SyncedPlayerData at {}", label.path),
-        _ if id == NodeId::ROOT => "SyncedSession".to_owned(),
-        _ => report::place_of(state, id),
+        _ => report::place_of(state, change.node()),
     }
 }
 
 /// Names the request as the script has made it.
 fn request(
     state: &SessionState,
-    change: &OptimisticChange,
-    all: &[OptimisticChange],
+    pending: &Pending,
+    change: Option<&OptimisticChange>,
 ) -> (String, Goal) {
     use OptimisticChange as Change;
+    if let Some(step) = data_step(pending, change) {
+        return (
+            format!("the transaction on \"{}\"", step.property),
+            Goal::Change,
+        );
+    }
     let is_hold = |change: &Change| matches!(change, Change::Grab(_) | Change::Attachment(_));
-    let (name, goal) = match change {
-        Change::Property(at) | Change::Settle(at) => {
+    let (name, goal) = match (&pending.label, change) {
+        (Label::Call { method, .. }, _) => {
+            return (format!("the call of \"{method}\""), Goal::Call);
+        }
+        (Label::Moderation, _) => ("the team, mute, kick or unban", Goal::Change),
+        (Label::Reset, _) => ("reset_world()", Goal::Change),
+        (_, Some(Change::Property(at) | Change::Settle(at))) => {
             let path = report::property_path(state, *at).unwrap_or_default();
             return (format!("the change of \"{path}\""), Goal::Change);
         }
-        Change::Call(_, method) | Change::AuthorityCall(_, method) => {
-            return (format!("the call of \"{method}\""), Goal::Call);
-        }
-        Change::DataStep(label) => {
-            return (
-                format!("the transaction on \"{}\"", label.property),
-                Goal::Change,
-            );
-        }
-        Change::Spawn(_) => ("the spawn", Goal::Change),
-        Change::Despawn(_) | Change::FreedBelow(_) => ("the despawn", Goal::Change),
-        Change::Reparent(_) => ("reparent_synced()", Goal::Reparent),
-        Change::Ownership(_) => ("the request for ownership", Goal::Take),
-        Change::GiveAway(..) => ("the release or transfer of ownership", Goal::Give),
-        Change::Grab(_) => ("the grab", Goal::Take),
-        Change::Visibility(NodeId::ROOT) => ("the team, mute, kick or unban", Goal::Change),
-        Change::Visibility(_) => ("the change of visibility", Goal::Give),
-        Change::Reset => ("reset_world()", Goal::Change),
-        _ if all.iter().any(is_hold) => ("the change of its holder", Goal::Change),
+        (_, Some(Change::Spawn(_))) => ("the spawn", Goal::Change),
+        (_, Some(Change::Despawn(_) | Change::FreedBelow(_))) => ("the despawn", Goal::Change),
+        (_, Some(Change::Reparent(_))) => ("reparent_synced()", Goal::Reparent),
+        (_, Some(Change::Ownership(_))) => ("the request for ownership", Goal::Take),
+        (_, Some(Change::GiveAway(..))) => ("the release or transfer of ownership", Goal::Give),
+        (_, Some(Change::Grab(_))) => ("the grab", Goal::Take),
+        (_, Some(Change::Visibility(_))) => ("the change of visibility", Goal::Give),
+        _ if pending.changes.iter().any(is_hold) => ("the change of its holder", Goal::Change),
         _ if state.room_requests.change().is_some() => ("change_room()", Goal::Change),
         _ => ("the transaction", Goal::Change),
     };
@@ -251,7 +273,7 @@ fn request(
 fn advise(
     state: &SessionState,
     rejected: Rejected<'_>,
-    change: &OptimisticChange,
+    change: Option<&OptimisticChange>,
     goal: Goal,
 ) -> String {
     let code = rejection_code(rejected.reason);
@@ -265,10 +287,10 @@ fn advise(
         {
             return advise_on_rights(state, node, rejected.reason, goal);
         }
-        (Rejection::ServerOnly(_), OptimisticChange::Spawn(_)) => {
+        (Rejection::ServerOnly(_), Some(OptimisticChange::Spawn(_))) => {
             "Let the host spawn it, or set spawn_access to Anyone"
         }
-        (Rejection::ServerOnly(_), OptimisticChange::Visibility(_)) => {
+        (Rejection::ServerOnly(_), _) if rejected.pending.label == Label::Moderation => {
             "Leave it to a player of a higher rank"
         }
         _ if !rejected.is_here && code == "node_missing" => {
@@ -365,7 +387,7 @@ mod tests {
             ] {
                 assert!(!is_excused(&state, &change, reason), "{code} is silent");
                 let rejected = Rejected {
-                    changes: &[],
+                    pending: &Pending::default(),
                     reason,
                     described,
                     is_here: true,
@@ -373,7 +395,7 @@ mod tests {
                 let steps = ["try again", "raise", "enable", "needs", "remove", "see the"];
                 assert!(
                     steps.iter().any(|step| described.contains(step))
-                        || !advise(&state, rejected, &change, Goal::Change).is_empty(),
+                        || !advise(&state, rejected, Some(&change), Goal::Change).is_empty(),
                     "{code} has no advice"
                 );
             }

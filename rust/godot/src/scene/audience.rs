@@ -117,13 +117,13 @@ pub(crate) fn reconcile(state: &mut SessionState, node: NodeId) {
             let steps = changes
                 .iter()
                 .map(|&change| Mutation::SetVisibility { node, change });
-            state.propose(Proposal {
-                transaction: Transaction {
+            state.propose(Proposal::with_changes(
+                Transaction {
                     guards: Vec::new(),
                     steps: steps.collect(),
                 },
-                changes: vec![OptimisticChange::Visibility(node)],
-            });
+                vec![OptimisticChange::Visibility(node)],
+            ));
         }
     }
     if !is_pending {

@@ -411,10 +411,10 @@ pub(crate) fn propose_settled(
     };
     let changes = properties.iter().map(settle).collect();
     let node = id;
-    state.propose(Proposal {
-        transaction: Mutation::SetProperties { node, properties }.into(),
+    state.propose(Proposal::with_changes(
+        Mutation::SetProperties { node, properties }.into(),
         changes,
-    });
+    ));
 }
 
 /// Whether every live property of the node is confirmed or has been proposed.

@@ -11,7 +11,7 @@ use synced_world::changed_settings;
 use super::{authored_record, deferred, hosting, report, targets, tree};
 use crate::{
     engine::{concealment::Concealment, error_log, hierarchy, property::PropertyTarget, variant},
-    state::{OptimisticChange, Proposal, SceneNode, SessionHandle, SessionQueries},
+    state::{Label, OptimisticChange, Proposal, SceneNode, SessionHandle, SessionQueries},
 };
 
 /// Has an authored node declared with its local values. Runs scripts.
@@ -93,7 +93,7 @@ fn show_saved(session: &SessionHandle, id: NodeId) {
         let known = state
             .replicated
             .get_any(id)
-            .filter(|_| !state.proposals.has(&OptimisticChange::Reset))?;
+            .filter(|_| !state.proposals.has_label(&Label::Reset))?;
         let snapshot = deferred::snapshot(state, id);
         let own = node.config().properties.iter().enumerate();
         let saved = own

@@ -10,8 +10,7 @@ use synced_server_core::scene_rules::SceneDescription;
 
 use super::{scene_export, tree};
 use crate::state::{
-    DescribedScenes, OptimisticChange, Proposal, ReplicatedNode, SessionHandle, SessionState,
-    SpawnerHandle,
+    DescribedScenes, Label, Proposal, ReplicatedNode, SessionHandle, SessionState, SpawnerHandle,
 };
 
 /// Begins with the spawners that are in the tree when a session starts.
@@ -96,8 +95,8 @@ pub(super) fn describe_scene(
 pub(crate) fn end_frame(state: &mut SessionState) {
     if state.connection.is_joined() && state.described.take_news() {
         let nothing = Mutation::Locate { nodes: Vec::new() };
-        state.propose(Proposal::new(nothing, OptimisticChange::Locate));
-    } else if !state.proposals.has(&OptimisticChange::Locate) {
+        state.propose(Proposal::labeled(nothing, Label::Locations));
+    } else if !state.proposals.has_label(&Label::Locations) {
         state.described.doubted().clear();
     }
 }

@@ -28,7 +28,7 @@ use crate::{
         driven_body::{node_in_tree, object_id},
         math, shapes, space, viewpoint,
     },
-    state::{OptimisticChange, Proposal, SessionState, SyncedProperty},
+    state::{Label, OptimisticChange, Proposal, SessionState, SyncedProperty},
 };
 
 /// A player's anchors are chosen among this many of its nodes, although it may own a whole level.
@@ -151,7 +151,7 @@ impl Scene for PhysicsScene<'_> {
     }
 
     fn is_behind(&self) -> bool {
-        self.state.proposals.has(&OptimisticChange::CatchUp)
+        self.state.proposals.has_label(&Label::CatchUp)
     }
 
     fn generation(&self) -> u64 {
@@ -310,20 +310,17 @@ impl Scene for PhysicsScene<'_> {
                     .map(|id| OptimisticChange::Simulate(*id, claim))
                     .collect();
                 let transaction = Mutation::Simulate { nodes, claim }.into();
-                state.propose(Proposal {
-                    transaction,
-                    changes,
-                });
+                state.propose(Proposal::with_changes(transaction, changes));
             }
             Request::CatchUp(barrier) => {
-                state.propose(Proposal::new(*barrier, OptimisticChange::CatchUp));
+                state.propose(Proposal::labeled(*barrier, Label::CatchUp));
             }
             Request::Report(steps) => {
                 let guards = Vec::new();
-                state.propose(Proposal {
-                    transaction: Transaction { guards, steps },
-                    changes: vec![OptimisticChange::Contacts],
-                });
+                state.propose(Proposal::labeled(
+                    Transaction { guards, steps },
+                    Label::Contacts,
+                ));
             }
             Request::Notice(message) => {
                 state.connection.send_message(message);

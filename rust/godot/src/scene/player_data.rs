@@ -21,7 +21,7 @@ use crate::{
         error_log,
         variant::{self, Unsupported},
     },
-    state::{DataBinding, OptimisticChange, SessionHandle, SessionState, Urgency},
+    state::{DataBinding, Label, Proposal, SessionHandle, SessionState, Urgency},
 };
 
 /// Gives a node that has entered the tree the values of its section.
@@ -62,8 +62,9 @@ pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
             ..
         } = state;
         player_data.send(clock::now(), urgency, |transaction| {
+            let (transaction, pending) = Proposal::labeled(transaction, Label::PlayerData).split();
             let seq = connection.channel()?.propose(transaction);
-            proposals.push(seq, vec![OptimisticChange::PlayerData]);
+            proposals.push(seq, pending);
             Some(seq)
         });
         player_data.save(clock::now())

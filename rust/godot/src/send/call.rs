@@ -17,7 +17,9 @@ use crate::{
     engine::{rpc::RpcMethod, variant},
     receive::rpc_call::{self, CallRefusal},
     scene::report,
-    state::{NodeHandle, OptimisticChange, Proposal, ReplicatedNode, SessionHandle, SessionState},
+    state::{
+        Label, NodeHandle, OptimisticChange, Proposal, ReplicatedNode, SessionHandle, SessionState,
+    },
 };
 
 /// Takes the place of a sequence number for a call that was sent as a message.
@@ -192,10 +194,9 @@ impl OutgoingCall {
             let me = state.connection.me();
             // If the call also runs locally, `rpc_call::run` checks the authority when the call
             // arrives.
-            let change = if self.rpc.is_any_peer || self.receivers.include(me, me) {
-                OptimisticChange::Call(node, method.as_str().into())
-            } else {
-                OptimisticChange::AuthorityCall(node, method.as_str().into())
+            let label = Label::Call {
+                method: method.as_str().into(),
+                needs_authority: !(self.rpc.is_any_peer || self.receivers.include(me, me)),
             };
             let call = Mutation::Call {
                 node,
@@ -203,7 +204,10 @@ impl OutgoingCall {
                 arguments: self.arguments,
                 receivers: self.receivers,
             };
-            Proposal::new(call, change)
+            Proposal {
+                label,
+                ..Proposal::new(call, OptimisticChange::Call(node))
+            }
         })
     }
 }

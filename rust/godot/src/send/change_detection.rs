@@ -716,10 +716,7 @@ fn propose(
         .iter()
         .map(|(_, value)| state.write_order.span_of(node, value));
     let span = spans.max().unwrap_or_default();
-    let proposal = Proposal {
-        transaction,
-        changes,
-    };
+    let proposal = Proposal::with_changes(transaction, changes);
     if let Some(seq) = state.propose_in(Some(span), proposal) {
         if state.span().is_some() {
             state.write_order.follows(node, span);

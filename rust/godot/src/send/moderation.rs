@@ -1,7 +1,7 @@
 //! Checks and proposes mutes, kicks and bans.
 
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::PlayerId,
     moderation::{ClientMarks, MAX_BAN_S, Rank, RoomBan},
     mutation::Mutation,
     short_text::Reason,
@@ -12,7 +12,7 @@ use synced_transport::clock;
 use super::visibility::change_player;
 use crate::{
     scene::advice,
-    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{Label, Proposal, SessionHandle, SessionState},
 };
 
 /// Proposes to mute or unmute a player, and returns the proposal's sequence number.
@@ -109,8 +109,10 @@ pub(crate) fn unban(session: &SessionHandle, player_id: i64) -> Result<i64, Stri
         change_saved_bans(state, |bans| {
             bans.retain(|ban| !ban.is_lifted_by(rank, player))
         });
-        let change = OptimisticChange::Visibility(NodeId::ROOT);
-        let sequence = state.propose(Proposal::new(Mutation::Unban { player }, change));
+        let sequence = state.propose(Proposal::labeled(
+            Mutation::Unban { player },
+            Label::Moderation,
+        ));
         Ok(sequence.ok_or(advice::NOT_JOINED)?.0.cast_signed())
     })
 }

@@ -376,10 +376,10 @@ fn propose_reparent(
         });
     }
     let guards = Vec::new();
-    let seq = state.propose(Proposal {
-        transaction: Transaction { guards, steps },
+    let seq = state.propose(Proposal::with_changes(
+        Transaction { guards, steps },
         changes,
-    })?;
+    ))?;
     confirm::wrote(state, id, &properties, seq);
     Some(seq)
 }

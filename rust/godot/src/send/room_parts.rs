@@ -74,7 +74,7 @@ impl RoomParts {
         index
     }
 
-    /// Adds the parts to a proposal. Runs getters.
+    /// Adds the parts to a proposal, and returns their labels. Runs getters.
     ///
     /// # Errors
     /// Returns a message if a node cannot be transferred.
@@ -82,7 +82,7 @@ impl RoomParts {
         mut self,
         session: &SessionHandle,
         proposal: &mut Proposal,
-    ) -> Result<(), String> {
+    ) -> Result<Vec<PartLabel>, String> {
         if self.parts.iter().any(|part| !part.password.0.is_empty()) {
             session.with(|state| {
                 let threads = state.connection.threads();
@@ -127,13 +127,7 @@ impl RoomParts {
         // The script's own steps come later, so that they can choose another pose.
         steps.splice(..0, writes);
         steps.extend(self.parts.into_iter().map(Box::new).map(Mutation::InRoom));
-        proposal.changes.extend(
-            labels
-                .into_iter()
-                .map(Box::new)
-                .map(OptimisticChange::InRoom),
-        );
-        Ok(())
+        Ok(labels)
     }
 }
 

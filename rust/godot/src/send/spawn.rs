@@ -409,10 +409,10 @@ fn propose_all(
         audience::Settings::Current,
         &mut steps,
     );
-    let seq = state.propose(Proposal {
-        transaction: Transaction { guards, steps },
-        changes: vec![change],
-    })?;
+    let seq = state.propose(Proposal::with_changes(
+        Transaction { guards, steps },
+        vec![change],
+    ))?;
     for spawn in spawns {
         if let Some(node) = state.synced_node(spawn.node) {
             node.class().take_unsent();

@@ -1,7 +1,7 @@
 //! Checks and proposes changes of visibility and of teams.
 
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::PlayerId,
     mutation::Mutation,
     view::{Team, VisibilityChange},
 };
@@ -10,7 +10,7 @@ use super::{call, propose, written};
 use crate::{
     engine::error_log::{self, Severity},
     scene::{advice, report, view},
-    state::{NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{Label, NodeHandle, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// What became of a script's change of visibility.
@@ -129,8 +129,7 @@ pub(super) fn change_player(
         if !may_be_absent && !state.roster.players().contains_key(&player) {
             return Err(format!("player {player_id} is not in the session"));
         }
-        let change = OptimisticChange::Visibility(NodeId::ROOT);
-        let sequence = state.propose(Proposal::new(mutation, change));
+        let sequence = state.propose(Proposal::labeled(mutation, Label::Moderation));
         Ok(sequence.ok_or(advice::NOT_JOINED)?.0.cast_signed())
     })
 }

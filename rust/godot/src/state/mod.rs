@@ -53,8 +53,8 @@ pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
 pub(crate) use synced_scene::{
-    DataLabel, OperationLabel, OptimisticChange, PartLabel, PropertyKey, Proposal, ReplicatedNode,
-    SessionQueries, visits::node_visits,
+    DataLabel, Label, OperationLabel, OptimisticChange, PartLabel, Pending, PropertyKey, Proposal,
+    ReplicatedNode, SessionQueries, TransactionLabel, visits::node_visits,
 };
 pub(crate) use values::clock::PlayoutTimes;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};

@@ -21,8 +21,8 @@ use synced_protocol::{
 };
 use synced_scene::Answer;
 use synced_scene::{
-    FormerPaths, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, PendingProposals,
-    Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
+    FormerPaths, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, Pending,
+    PendingProposals, Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
 };
 use synced_transport::clock as process_clock;
 
@@ -620,13 +620,10 @@ impl SessionState {
         if !self.connection.is_joined() {
             return None;
         }
-        let Proposal {
-            transaction,
-            changes,
-        } = proposal;
+        let (transaction, pending) = proposal.split();
         let me = self.connection.me();
         let seq = self.connection.channel()?.propose_in(span, transaction);
-        for change in &changes {
+        for change in &pending.changes {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
                 self.inherited.remove(node);
@@ -650,15 +647,15 @@ impl SessionState {
                 _ => {}
             }
         }
-        self.proposals.push(seq, changes);
+        self.proposals.push(seq, pending);
         Some(seq)
     }
 
-    /// Removes a decided proposal. Returns its optimistic changes.
-    pub(crate) fn resolve(&mut self, seq: ClientSeq, answer: Answer) -> Vec<OptimisticChange> {
-        let changes = self.proposals.resolve(seq);
+    /// Removes and returns a decided proposal, unless it is not pending.
+    pub(crate) fn resolve(&mut self, seq: ClientSeq, answer: Answer) -> Option<Pending> {
+        let pending = self.proposals.resolve(seq);
         self.pull_attachments();
-        for change in &changes {
+        for change in pending.iter().flat_map(|pending| &pending.changes) {
             let journey = self.travelers.journey(change.node());
             let id = journey.map_or(change.node(), |journey| journey.id);
             if let Some(attachment) = self.attachments.get_mut(id) {
@@ -678,7 +675,7 @@ impl SessionState {
                 binding.ownership_mut().resolve(seq);
             }
         }
-        changes
+        pending
     }
 
     /// Ends the session. Returns the roots of the spawned scenes, which the caller must free. The

@@ -187,13 +187,13 @@ pub(super) fn propose<G: Game>(
 }
 
 pub(super) fn send_declaration<G: Game>(game: &mut G, id: NodeId, steps: Vec<Mutation>) -> bool {
-    let proposal = Proposal {
-        transaction: Transaction {
+    let proposal = Proposal::with_changes(
+        Transaction {
             guards: Vec::new(),
             steps,
         },
-        changes: vec![OptimisticChange::Declare(id)],
-    };
+        vec![OptimisticChange::Declare(id)],
+    );
     game.propose(proposal).is_some()
 }
 

@@ -31,7 +31,7 @@ use crate::{
         options::Options,
         room_cache, saved_world,
     },
-    state::{ChangeStage, FramePart, LostSession, OptimisticChange, Proposal, Stopwatch, Urgency},
+    state::{ChangeStage, FramePart, Label, LostSession, Proposal, Stopwatch, Urgency},
     tracker,
 };
 
@@ -237,7 +237,7 @@ impl SyncedSession {
                 nodes: vec![NodeId::ROOT],
             };
             let is_host = state.connection.is_hosting();
-            is_host.then(|| state.propose(Proposal::new(end, OptimisticChange::Reset)))
+            is_host.then(|| state.propose(Proposal::labeled(end, Label::Reset)))
         });
         match sequence.flatten() {
             Some(sequence) => {

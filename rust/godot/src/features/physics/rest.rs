@@ -14,6 +14,7 @@ use crate::{
         rigid_body::RigidBody,
         variant,
     },
+    features::mechanisms,
     scene::confirm,
     send::teleport,
     state::{
@@ -24,6 +25,7 @@ use crate::{
 
 /// Proposes the current transforms of bodies that have come to rest.
 pub(super) fn confirm(session: &SessionHandle, deferred: &mut Deferred) {
+    session.with(|state| mechanisms::rest_together(state, &mut deferred.rested));
     for bodies in deferred.rested.chunks(RESTS_PER_TRANSACTION) {
         let (mut steps, mut changes) = (Vec::new(), Vec::new());
         for &node in bodies {
@@ -46,12 +48,7 @@ pub(super) fn confirm(session: &SessionHandle, deferred: &mut Deferred) {
                 guards: Vec::new(),
                 steps,
             };
-            session.with(|state| {
-                state.propose(Proposal {
-                    transaction,
-                    changes,
-                })
-            });
+            session.with(|state| state.propose(Proposal::with_changes(transaction, changes)));
         }
     }
     deferred.rested.clear();

@@ -25,8 +25,7 @@ use crate::{
     scene::attachments::holders,
     send::attach::{self, Caller},
     state::{
-        Attachments, OptimisticChange, OwnHolder, Proposal, Resumer, SessionHandle, SessionState,
-        Shared,
+        Attachments, Label, OwnHolder, Proposal, Resumer, SessionHandle, SessionState, Shared,
     },
 };
 
@@ -200,7 +199,7 @@ pub(super) fn acted(
             .attachments
             .shown(node)?
             .hand_of(state.connection.me())?;
-        state.propose(Proposal::new(call, OptimisticChange::Contacts))
+        state.propose(Proposal::labeled(call, Label::Action))
     });
 }
 

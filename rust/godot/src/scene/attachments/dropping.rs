@@ -150,10 +150,7 @@ fn settle(session: &SessionHandle, detached: &mut DetachedNode, node: NodeId) ->
         {
             detached.has_proposed = true;
             let changes = vec![OptimisticChange::Rest(node)];
-            state.propose(Proposal {
-                transaction,
-                changes,
-            });
+            state.propose(Proposal::with_changes(transaction, changes));
         }
         !is_due || state.proposals.has(&OptimisticChange::Rest(node))
     });

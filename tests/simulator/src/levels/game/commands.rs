@@ -8,8 +8,8 @@ use synced_protocol::{
     whereabouts::SceneKey,
 };
 use synced_scene::{
-    Fault, Game, Home, LevelSignal, LifeEvent, OptimisticChange, Presence, Proposal, TreeCommand,
-    Work, handle, poll, tree,
+    Fault, Game, Home, Label, LevelSignal, LifeEvent, OptimisticChange, Presence, Proposal,
+    TreeCommand, Work, handle, poll, tree,
 };
 use synced_testbed::builders;
 
@@ -171,7 +171,7 @@ impl TreeGame {
                 PropertyId(0),
                 Value::Int(entry.round.cast_signed()),
             );
-            self.propose(Proposal::new(step, OptimisticChange::CatchUp));
+            self.propose(Proposal::labeled(step, Label::CatchUp));
         }
     }
 

@@ -197,7 +197,7 @@ impl TreeGame {
         if !(is_rejected && self.has_bug(InjectedBug::UnheardRefusal)) {
             self.answer_holds(seq, answer);
         }
-        for change in self.proposals.resolve(seq) {
+        for change in self.proposals.resolve(seq).unwrap_or_default().changes {
             match change {
                 OptimisticChange::EndRound(level, _) if is_rejected => {
                     self.levels.end_refused(level)

@@ -187,10 +187,7 @@ impl TreeGame {
             return;
         };
         let (transaction, changes) = (outgoing.transaction, vec![OptimisticChange::Attachment(id)]);
-        if let Some(seq) = self.propose(Proposal {
-            transaction,
-            changes,
-        }) {
+        if let Some(seq) = self.propose(Proposal::with_changes(transaction, changes)) {
             self.things.entry(id).or_default().sent(seq);
         }
         if outgoing.releases {

@@ -196,8 +196,9 @@ impl Game for TreeGame {
         self.link.is_joined().then(|| {
             self.last_seq = self.last_seq.next();
             tracing::trace!(seq = self.last_seq.0, steps = ?proposal.transaction.steps, "proposed");
-            self.proposals.push(self.last_seq, proposal.changes);
-            self.outbox.push_back((self.last_seq, proposal.transaction));
+            let (transaction, pending) = proposal.split();
+            self.proposals.push(self.last_seq, pending);
+            self.outbox.push_back((self.last_seq, transaction));
             self.last_seq
         })
     }

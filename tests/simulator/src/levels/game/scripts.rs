@@ -264,10 +264,10 @@ impl TreeGame {
             })
         }));
         let transaction = builders::steps(spawns.iter().cloned().map(Mutation::Spawn));
-        self.propose(Proposal {
+        self.propose(Proposal::with_changes(
             transaction,
-            changes: vec![OptimisticChange::Spawn(id)],
-        });
+            vec![OptimisticChange::Spawn(id)],
+        ));
         spawns
             .into_iter()
             .for_each(|spawn| self.replicated.add_proposed(spawn));
