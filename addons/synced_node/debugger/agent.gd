@@ -74,7 +74,10 @@ func _handle(message: String, data: Array) -> void:
 		"conditions":
 			SyncedSession.debug.set_network_conditions(data[0])
 		"survey":
-			_survey = Survey.new(_source, get_tree().root, data[0]) if data[0] > 0 else null
+			_survey = Survey.new(_source, get_tree().root, data[0])
+		# Godot can deliver this after the next request.
+		"cancel_survey" when _survey != null and _survey.get_number() == data[0]:
+			_survey = null
 		"outage":
 			SyncedSession.debug.simulate_outage(data[0])
 	_send_status()

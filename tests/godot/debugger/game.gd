@@ -5,7 +5,8 @@ extends Node3D
 ## The name would be bold if the debugger interpreted it.
 const BEN := "[b]Ben[/b]"
 
-var _is_ben := "--ben" in OS.get_cmdline_user_args()
+## The late joiner gets Ben's arguments, and finds his file.
+var _is_ben := "--ben" in OS.get_cmdline_user_args() and not FileAccess.file_exists("user://ben")
 var _has_joined := false
 
 
@@ -13,7 +14,10 @@ func _ready() -> void:
 	SyncedSession.player_name = BEN if _is_ben else "Ann"
 	SyncedSession.quick_start({port = int(OS.get_environment("GAME_PORT"))})
 	await SyncedSession.session_joined
+	if SyncedSession.get_player_id() > 2:
+		return
 	if _is_ben:
+		FileAccess.open("user://ben", FileAccess.WRITE)
 		SyncedSession.debug.set_network_conditions({round_trip_msec = 80, loss_percent = 10})
 		_play_alone()
 	for thing: Node in [$Kite, $Hand] if _is_ben else [$Radio, $Ball, $Scoreboard, $Badge]:
@@ -21,6 +25,8 @@ func _ready() -> void:
 	_has_joined = true
 	while true:
 		await get_tree().create_timer(1.0).timeout
+		if _is_ben and FileAccess.file_exists("user://bell") and $Guard.ammunition == 10:
+			$SyncedNode.call_synced(&"ring_bell", [], true)
 		if _is_ben:
 			$Scoreboard.score += 100
 			$Kite/SyncedNode.call_synced(&"ring", ["[i]hello[/i]"])
@@ -37,6 +43,13 @@ func _process(_delta: float) -> void:
 	moved.position.y = sin(Time.get_ticks_msec() / 500.0)
 	if not _is_ben:
 		$Radio.noise = Crypto.new().generate_random_bytes(500)
+
+
+## Stands for a signal that every game gets.
+@rpc("any_peer")
+func ring_bell() -> void:
+	$Guard._on_bell()
+	$Tally.score += 1 if _is_ben else 10
 
 
 func _play_alone() -> void:

@@ -4,12 +4,14 @@ extends RefCounted
 ##
 ## A row has a [code]key[/code] that is the same in every game, its [code]parent[/code]'s key and a
 ## [code]scope[/code]. Unless that is local, it also has the fields of [method _describe],
-## and its unsynced properties as [code]state[/code].
+## and its unsynced properties as [code]state[/code]. [code]own_player[/code] has the result of
+## [method OwnPlayer.find], if there is any.
 
 ## Whether a node should be the same for all players. A node inherits its parent's.
 enum Scope { SHARED, PROBABLY_LOCAL, LOCAL }
 
 const Coverage := preload("coverage.gd")
+const OwnPlayer := preload("own_player.gd")
 const Values := preload("values.gd")
 const ADDON := "res://addons/synced_node/"
 ## The budget is a share of the frame, so that a slow game needs no longer than a fast one.
@@ -26,6 +28,7 @@ const PROBABLY_LOCAL_CLASSES: Array[String] = [
 var _source: RefCounted
 var _number: int
 var _coverage := Coverage.new()
+var _own_player := OwnPlayer.new()
 var _values := Values.new()
 ## Parents come before their children. A node may have been freed since it was listed.
 var _nodes := []
@@ -48,6 +51,10 @@ func _init(source: RefCounted, root: Window, number: int) -> void:
 	_coverage.cover(SyncedSession.world_root, Coverage.POSE)
 
 
+func get_number() -> int:
+	return _number
+
+
 func is_done() -> bool:
 	return _described == _nodes.size()
 
@@ -68,11 +75,11 @@ func advance() -> Dictionary:
 			if _is_present(_nodes[_described - 1]):
 				_visit(_nodes[_described - 1], rows)
 	_sent += rows.size()
-	var message := {number = _number, rows = rows}
+	var message := {number = _number, rows = rows, player = "%s (%d)" % [SyncedSession.player_name, SyncedSession.get_player_id()]}
 	if is_done():
 		message.merge({
-			total = _sent, is_complete = _nodes.size() < NODES_MAX,
-			player = "%s (%d)" % [SyncedSession.player_name, SyncedSession.get_player_id()],
+			total = _sent, is_complete = _nodes.size() < NODES_MAX, process_id = OS.get_process_id(),
+			arguments = PackedStringArray(["--"]) + OS.get_cmdline_user_args(), is_host = SyncedSession.is_host(),
 		})
 	return message
 
@@ -85,11 +92,14 @@ func _list(node: Node) -> void:
 	_nodes.append_array(node.get_children().slice(0, maxi(NODES_MAX - _nodes.size(), 0)))
 	_coverage.add(node)
 	if (node is Camera3D or node is Camera2D) and node.is_current():
+		_own_player.add(node)
 		var above := node.get_parent()
 		while above is not Viewport:
 			_coverage.cover(above, Coverage.POSE)
 			if above is CharacterBody3D or above is CharacterBody2D:
 				_rigs.append(above.get_instance_id())
+			if above is XROrigin3D or above.get_instance_id() in _rigs:
+				_own_player.add(above)
 			above = above.get_parent()
 
 
@@ -112,6 +122,8 @@ func _visit(node: Node, rows: Array[Dictionary]) -> void:
 	if scope != Scope.LOCAL:
 		row.merge(_describe(node, anchor if _is_present(anchor) else null))
 		row.state = {} if is_synchronizer else _values.read(node, row.covered)
+		if row.script and not Values.is_known_addon(row.script):
+			row.own_player = _own_player.find(node, _values.read_references(node))
 	if parent.scope != Scope.LOCAL or synced or level:
 		rows.append(row)
 	_parents[node.get_instance_id()] = {key = key, scope = scope, anchor = null if level else anchor, unnamed = {}}
@@ -140,7 +152,7 @@ func _scope_of(node: Node, synced: SyncedNode) -> Scope:
 	if synced:
 		return Scope.LOCAL if synced.tracker or not synced.is_in_view() else Scope.SHARED
 	var is_on_screen := node is Control and node.get_parent() is Node3D
-	var is_of_addon := script.begins_with("res://addons/") and node.get_child_count() == 0
+	var is_of_addon := Values.is_known_addon(script) and node.get_child_count() == 0
 	if is_of_addon and node.owner == null:
 		return Scope.LOCAL
 	return Scope.PROBABLY_LOCAL if is_on_screen or is_of_addon or PROBABLY_LOCAL_CLASSES.any(node.is_class) else Scope.SHARED
@@ -151,6 +163,7 @@ func _describe(node: Node, anchor: SyncedNode) -> Dictionary:
 	var fields := {
 		path = str(node.get_path()).trim_prefix("/root/"), type = node.get_class(),
 		covered = _coverage.properties_of(node), places = _places(node), is_authored = node.owner != null,
+		script = node.get_script().resource_path if node.get_script() else "", variables = _values.variables_of(node.get_script()),
 	}
 	var root := anchor.get_root() if anchor != null else null
 	if root != null:

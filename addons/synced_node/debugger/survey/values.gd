@@ -11,6 +11,8 @@ const SKIPPED: Array[String] = [
 ]
 ## The properties of [Control] itself follow from the window and the layout.
 const SKIPPED_CLASSES: Array[StringName] = [&"Control", &"Viewport", &"SubViewport"]
+## The addons whose variables no game has to sync. Any other folder may hold a game's own scripts.
+const KNOWN_ADDONS: Array[String] = ["res://addons/synced_node/", "res://addons/godot-xr-tools/"]
 const ELEMENTS_MAX := 64
 ## A value that is too large to copy is compared by a hash of this many times as many elements.
 const HASHED_PER_COPIED := 16
@@ -26,9 +28,26 @@ const COMPONENTS := {
 
 ## The default of each compared property, by class.
 var _defaults: Dictionary[StringName, Dictionary] = {}
+## The variables of each script that are compared, and those that can hold a node.
 var _variables: Dictionary[Script, PackedStringArray] = {}
+var _references: Dictionary[Script, PackedStringArray] = {}
 ## Matches strings and comments too, so that their text is not taken for code.
 var _declarations := RegEx.create_from_string("\"[^\"\\n]*\"|'[^'\\n]*'|#.*|\\bvar\\s+([^\\s:=]+)|\\b(get)\\s*=")
+
+
+static func is_known_addon(path: String) -> bool:
+	return KNOWN_ADDONS.any(path.begins_with)
+
+
+## Returns the nodes that the script's variables refer to, by the names of those.
+func read_references(node: Node) -> Dictionary:
+	var nodes := {}
+	variables_of(node.get_script())
+	for property: String in _references.get(node.get_script(), []):
+		var value: Variant = node.get(property)
+		if is_instance_valid(value) and value is Node:
+			nodes[property] = value
+	return nodes
 
 
 ## Returns the script's variables, and the engine's properties that differ from their defaults. Of a
@@ -36,7 +55,7 @@ var _declarations := RegEx.create_from_string("\"[^\"\\n]*\"|'[^'\\n]*'|#.*|\\bv
 func read(node: Node, covered: PackedStringArray) -> Dictionary:
 	var values := {}
 	var defaults: Dictionary = _defaults_of(node.get_class())
-	for property: StringName in defaults.keys() + Array(_variables_of(node.get_script())):
+	for property: StringName in defaults.keys() + Array(variables_of(node.get_script())):
 		var value: Variant = node.get(property)
 		if not is_same(value, defaults.get(property, self)) and String(property) not in covered:
 			values[String(property)] = _plain(value, ELEMENTS_MAX, 0)
@@ -89,24 +108,29 @@ func _defaults_of(type: StringName) -> Dictionary:
 	return _defaults[type]
 
 
-## Leaves out the variables of addons, and those with a getter, which is code of the game.
-func _variables_of(script: Script) -> PackedStringArray:
+## Leaves out the variables of known addons, and those with a getter, which is code of the game.
+func variables_of(script: Script) -> PackedStringArray:
 	if script == null:
 		return []
 	if script not in _variables:
 		var addon := script
-		while addon != null and not addon.resource_path.begins_with("res://addons/"):
+		while addon != null and not is_known_addon(addon.resource_path):
 			addon = addon.get_base_script()
 		var members := script.get_script_method_list()
 		if addon != null:
 			members.append_array(addon.get_script_property_list())
 		var names := members.map(func(member: Dictionary) -> String: return member.name) + _with_named_getters(script)
 		var variables := PackedStringArray()
+		var references := PackedStringArray()
 		for property in script.get_script_property_list():
 			var is_own: bool = property.name not in names and "@%s_getter" % property.name not in names
-			if property.usage & PROPERTY_USAGE_SCRIPT_VARIABLE and is_own and _is_plain(property.type):
-				variables.append(property.name)
+			if property.usage & PROPERTY_USAGE_SCRIPT_VARIABLE and is_own:
+				if _is_plain(property.type):
+					variables.append(property.name)
+				if property.type in [TYPE_OBJECT, TYPE_NIL]:
+					references.append(property.name)
 		_variables[script] = variables
+		_references[script] = references
 	return _variables[script]
 
 

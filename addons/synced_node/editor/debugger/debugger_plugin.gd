@@ -29,6 +29,7 @@ func _capture(message: String, data: Array, session_id: int) -> bool:
 			tab.show_status(data[0])
 		"synced_node:data":
 			tab.show_data(data[0], _tabs.values().map(func(other: Tab) -> Dictionary: return other.get_sample()))
+			_comparison.add_timeline(data[0].get("timeline", []))
 		"synced_node:survey":
 			_comparison.add(session_id, data[0])
 		_:
@@ -45,6 +46,7 @@ func _setup_session(session_id: int) -> void:
 	tab.visibility_changed.connect(func() -> void:
 		if tab.is_visible_in_tree() and not _was_opened:
 			_set_recording(true), CONNECT_DEFERRED)
+	session.stopped.connect(_stop_late_joiners, CONNECT_DEFERRED)
 	_tabs[session_id] = tab
 	session.add_session_tab(tab)
 	tab.get_parent().move_child(tab, TAB_INDEX)
@@ -62,6 +64,12 @@ func _compare() -> void:
 			if _tabs[id] == shown or (sample and sample.room == shown.get_sample().room and sample.me != shown.get_sample().me):
 				sessions[id] = get_session(id)
 	_comparison.advance(sessions)
+
+
+func _stop_late_joiners() -> void:
+	var active := get_sessions().filter(func(session: EditorDebuggerSession) -> bool: return session.is_active())
+	if active.size() <= _comparison.count_late_joiners():
+		_comparison.stop_late_joiners()
 
 
 func _set_recording(is_recording: bool) -> void:

@@ -152,7 +152,7 @@ func _show_page(index: int) -> void:
 
 func _on_started() -> void:
 	_names.clear()
-	_clear_pages()
+	_clear_pages(not _unshared.has_late_joiner())
 	_configure()
 
 
@@ -178,9 +178,12 @@ func _send(argument: Variant, message: String) -> void:
 		_session.send_message("synced_node:" + message, [argument])
 
 
-func _clear_pages() -> void:
-	for page: Control in [_overview, _unshared, _nodes, _players, _timeline, _frame]:
+## The comparison belongs to all tabs, and outlasts the start of a late joiner.
+func _clear_pages(with_comparison := true) -> void:
+	for page: Control in [_overview, _nodes, _players, _timeline, _frame]:
 		page.call(&"clear")
+	if with_comparison:
+		_unshared.clear()
 	_refresh()
 
 

@@ -24,9 +24,12 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 13] = [
+const LOCAL_TOOLS: [&str; 16] = [
     "editor/android_permissions.gd",
+    "editor/debugger/unshared/late_joiner.gd",
+    "editor/debugger/unshared/page.gd",
     "editor/debugger/unshared/remedy.gd",
+    "editor/debugger/unshared/source_lines.gd",
     "editor/export_scene_rules.gd",
     "editor/host_rules.gd",
     "editor/plugin.gd",
@@ -91,6 +94,7 @@ const REVIEWED: &[(&str, &str)] = &[
     ("debugger/overlay.gd", "instance_from_id(id)"),
     ("debugger/overlay.gd", "instance_from_id(id)"),
     // The names are from the node's own class and script, and from the game's own synchronizers.
+    ("debugger/survey/values.gd", "node.get(property)"),
     ("debugger/survey/values.gd", "node.get(property)"),
     ("debugger/survey/coverage.gd", "from.get_node_or_null(path)"),
     // The path is that of the engine.

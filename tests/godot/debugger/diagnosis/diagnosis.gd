@@ -16,6 +16,9 @@ var _page: Control
 
 func _enter_tree() -> void:
 	if "--diagnose" in OS.get_cmdline_user_args():
+		# An earlier run has left its answers.
+		EditorInterface.get_editor_settings().set_project_metadata("synced_node", "answers", {})
+		EditorInterface.get_editor_settings().set_setting("network/debug/remote_port", OS.get_environment("DEBUG_ADDRESS").get_slice(":", 2).to_int())
 		get_tree().create_timer(TIMEOUT_SEC).timeout.connect(_give_up)
 		_diagnose.call_deferred()
 
@@ -64,30 +67,59 @@ func _share(tab: Control) -> void:
 	await _until("the tab beside Errors", func() -> bool: return tab.get_index() == 2)
 	var table := (await _row(tab, "Not Shared", ["Game/Door", "is_locked", "Ann (1): true", BEN + ": false"])).get_tree()
 	var expected := [
-		"Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation", "Game/Radio/Lamp light_energy",
-		"Game/Statue (albedo color)", "Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y",
+		"Game _is_ben", "Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation", "Game/Guard target",
+		"Game/Radio/Lamp light_energy", "Game/Statue (albedo color)", "Game/Sword (the node)", "Game/Tray enabled",
+		"Game/Wagon position:y",
 	]
 	var listed := func() -> Array: return table.get_root().get_children().map(
 			func(row: TreeItem) -> String: return "%s %s" % [row.get_text(0), row.get_text(1)])
 	await _until("only %s" % [expected], func() -> bool: return listed.call() == expected)
 	var apply: Button = _page.get_child(0).get_child(-1)
 	for edit: Array in [
-		[0, "Game", "Coin/SyncedNode", "players_can_despawn", true],
-		[3, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
-		[7, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
-		[1, "Door", "SyncedNode", "confirmed_properties", PackedStringArray(["is_locked"])],
-		[2, "Door", "SyncedNode", "live_properties", PackedStringArray(["transform"])],
+		[1, "Game", "Coin/SyncedNode", "players_can_despawn", true],
+		[5, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
+		[9, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
+		[2, "Door", "SyncedNode", "confirmed_properties", PackedStringArray(["is_locked"])],
+		[3, "Door", "SyncedNode", "live_properties", PackedStringArray(["transform"])],
 	]:
 		(await _row(tab, "Not Shared", [expected[edit[0]]])).select(0)
+		await _until("the question", func() -> bool: return apply.disabled and "personal" in _advice())
+		_press("Shared")
+		await _until("the remedy", func() -> bool: return not apply.disabled)
 		apply.pressed.emit()
 		await get_tree().process_frame
 		var scene := EditorInterface.get_edited_scene_root()
 		await _until(str(edit), func() -> bool: return scene.name == edit[1] and scene.get_node(edit[2]).get(edit[3]) == edit[4])
 	(await _row(tab, "Not Shared", ["Game/Sword", "Ann (1): lacks it"])).select(0)
-	await _until("the advice to spawn", func() -> bool: return apply.disabled and "SyncedSpawner" in _page.get_child(-1).text)
+	_press("Shared")
+	await _until("the advice to spawn", func() -> bool: return apply.disabled and "SyncedSpawner" in _advice())
+	(await _row(tab, "Not Shared", ["Game _is_ben"])).select(0)
+	for is_listed: bool in [false, true]:
+		_press("Personal")
+		await _until("an answer that is given and taken back", func() -> bool: return ("Game _is_ben" in listed.call()) == is_listed)
+	await _port(tab)
 	_find(_page, "CheckBox")[0].button_pressed = true
-	for local: String in ["Game/Hud text", "Game/Purse text", "Game/Shadow position", "Game _is_ben"]:
+	for local: String in ["Game/Hud text", "Game/Purse text", "Game/Shadow position"]:
 		await _row(tab, "Not Shared", [local])
+
+
+## Finds the faults of a single-player game.
+func _port(tab: Control) -> void:
+	await _row(tab, "Not Shared", ["Game/Guard target", "Assumes one player", "its own Camera"])
+	FileAccess.open("user://bell", FileAccess.WRITE)
+	await _row(tab, "Not Shared", ["Game/Tally score", "Changed in two games"])
+	(await _row(tab, "Not Shared", ["Game/Guard ammunition", "Changed in two games", "Ann (1): 9"])).select(0)
+	await _until("the handler", func() -> bool: return "_on_bell() in guard.gd:10" in _advice())
+	_press("Add Late Joiner")
+	await _row(tab, "Not Shared", ["Game/Guard visible", "Wrong after a late join", "(3): true"])
+
+
+func _press(title: String) -> void:
+	_find(_page, "Button").filter(func(button: Button) -> bool: return button.text == title)[0].pressed.emit()
+
+
+func _advice() -> String:
+	return _page.get_child(-1).text
 
 
 ## Ben's uplink takes 40 ms, and the rounded parts add up to the age.

@@ -3,7 +3,9 @@ extends RefCounted
 ## Asks the running games for surveys, and finds their differences. The tabs of all instances share
 ## one comparison.
 
+const DoubleChanges := preload("double_changes.gd")
 const Finding := preload("finding.gd")
+const LateJoiner := preload("late_joiner.gd")
 const Survey := preload("../../../debugger/survey/survey.gd")
 const FRAME_BUDGET_USEC := 10_000
 const PAUSE_MSEC := 1000
@@ -16,10 +18,16 @@ var _number := 0
 var _due_msec := 0
 ## The surveys of the current round by session, each with its [code]nodes[/code] by key.
 var _games: Dictionary[int, Dictionary] = {}
+## The surveys of the last complete round.
+var _earlier: Dictionary[int, Dictionary] = {}
+## The row of each node that has been surveyed, by its path.
+var _paths := {}
 ## The keys that remain to be compared, once for each game that has them.
 var _keys: Array[String] = []
 var _found: Dictionary[String, Finding] = {}
 var _findings: Dictionary[String, Finding] = {}
+var _double_changes := DoubleChanges.new()
+var _late_joiner := LateJoiner.new()
 var _rounds := 0
 var _is_complete := true
 
@@ -41,7 +49,11 @@ func advance(sessions: Dictionary[int, EditorDebuggerSession]) -> void:
 func add(session: int, message: Dictionary) -> void:
 	if session not in _games or message.number != _number:
 		return
+	var earlier: Dictionary = _earlier.get(session, {}).get("nodes", {})
 	for row: Dictionary in message.rows:
+		_double_changes.add_row(message.player, row, earlier.get(row.key, {}), _rounds)
+		if row.get("covered") and _paths.size() < Survey.NODES_MAX:
+			_paths[row.path] = row
 		_games[session].nodes[row.key] = row
 		_keys.append(row.key)
 	_games[session].received += message.rows.size()
@@ -51,13 +63,42 @@ func add(session: int, message: Dictionary) -> void:
 		_request(0)
 
 
+## Takes the entries of a game's timeline.
+func add_timeline(entries: Array) -> void:
+	for entry: Array in entries:
+		_double_changes.add_entry(entry, _paths)
+
+
+## Starts a game that joins now. Returns what has happened.
+func add_late_joiner() -> String:
+	if _sessions.size() >= LateJoiner.INSTANCES_MAX:
+		return "The debugger takes at most %d instances. Close one first." % LateJoiner.INSTANCES_MAX
+	var guests := _earlier.values().filter(func(game: Dictionary) -> bool: return not game.is_host)
+	return _late_joiner.start(guests[-1].arguments if guests else PackedStringArray())
+
+
+func stop_late_joiners() -> void:
+	_late_joiner.stop()
+
+
+func count_late_joiners() -> int:
+	return _late_joiner.count()
+
+
 func clear() -> void:
 	_findings = {}
+	_earlier = {}
+	_paths = {}
+	_double_changes = DoubleChanges.new()
 	_rounds = 0
 
 
 func get_findings() -> Array:
-	return _findings.values().filter(func(finding: Finding) -> bool: return finding.is_lasting)
+	var findings := _double_changes.get_findings().duplicate()
+	for finding: Finding in _findings.values():
+		if finding.is_lasting:
+			findings.get_or_add(finding.get_key(), finding)
+	return findings.values()
 
 
 func has_result() -> bool:
@@ -82,7 +123,7 @@ func is_complete() -> bool:
 func _request(number: int) -> void:
 	for id in _sessions:
 		if _sessions[id].is_active() and (number > 0 or id in _games):
-			_sessions[id].send_message("synced_node:survey", [number])
+			_sessions[id].send_message("synced_node:survey" if number > 0 else "synced_node:cancel_survey", [_number])
 	_games = {}
 	_keys = []
 	_found = {}
@@ -97,6 +138,10 @@ func _compare_some() -> void:
 	if _keys.is_empty():
 		_is_complete = _found.size() < FINDINGS_MAX and _games.values().all(func(game: Dictionary) -> bool: return game.is_complete)
 		_findings = _found
+		_double_changes.end_round(_rounds)
+		for game: Dictionary in _games.values().filter(_is_late):
+			_double_changes.acquit(game.nodes)
+		_earlier = _games
 		_games = {}
 		_rounds += 1
 		_due_msec = Time.get_ticks_msec() + PAUSE_MSEC
@@ -116,7 +161,9 @@ func _compare(key: String) -> void:
 		if key in game.nodes or (game.is_complete and _is_compared(game, first.parent)):
 			presence[game.player] = key in game.nodes
 	if false in presence.values():
-		_keep(Finding.new(first, "", presence))
+		_keep(Finding.new(first, "", presence, Finding.Kind.REMOVED if first.is_authored else Finding.Kind.ADDED))
+	for property: String in first.get("own_player", {}):
+		_keep(Finding.new(first, property, {rows.keys()[0]: first.own_player[property]}, Finding.Kind.ONE_PLAYER))
 	var properties := {}
 	for row: Dictionary in rows.values():
 		if row.state != first.state:
@@ -129,6 +176,10 @@ func _is_compared(game: Dictionary, key: String) -> bool:
 	return key in game.nodes and game.nodes[key].scope != Survey.Scope.LOCAL
 
 
+func _is_late(game: Dictionary) -> bool:
+	return _late_joiner.has(game.process_id)
+
+
 func _compare_property(rows: Dictionary, property: String) -> void:
 	var values := {}
 	for player: String in rows:
@@ -137,8 +188,17 @@ func _compare_property(rows: Dictionary, property: String) -> void:
 		if property not in row.state and (":" in property or Finding.is_any_part_covered(property, row)):
 			return
 		values[player] = row.state[property] if property in row.state else ClassDB.class_get_property_default_value(row.type, property)
-	if not values.values().all(Finding.are_equal.bind(values.values()[0])):
-		_keep(Finding.new(rows.values()[0], property, values))
+	if _are_all_equal(values):
+		return
+	var early := values.duplicate()
+	for game: Dictionary in _games.values().filter(_is_late):
+		early.erase(game.player)
+	var kind := Finding.Kind.LATE if early.size() > 1 and _are_all_equal(early) else Finding.Kind.UNSHARED
+	_keep(Finding.new(rows.values()[0], property, values, kind))
+
+
+func _are_all_equal(values: Dictionary) -> bool:
+	return values.values().all(Finding.are_equal.bind(values.values()[0]))
 
 
 func _keep(finding: Finding) -> void:

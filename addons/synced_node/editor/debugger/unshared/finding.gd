@@ -1,10 +1,18 @@
 @tool
 extends RefCounted
-## A node that only some games have, or an unsynced property that differs between games.
+## A place at which the games do not act as one, such as an unsynced property that differs.
+
+enum Kind { UNSHARED, LATE, TWICE, ONE_PLAYER, ADDED, REMOVED }
+## What the author has said about a finding.
+enum Answer { NONE, SHARED, PERSONAL, SHOW }
 
 const Survey := preload("../../../debugger/survey/survey.gd")
 ## Numbers that are closer than this count as equal.
 const TOLERANCE := 0.001
+const TITLES := {
+	Kind.UNSHARED: "Not shared", Kind.LATE: "Wrong after a late join", Kind.TWICE: "Changed in two games",
+	Kind.ONE_PLAYER: "Assumes one player", Kind.ADDED: "Made at run time", Kind.REMOVED: "Removed locally",
+}
 
 ## The node's row from the survey of a game that has it.
 var node: Dictionary
@@ -12,16 +20,18 @@ var node: Dictionary
 var property: String
 ## The value in each player's game, or whether that game has the node.
 var values: Dictionary
+var kind: Kind
 ## Whether the previous comparison found it too. Otherwise a change may just be on its way.
 var is_lasting := false
 
 var _changes_everywhere := false
 
 
-func _init(row := {}, property_name := "", by_player := {}) -> void:
+func _init(row := {}, property_name := "", by_player := {}, of_kind := Kind.UNSHARED) -> void:
 	node = row
 	property = property_name
 	values = by_player
+	kind = of_kind
 
 
 static func are_equal(one: Variant, other: Variant) -> bool:
@@ -50,19 +60,29 @@ func get_lasting_key() -> String:
 	return "%s:%s" % [":".join(node.places[-1]) if node.places else node.key, property]
 
 
+## Returns the answer that was given in this or an earlier run.
+func get_answer() -> Answer:
+	var answers := _answers()
+	return answers[get_lasting_key()] if get_lasting_key() in answers else Answer.NONE
+
+
+func set_answer(answer: Answer) -> void:
+	var answers := _answers().duplicate()
+	answers[get_lasting_key()] = answer
+	EditorInterface.get_editor_settings().set_project_metadata("synced_node", "answers", answers)
+
+
+## Whether the finding needs no change, by the author's answer or else by a guess.
+func is_local() -> bool:
+	var answer := get_answer()
+	return _is_probably_local() if answer == Answer.NONE else answer != Answer.SHARED
+
+
 ## Continues the finding of the previous comparison, which had these values.
 func follow(earlier: Dictionary) -> void:
 	is_lasting = true
 	_changes_everywhere = values.keys().all(func(player: String) -> bool:
 		return player in earlier and not are_equal(values[player], earlier[player]))
-
-
-## What keeps changing in every game is usually a clock, an animation, or derived from a live value.
-## The position of a body matters all the same.
-func is_probably_local() -> bool:
-	var is_body := ClassDB.is_parent_class(node.type, &"PhysicsBody3D") or ClassDB.is_parent_class(node.type, &"PhysicsBody2D")
-	var is_restless := _changes_everywhere and not (is_body and property.get_slice(":", 0) == "position")
-	return node.scope != Survey.Scope.SHARED or property.begins_with("_") or is_restless
 
 
 func describe_values() -> String:
@@ -71,7 +91,9 @@ func describe_values() -> String:
 		var value: Variant = values[player]
 		if property.is_empty():
 			value = "has it" if value else "lacks it"
-		elif value is String or value is StringName:
+		elif kind == Kind.ONE_PLAYER:
+			value = "its own " + value if property != Survey.OwnPlayer.SCRIPT else value
+		elif (value is String or value is StringName) and not is_any_part_covered(property, node):
 			value = '"%s"' % value.c_escape()
 		elif value is float:
 			value = String.num(value, 3)
@@ -79,3 +101,15 @@ func describe_values() -> String:
 			value = value.snappedf(TOLERANCE)
 		parts.append("%s: %s" % [player, value])
 	return "   ".join(parts)
+
+
+## What keeps changing in every game is usually a clock, an animation, or derived from a live value.
+## The position of a body matters all the same.
+func _is_probably_local() -> bool:
+	var is_body := ClassDB.is_parent_class(node.type, &"PhysicsBody3D") or ClassDB.is_parent_class(node.type, &"PhysicsBody2D")
+	var is_restless := _changes_everywhere and not (is_body and property.get_slice(":", 0) == "position")
+	return node.scope != Survey.Scope.SHARED or is_restless
+
+
+static func _answers() -> Dictionary:
+	return EditorInterface.get_editor_settings().get_project_metadata("synced_node", "answers", {})

@@ -5,7 +5,8 @@ extends RefCounted
 const Finding := preload("finding.gd")
 const PropertyCheck := preload("../../property_check.gd")
 const SyncedProperties := preload("../../synced_properties.gd")
-const SPAWN := "A script adds this node. To share it, spawn its scene with a SyncedSpawner."
+const SPAWN := "A script adds this node. To share it, spawn its scene with a SyncedSpawner, in one game."
+const ONE_GAME := "Let only one game change it, behind is_authority(). "
 
 var _advice := ""
 ## [code][scene file, path][/code] of the SyncedNode to edit, or of the parent of a new one.
@@ -22,7 +23,11 @@ func _init(finding: Finding) -> void:
 		_anchor = node.get("anchor", {})
 		_path = _property_path(finding)
 	var is_unnamed: bool = "@" in node.key
-	if finding.property == Finding.Survey.Values.ALBEDO:
+	if finding.kind == Finding.Kind.ONE_PLAYER:
+		_advice = "Each game means its own player here. Let the authority choose one, for example with SyncedAvatar.get_nearest_avatar()."
+	elif finding.kind == Finding.Kind.TWICE and Finding.is_any_part_covered(finding.property, node):
+		_advice = ONE_GAME + "If each player's act counts, add to it with a SyncedTransaction."
+	elif finding.property == Finding.Survey.Values.ALBEDO:
 		_advice = "Materials are not shared. Sync a Color variable whose setter sets the material's albedo_color."
 	elif is_unnamed or (not node.is_authored and (_path.is_empty() or node.get("parent") and node.places.is_empty())):
 		_advice = SPAWN
@@ -32,6 +37,8 @@ func _init(finding: Finding) -> void:
 		_advice = "A value of this type cannot be synced. Sync a variable whose setter sets it."
 	else:
 		_choose_scene(node)
+		if finding.kind in [Finding.Kind.TWICE, Finding.Kind.LATE]:
+			_advice = ONE_GAME + _advice
 
 
 func get_advice() -> String:

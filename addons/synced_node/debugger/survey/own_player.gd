@@ -1,0 +1,56 @@
+extends RefCounted
+## Finds the scripts that refer to this game's own player, and so to another one in each game.
+
+## Stands for a line of the script, in place of a variable's name.
+const SCRIPT := "(script)"
+
+## The current camera, and the origins and characters that carry it.
+var _carriers: Array[Node] = []
+## The groups by which scripts can find the player.
+var _groups := PackedStringArray()
+var _lookups: Dictionary[Script, String] = {}
+var _lookup := RegEx.create_from_string(
+		r"""#.*|(get_camera_3d|XRToolsPlayerBody|get_xr_camera|get_xr_origin)|_in_group\(&?["']([^"']+)["']""")
+
+
+## Records a part of the player. Add all before the first [method find].
+func add(carrier: Node) -> void:
+	_carriers.append(carrier)
+	for part: Node in [carrier] + carrier.get_children().filter(_is_body):
+		_groups.append_array(part.get_groups())
+
+
+## Returns what each reference leads to, by the name of its variable or [constant SCRIPT].
+## [param objects] has the node's variables that hold nodes.
+func find(node: Node, objects: Dictionary) -> Dictionary:
+	var found := {}
+	_carriers = _carriers.filter(is_instance_valid)
+	# The scene around a rig may well set it up.
+	if not _carriers.any(node.is_ancestor_of):
+		for variable: String in objects:
+			if _is_player(objects[variable], node):
+				found[variable] = str(objects[variable].name)
+	var script: Script = node.get_script()
+	if script not in _lookups:
+		_lookups[script] = _find_lookup(script.source_code)
+	if _lookups[script]:
+		found[SCRIPT] = _lookups[script]
+	return found
+
+
+func _is_player(target: Node, user: Node) -> bool:
+	if target in _carriers or (target.get_parent() in _carriers and _is_body(target)):
+		return true
+	var is_autoload := user.get_parent() is Window
+	return not is_autoload and not target.is_ancestor_of(user) and target.get_children().any(_carriers.has)
+
+
+func _is_body(node: Node) -> bool:
+	return node is CollisionObject3D
+
+
+func _find_lookup(source: String) -> String:
+	for found in _lookup.search_all(source):
+		if found.get_string(1) or (found.get_string(2) and found.get_string(2) in _groups):
+			return found.get_string(1) if found.get_string(1) else found.get_string().trim_prefix("_")
+	return ""

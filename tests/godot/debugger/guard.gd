@@ -1,0 +1,11 @@
+extends Node3D
+## Has the faults of a single-player game: it watches one player, and counts in every game.
+
+var ammunition := 10
+
+@onready var target := $"../Camera"
+
+
+func _on_bell() -> void:
+	ammunition -= 1
+	hide()
