@@ -10,7 +10,7 @@ use synced_protocol::mutation::Lane;
 
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, find, ratio, table},
+    samples::{RunSettings, Sample, find, table},
     section::{Chapter, Section},
     target::FigureTarget,
 };
@@ -22,13 +22,15 @@ pub(crate) const SECTION: Section = Section {
     chapter,
 };
 
-/// The lane, the updates per frame, and the p99 target for such frames in milliseconds.
-const LOADS: [(Lane, u32, f64); 4] = [
-    (Lane::Confirmed, 100, 0.3),
-    (Lane::Confirmed, 1_000, 2.0),
-    (Lane::Live, 100, 0.3),
-    (Lane::Live, 1_000, 1.0),
+/// The lane, and the updates per frame.
+const LOADS: [(Lane, u32); 4] = [
+    (Lane::Confirmed, 100),
+    (Lane::Confirmed, 1_000),
+    (Lane::Live, 100),
+    (Lane::Live, 1_000),
 ];
+/// Some of the loads, and the p99 target for their frames in milliseconds.
+const TARGETS_MS: [((Lane, u32), f64); 2] = [(LOADS[1], 2.0), (LOADS[2], 0.3)];
 
 const ABOUT: &str = "\
 Clients without an engine write properties of nodes in a headless Godot instance, so that each \
@@ -44,8 +46,8 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     let loads_min = bench.by_length(50, 12, 1);
     bench.repeat(
         loads,
-        |(_, updates, _)| settings(updates),
-        |_, (lane, updates, _)| {
+        |(_, updates)| settings(updates),
+        |_, (lane, updates)| {
             let load = match lane {
                 Lane::Confirmed | Lane::Spawn => ApplyLoad::confirmed(updates),
                 Lane::Live | Lane::Body => ApplyLoad::live(updates),
@@ -67,7 +69,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let targets = LOADS.map(|(lane, updates, at_most)| FigureTarget {
+    let targets = TARGETS_MS.map(|((lane, updates), at_most)| FigureTarget {
         what: format!(
             "main thread in Godot, a frame that applies {updates} {} updates, p99",
             name(lane)
@@ -76,18 +78,10 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         unit: "ms",
         at_most,
     });
-    let subjects = ["confirmed", "confirmed by a script"];
-    let to_script = FigureTarget {
-        what: "main thread in Godot, 1000 confirmed updates, p50 relative to a script".to_owned(),
-        measured: Some(ratio(samples, subjects, &settings(1_000), "p50"))
-            .filter(|ratios| ratios.count() > 0),
-        unit: "times",
-        at_most: 3.0,
-    };
     Ok(Chapter {
         title: "Main-thread time in Godot",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into_iter().chain([to_script]).collect(),
+        targets: targets.into(),
         ..Chapter::default()
     })
 }

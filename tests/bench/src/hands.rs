@@ -24,13 +24,10 @@ pub(crate) const SECTION: Section = Section {
 };
 
 const SUBJECTS: [&str; 2] = ["SyncedNode", "MultiplayerSynchronizer"];
-/// For each time from sender to receiver in milliseconds: the limits of [`ERRORS`] without loss in
-/// millimeters, and their limit relative to `MultiplayerSynchronizer`.
-const TRANSITS: [(u64, [f64; 2], f64); 3] = [
-    (0, [5.0, 20.0], 0.5),
-    (20, [6.0, 30.0], 0.5),
-    (50, [30.0, 120.0], 1.0),
-];
+/// The times from sender to receiver in milliseconds.
+const TRANSITS: [u64; 3] = [0, 20, 50];
+/// For some of those times, the limits of [`ERRORS`] without loss in millimeters.
+const ERRORS_MAX: [(u64, [f64; 2]); 2] = [(20, [6.0, 30.0]), (50, [30.0, 120.0])];
 const ERRORS: [&str; 2] = ["error mean", "error p99"];
 const LOSS_PERCENTS: [u64; 2] = [0, 5];
 const OVERSHOOT_MM_MAX: f64 = 15.0;
@@ -99,7 +96,7 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
     let seconds = (clip.period() / 2.0).min(bench.by_length(300.0, 12.0, 2.0));
     let wired = TRANSITS
         .into_iter()
-        .flat_map(|(ms, ..)| LOSS_PERCENTS.map(|loss| Case::wired(ms, loss)));
+        .flat_map(|ms| LOSS_PERCENTS.map(|loss| Case::wired(ms, loss)));
     let cases = wired.chain([Case::WiFi, Case::Unpredicted]);
     // Each case has new players, because congestion control takes a rising latency for a queue.
     for case in cases.take(bench.by_length(usize::MAX, usize::MAX, 1)) {
@@ -172,16 +169,13 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         "ms",
         UNPREDICTED_AGE_MS_MAX,
     )];
-    for (transit_ms, limits_mm, share) in TRANSITS {
-        let cases = LOSS_PERCENTS.map(|loss| Case::wired(transit_ms, loss));
+    for (transit_ms, limits_mm) in ERRORS_MAX {
         for (figure, limit_mm) in ERRORS.into_iter().zip(limits_mm) {
-            targets.push(absolute(cases[0], figure, "mm", limit_mm));
-            targets.extend(cases.map(|case| relative(case, figure, share)));
+            targets.push(absolute(Case::wired(transit_ms, 0), figure, "mm", limit_mm));
         }
-        targets.push(absolute(cases[0], "overshoot p99", "mm", OVERSHOOT_MM_MAX));
     }
     targets.extend([
-        relative(Case::WiFi, ERRORS[0], 0.6),
+        absolute(Case::wired(20, 0), "overshoot p99", "mm", OVERSHOOT_MM_MAX),
         relative(Case::WiFi, STUTTER, 0.4),
     ]);
     Ok(Chapter {

@@ -11,7 +11,7 @@ use synced_transport::NetworkConditions;
 
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, find, table},
+    samples::{RunSettings, Sample, table},
     section::{Chapter, Section},
     target::{FigureTarget, Limit},
 };
@@ -24,16 +24,12 @@ pub(crate) const SECTION: Section = Section {
 };
 
 const OURS: &str = Sharing::SyncedNode.name();
-const THEIRS: &str = Sharing::MultiplayerSynchronizer.name();
 const APART: &str = "apart p99";
-const TARGETS: [Limit; 7] = [
+const TARGETS: [Limit; 4] = [
     Limit::new(OURS, "reaction", "ticks", 0.0),
     Limit::new(OURS, "largest jump", "mm", 100.0),
     Limit::new(OURS, "different at rest", "crates", 0.0),
-    Limit::new(OURS, "in play", "kbit/s", 256.0),
-    Limit::new(OURS, "in the air", "kbit/s", 256.0),
     Limit::new(OURS, "main thread p50", "ms", 0.5),
-    Limit::new(OURS, "stop after a kill", "ms", 0.0),
 ];
 
 const ABOUT: &str = "\
@@ -42,7 +38,7 @@ Four players push over towers of 200 crates, at a round trip of 60 ms and 5% pac
 crate reacts to a player's own touch, and *largest jump* is that of such a crate. *apart* is the \
 distance between two players' positions of a moving crate, each at the time that it is meant to \
 show: `get_shown_time_usec()`, or the mean age of the host's updates with \
-`MultiplayerSynchronizer`, whose result is the target. *apart at once* compares the screens at the \
+`MultiplayerSynchronizer`. *apart at once* compares the screens at the \
 same instant, and so includes these delays. The bandwidth is that of the busiest \
 link and direction, *in play* and while all crates are *in the air*, which is also when the *main \
 thread* is timed. Then a player who simulates falling crates hitches for 100 ms, and is finally \
@@ -111,15 +107,10 @@ fn values(measured: &PhysicsMeasurement) -> Vec<Sample> {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let theirs = samples
-        .first()
-        .and_then(|sample| find(samples, THEIRS, &sample.settings, APART));
-    let apart = theirs.map(|distances| Limit::new(OURS, APART, "mm", distances.median().round()));
-    let limits: Vec<_> = TARGETS.into_iter().chain(apart).collect();
     Ok(Chapter {
         title: "Physics",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: FigureTarget::list("physics", samples, &limits),
+        targets: FigureTarget::list("physics", samples, &TARGETS),
         ..Chapter::default()
     })
 }

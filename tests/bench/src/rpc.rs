@@ -9,7 +9,7 @@ use synced_transport::NetworkConditions;
 
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, find, ratio, ratios, table},
+    samples::{RunSettings, Sample, find, ratios, table},
     section::{Chapter, Section},
     target::FigureTarget,
 };
@@ -25,7 +25,6 @@ const OURS: &str = "SyncedMultiplayerPeer";
 const THEIRS: &str = "ENetMultiplayerPeer";
 const BYTES: &str = "IP bytes per call";
 const ADDED: &str = "latency p50 above ENet's";
-const BYTES_TARGET: f64 = 1.3;
 const ADDED_MS_TARGET: f64 = 1.0;
 /// The frame rate of the players that are not being measured.
 const IDLE_FPS: u32 = 10;
@@ -157,23 +156,13 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let targets = WORKS.map(settings).into_iter().flat_map(|settings| {
-        let bytes = ratio(samples, [OURS, THEIRS], &settings, BYTES);
-        [
-            FigureTarget {
-                what: format!("RPCs, {settings}: {ADDED}"),
-                measured: find(samples, OURS, &settings, ADDED),
-                unit: "ms",
-                at_most: ADDED_MS_TARGET,
-            },
-            FigureTarget {
-                what: format!("RPCs, {settings}: {BYTES} relative to ENet"),
-                measured: (bytes.count() > 0).then_some(bytes),
-                unit: "times",
-                at_most: BYTES_TARGET,
-            },
-        ]
-    });
+    let settings = settings(WORKS[0]);
+    let target = FigureTarget {
+        what: format!("RPCs, {settings}: {ADDED}"),
+        measured: find(samples, OURS, &settings, ADDED),
+        unit: "ms",
+        at_most: ADDED_MS_TARGET,
+    };
     Ok(Chapter {
         title: "RPCs compared with ENet",
         text: format!(
@@ -181,7 +170,7 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
             table(samples),
             ratios(samples, OURS, THEIRS)
         ),
-        targets: targets.collect(),
+        targets: vec![target],
         ..Chapter::default()
     })
 }

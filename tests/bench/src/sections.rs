@@ -33,3 +33,19 @@ pub(crate) const ALL: [Section; 22] = [
 ];
 /// The name of the section that shows a separate run of the soak test.
 pub(crate) const SOAK: &str = soak::SECTION.name;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_report_has_at_most_sixty_targets() {
+        let chapters = ALL.iter().filter(|section| section.name != SOAK);
+        let counts = chapters.map(|section| (section.chapter)(&[]).unwrap().targets.len());
+        let count: usize = counts.sum();
+        assert!(
+            (1..=60).contains(&count),
+            "{count}: keep those that a player would miss"
+        );
+    }
+}

@@ -21,9 +21,8 @@ use synced_protocol::{
 
 use crate::report::{
     bench::Bench,
-    samples::{LatencyHistogram, RunSettings, Sample, find, table},
+    samples::{LatencyHistogram, RunSettings, Sample, table},
     section::{Chapter, Section},
-    target::FigureTarget,
 };
 
 pub(crate) const SECTION: Section = Section {
@@ -37,8 +36,6 @@ const GAME: (&str, &str) = ("report", "1");
 const NUMBER: PropertyId = PropertyId(0);
 const OWN: &str = "own confirmation";
 const OTHER: &str = "replication";
-/// The targets for the medians, in milliseconds.
-const TARGETS_MS: [(&str, f64); 2] = [(OWN, 0.3), (OTHER, 0.5)];
 /// The pause between proposals, so that none waits for another.
 const PAUSE: Duration = Duration::from_millis(2);
 /// The number of warm-up proposals.
@@ -70,16 +67,9 @@ fn settings() -> RunSettings {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let targets = TARGETS_MS.map(|(subject, at_most)| FigureTarget {
-        what: format!("one server on loopback, latency of {subject}, p50"),
-        measured: find(samples, subject, &settings(), "p50"),
-        unit: "ms",
-        at_most,
-    });
     Ok(Chapter {
         title: "Standalone server latency",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets: targets.into(),
         ..Chapter::default()
     })
 }

@@ -38,13 +38,9 @@ const ADDED_DELAY: &str = "above Godot's loop";
 /// Each network's least PESQ, and the figure that tells how much of it is missing.
 const CLEAN_PESQ: (f64, &str) = (4.0, "PESQ short of 4.0");
 const LOSSY_PESQ: (f64, &str) = (3.7, "PESQ short of 3.7");
-const TARGETS: [Limit; 7] = [
-    Limit::new("no loss", CLEAN_PESQ.1, "", 0.0),
+const TARGETS: [Limit; 3] = [
     Limit::new("loss and jitter", LOSSY_PESQ.1, "", 0.0),
     Limit::new("no loss", ADDED_DELAY, "ms", 60.0),
-    Limit::new("12 m away", ADDED_DELAY, "ms", 60.0),
-    Limit::new("talking", "upload", "IP kB/s", 8.0),
-    Limit::new("eight speakers", "voice thread", "%", 8.0),
     Limit::new("eight speakers", "added main-thread time", "ms", 0.2),
 ];
 

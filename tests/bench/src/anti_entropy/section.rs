@@ -20,15 +20,9 @@ pub(crate) const SECTION: Section = Section {
     chapter,
 };
 
-pub(crate) const TARGETS: [Limit; 8] = [
-    Limit::new("10 changed of 100000", "sketch max", "kB", 2.0),
+pub(crate) const TARGETS: [Limit; 2] = [
     Limit::new("10 changed of 100000", "round trips max", "", 2.0),
-    Limit::new("1000 changed of 100000", "sketch max", "kB", 60.0),
     Limit::new("1000 changed of 100000", "share max", "%", 5.0),
-    Limit::new("sockets: 1000 changed of 100000", "share", "%", 5.0),
-    Limit::new("epsilon 1/2", "deviation", "sigma", 3.0),
-    Limit::new("epsilon 1/8", "deviation", "sigma", 3.0),
-    Limit::new("epsilon 1/32", "deviation", "sigma", 3.0),
 ];
 
 /// Each table's introduction, and the names and units of its figures.

@@ -42,10 +42,7 @@ const WRITES_HZ: f64 = 20.0;
 
 const COMMIT: &str = "commit / round trip to the nearest majority";
 const LIVE: &str = "live in another region / round trip to the leader";
-const TARGETS: [Limit; 2] = [
-    Limit::new(COMMIT, "ratio", "", 1.15),
-    Limit::new(LIVE, "ratio", "", 0.25),
-];
+const TARGETS: [Limit; 1] = [Limit::new(COMMIT, "ratio", "", 1.15)];
 
 const ABOUT: &str = "\
 Two regions have two server processes each, and a round trip of 60 ms between them. The fifth \

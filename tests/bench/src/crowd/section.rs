@@ -5,7 +5,7 @@ use synced_harness::Outcome;
 use super::{
     layers,
     load_test::LoadTest,
-    observations::{self, PER_DELIVERY, SERVERS},
+    observations::{PER_DELIVERY, SERVERS},
     options::LoadPlan,
     relay,
 };
@@ -13,7 +13,7 @@ use crate::{
     report::{
         bench::Bench,
         chart::Chart,
-        samples::{RunSettings, Sample, find, ratio, table},
+        samples::{RunSettings, Sample, find, table},
         section::{Chapter, Section},
         target::FigureTarget,
     },
@@ -34,7 +34,7 @@ const PLAYERS: u32 = 100;
 const TARGETS_MS: [(&str, f64); 2] = [("mean", 12.0), ("p99", 22.0)];
 /// The cases that are checked against the targets: the players' writes, the measured lane, and a
 /// description.
-const MEASURED: [(Writes, &str, &str); 4] = [
+const MEASURED: [(Writes, &str, &str); 3] = [
     (
         Writes::Both,
         "confirmed",
@@ -42,23 +42,14 @@ const MEASURED: [(Writes, &str, &str); 4] = [
     ),
     (Writes::Both, "live", "live values, mixed load"),
     (Writes::Confirmed, "confirmed", "confirmed operations only"),
-    (Writes::Live, "live", "live values only"),
 ];
 const ONE_SERVER: &str = "a single server";
-/// Each cost per delivery with its floor, and the largest ratio of the two.
-const FLOORS: [(&str, &str, f64); 3] = [
-    (ONE_SERVER, relay::SERVER, 2.0),
-    (SERVERS, relay::SERVER, 3.0),
-    (observations::PLAYERS, relay::CLIENTS, 2.0),
-];
-/// A small crowd, and the cores that all servers may use for it.
-const SMALL_CROWD: (u32, f64) = (20, 0.25);
 
 const CROWDS: [(u32, Writes); 5] = [
     (PLAYERS, Writes::Both),
     (PLAYERS, Writes::Confirmed),
     (PLAYERS, Writes::Live),
-    (SMALL_CROWD.0, Writes::Both),
+    (20, Writes::Both),
     (50, Writes::Both),
 ];
 
@@ -202,28 +193,7 @@ fn targets(samples: &[Sample]) -> Vec<FigureTarget> {
             at_most,
         })
     });
-    let floors = FLOORS.map(|(ours, floor, at_most)| FigureTarget {
-        what: format!(
-            "{PLAYERS} players: CPU time per delivery of {ours}, relative to the {floor}"
-        ),
-        measured: Some(ratio(
-            samples,
-            [ours, floor],
-            &settings((PLAYERS, Writes::Both)),
-            PER_DELIVERY,
-        ))
-        .filter(|ratios| ratios.count() > 0),
-        unit: "times",
-        at_most,
-    });
-    let (players, at_most) = SMALL_CROWD;
-    let small = FigureTarget {
-        what: format!("{players} players: CPU time of five servers"),
-        measured: find(samples, SERVERS, &settings((players, Writes::Both)), "CPU"),
-        unit: "cores",
-        at_most,
-    };
-    targets.chain(floors).chain([small]).collect()
+    targets.collect()
 }
 
 #[cfg(test)]
@@ -243,6 +213,6 @@ mod tests {
         let targets: Vec<_> = targets(&samples).iter().map(ToString::to_string).collect();
         let is_met = |index: usize| targets[index].ends_with("| met |");
         assert_eq!([0, 2, 4].map(is_met), [false, true, true]);
-        assert!(targets[6].ends_with("| not measured |"));
+        assert!(targets[5].ends_with("| not measured |"));
     }
 }

@@ -17,9 +17,8 @@ use super::{
 };
 use crate::report::{
     bench::Bench,
-    samples::{RunSettings, Sample, WRITES, ratio, ratios, table},
+    samples::{RunSettings, Sample, WRITES, ratios, table},
     section::{Chapter, Section},
-    target::FigureTarget,
 };
 
 pub(crate) const SECTION: Section = Section {
@@ -130,20 +129,6 @@ fn values(subject: &str, figures: &WriteFigures) -> Vec<Sample> {
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let targets = LOADS.map(|load| {
-        let ([one, other], figure) = match load.1 {
-            Pace::PerSecond(_) => ([OURS, THEIRS], "p50"),
-            Pace::InFlight(_) => ([THEIRS, OURS], WRITES),
-        };
-        let settings = settings(load);
-        FigureTarget {
-            what: format!("five servers ({settings}): {figure} of {one} relative to {other}"),
-            measured: Some(ratio(samples, [one, other], &settings, figure))
-                .filter(|ratios| ratios.count() > 0),
-            unit: "times",
-            at_most: 0.2,
-        }
-    });
     let compared: Vec<_> = samples
         .iter()
         .filter(|sample| sample.figure != "failed")
@@ -156,7 +141,6 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
             table(samples),
             ratios(&compared, OURS, THEIRS)
         ),
-        targets: targets.into(),
         ..Chapter::default()
     })
 }

@@ -178,25 +178,11 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         unit,
         at_most,
     };
-    let mut targets = vec![target(
-        "host",
-        &frames,
-        &per_budget("hosting"),
-        "times",
-        2.0,
-    )];
-    for player in Networking::Synced.subjects() {
-        targets.push(target(
-            player,
-            &frames,
-            &per_budget("joining"),
-            "times",
-            2.0,
-        ));
-        let compared = |name| target(player, &frames, &per_built_in(name), "times", 1.0);
-        targets.extend(COMPARED.map(compared));
-    }
-    targets.extend(["join", KNOWN].map(|figure| target("guest", &waits, figure, "s", 3.0)));
+    let targets = vec![
+        target("host", &frames, &per_budget("hosting"), "times", 2.0),
+        target("guest", &frames, &per_budget("joining"), "times", 2.0),
+        target("guest", &waits, "join", "s", 3.0),
+    ];
     Ok(Chapter {
         title: "Long frames, and the wait for a level",
         text: format!("{ABOUT}\n\n{}", table(samples)),

@@ -5,10 +5,10 @@ use std::time::Duration;
 use synced_harness::Outcome;
 
 use super::{
-    CALLS, CHANGE, PER_BUILT_IN, PER_CONTROL, PER_SCAN,
+    CALLS, PER_CONTROL,
     Resting::{Bodies, Transforms, Variables},
     Workload::{self, BusyParty, Calls, Level, Party, Spawns},
-    games::{Exports, Networking},
+    games::Exports,
 };
 use crate::report::{
     bench::Bench,
@@ -51,6 +51,13 @@ const WORKLOADS: [Workload; 9] = [
     Level(Transforms, 20_000),
     Level(Bodies, 20_000),
 ];
+/// A workload, a player, and the largest ratio of that player's frame to the control's.
+const TARGETS: [(Workload, &str, f64); 4] = [
+    (Party, "host", 2.0),
+    (Party, "guest", 2.0),
+    (Level(Transforms, 5_000), "host", 1.0),
+    (Level(Bodies, 5_000), "host", 1.0),
+];
 const SMALLEST: [Workload; 5] = [
     Party,
     BusyParty,
@@ -80,45 +87,20 @@ fn settings(workload: Workload) -> RunSettings {
     }
 }
 
-/// Returns a ratio, its limit, and the players to whom that applies.
-fn limit(workload: Workload) -> Option<(&'static str, f64, &'static [&'static str])> {
-    let players = Networking::Synced.subjects();
-    match workload {
-        Party => Some((PER_CONTROL, 2.0, players)),
-        BusyParty => None,
-        Level(Variables, _) => Some((PER_SCAN, 0.1, players)),
-        Level(_, ..=5_000) => Some((PER_CONTROL, 1.0, players)),
-        Level(..) => Some((PER_CONTROL, 2.0, players)),
-        Calls(_) => Some((PER_SCAN, 1.5, &players[..1])),
-        Spawns(..) => Some((PER_BUILT_IN, 2.0, &players[..1])),
-    }
-}
-
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
-    let mut targets = Vec::new();
-    for workload in WORKLOADS {
-        let Some((ratio, at_most, players)) = limit(workload) else {
-            continue;
-        };
-        let settings = settings(workload);
-        targets.extend(players.iter().map(|player| FigureTarget {
-            what: format!("whole games, {settings}: {player}, {ratio}"),
-            measured: find(samples, player, &settings, ratio),
-            unit: "times",
-            at_most,
-        }));
-    }
-    let polled = settings(Level(Variables, 5_000));
-    targets.push(FigureTarget {
-        what: format!("whole games, {polled}: host, {CHANGE}"),
-        measured: find(samples, Networking::Synced.subjects()[0], &polled, CHANGE),
-        unit: "ms",
-        at_most: 250.0,
+    let targets = TARGETS.map(|(workload, player, at_most)| FigureTarget {
+        what: format!(
+            "whole games, {}: {player}, {PER_CONTROL}",
+            settings(workload)
+        ),
+        measured: find(samples, player, &settings(workload), PER_CONTROL),
+        unit: "times",
+        at_most,
     });
     Ok(Chapter {
         title: "The frames of whole games",
         text: format!("{ABOUT}\n\n{}", table(samples)),
-        targets,
+        targets: targets.into(),
         ..Chapter::default()
     })
 }

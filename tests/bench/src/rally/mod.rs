@@ -10,7 +10,7 @@ use synced_harness::Outcome;
 
 use self::{
     cell::CELLS,
-    points::{CATCHES_LOST, CONFIRMED, JUMP, PAST_HAND, RETURNS_LOST, SCORED},
+    points::{CATCHES_LOST, JUMP, RETURNS_LOST, SCORED},
 };
 use crate::{
     report::{
@@ -30,16 +30,12 @@ pub(crate) const SECTION: Section = Section {
 };
 
 const OURS: &str = Replication::SyncedNode.name();
-pub(crate) const TARGETS: [Limit; 9] = [
+pub(crate) const TARGETS: [Limit; 5] = [
     Limit::new(OURS, RETURNS_LOST, "%", 3.0),
     Limit::new(OURS, CATCHES_LOST, "%", 3.0),
     Limit::new(OURS, SCORED, "%", 2.0),
-    Limit::new(OURS, CONFIRMED, "%", 2.0),
     Limit::new(OURS, JUMP, "mm", 100.0),
-    Limit::new(OURS, PAST_HAND, "mm", 300.0),
     Limit::new(OURS, strikes::MISJUDGED, "%", 5.0),
-    Limit::new(OURS, strikes::DISPUTED, "%", 0.0),
-    Limit::new(OURS, strikes::BIAS, "%", 5.0),
 ];
 
 const ABOUT: &str = "\

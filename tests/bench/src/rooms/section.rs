@@ -34,12 +34,8 @@ const FIGURES: [(&str, &str); 10] = [
     (INCONCLUSIVE, ""),
     ("machine busy", "%"),
 ];
-pub(crate) const TARGETS: [Limit; 11] = [
-    Limit::new("empty rooms", "CPU", "cores", 0.15),
-    Limit::new("a loaded replica", "memory", "kB", 100.0),
-    Limit::new("ten idle players", "CPU", "cores", 0.15),
+pub(crate) const TARGETS: [Limit; 7] = [
     Limit::new("create and join", "p99", "ms", 50.0),
-    Limit::new("rooms in play", "p50", "ms", 5.0),
     Limit::new("rooms in play", "p99", "ms", 50.0),
     Limit::new(super::ADDED_PAUSE, "p99", "ms", 50.0),
     Limit::new("half busy: create and join", "p99", "ms", 50.0),

@@ -31,7 +31,6 @@ const BYTES_TARGET: f64 = 12.0;
 const TYPICAL: MovingObjects = MovingObjects::new(100, 4);
 /// The latency with [`MANY`] objects, as a multiple of `MultiplayerSynchronizer`'s.
 const LATENCY_TARGET: f64 = 1.3;
-const OVERSHOOT_MM_MAX: f64 = 15.0;
 const MANY: MovingObjects = MovingObjects::new(500, 4);
 const WORKS: [MovingObjects; 6] = [
     TYPICAL,
@@ -103,19 +102,9 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         unit: "B",
         at_most: BYTES_TARGET,
     };
-    let overshoot = FigureTarget {
-        what: format!("{} in Godot: overshoot p99", lossy(5).settings()),
-        measured: find(samples, OURS.name(), &lossy(5).settings(), "overshoot p99"),
-        unit: "mm",
-        at_most: OVERSHOOT_MM_MAX,
-    };
     let limits = [
-        (MANY, "latency p50", LATENCY_TARGET),
         (MANY, "age p50", LATENCY_TARGET),
-        (TYPICAL, "error mean", 1.0),
-        (TYPICAL, "error p99", 1.0),
         (lossy(5), "error mean", 1.0),
-        (lossy(5), "error p99", 1.0),
     ];
     let lateness = limits.map(|(work, figure, at_most)| {
         let measured = ratio(
@@ -140,6 +129,6 @@ fn chapter(samples: &[Sample]) -> Outcome<Chapter> {
         title: "Compared with MultiplayerSynchronizer",
         text: format!("{ABOUT}\n\n{}\n{ratios}", table(samples)),
         charts: chart.into_iter().collect(),
-        targets: [target, overshoot].into_iter().chain(lateness).collect(),
+        targets: [target].into_iter().chain(lateness).collect(),
     })
 }

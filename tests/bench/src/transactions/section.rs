@@ -24,11 +24,9 @@ pub(crate) const SECTION: Section = Section {
 
 /// The timeout for the simulator.
 const TIME_MAX: Duration = Duration::from_secs(900);
-pub(crate) const TARGETS: [Limit; 4] = [
+pub(crate) const TARGETS: [Limit; 2] = [
     Limit::new("aborted", "share", "%", 0.02),
-    Limit::new("not committed in the simulator", "share", "%", 0.001),
     Limit::new("simulated decision / one room", "ratio", "", 1.5),
-    Limit::new("simulated decision / two-phase commit", "ratio", "", 0.6),
 ];
 
 const ABOUT: &str = "\
@@ -83,14 +81,16 @@ fn simulated_values(text: &str) -> Option<Vec<Sample>> {
             .parse()
             .ok()
     };
-    let values = [
-        100.0 * (1.0 - after(", committed ")? / after("proposed ")?),
-        after("p50 of the decision: ")?,
-        after(" times one room, ")?,
-    ];
-    let sample =
-        |(limit, value): (&Limit, f64)| Sample::new(limit.subject, limit.figure, limit.unit, value);
-    Some(TARGETS[1..].iter().zip(values).map(sample).collect())
+    let uncommitted = 100.0 * (1.0 - after(", committed ")? / after("proposed ")?);
+    let ratio = |subject, value| Sample::new(subject, "ratio", "", value);
+    Some(vec![
+        Sample::new("not committed in the simulator", "share", "%", uncommitted),
+        ratio(TARGETS[1].subject, after("p50 of the decision: ")?),
+        ratio(
+            "simulated decision / two-phase commit",
+            after(" times one room, ")?,
+        ),
+    ])
 }
 
 fn chapter(samples: &[Sample]) -> Outcome<Chapter> {

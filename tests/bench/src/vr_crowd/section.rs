@@ -9,7 +9,7 @@ use crate::{
         bench::Bench,
         samples::{RunSettings, Sample, select, table},
         section::{Chapter, Section},
-        target::{BUSY_PERCENT_MAX, FigureTarget, Limit},
+        target::{FigureTarget, Limit},
     },
     setup::Setup,
 };
@@ -49,37 +49,13 @@ const ERRORS: [(&str, &str); 9] = [
     ("unpredicted age max", "ms"),
 ];
 const UNPREDICTED_P99: &str = "unpredicted age p99";
-pub(crate) const TARGETS: [Limit; 31] = [
-    Limit::new("room", "received max", "IP kB/s", 80.0),
+pub(crate) const TARGETS: [Limit; 7] = [
     Limit::new("room", UNPREDICTED_P99, "ms", 20.0),
-    Limit::new("room", "error mean", "mm", 5.0),
-    Limit::new("room", "error p99", "mm", 20.0),
-    Limit::new("room", "overshoot p99", "mm", 15.0),
-    Limit::new("room", "not shown", "%", 0.0),
-    Limit::new("rooms", "received max", "IP kB/s", 80.0),
     Limit::new("rooms", UNPREDICTED_P99, "ms", 25.0),
-    Limit::new("rooms", "server CPU", "cores", 1.0),
-    Limit::new("rooms", "machine busy", "%", BUSY_PERCENT_MAX),
-    Limit::new("hall", "age p50", "ms", 140.0),
-    Limit::new("hall: four nearest", "age p99", "ms", 25.0),
-    Limit::new("crowd", "age p50", "ms", 260.0),
     Limit::new("crowd: four nearest", "age p99", "ms", 25.0),
-    Limit::new("crowd", "server CPU", "cores", 0.4),
     Limit::new("crowd", "received max", "IP kB/s", 56.0),
-    Limit::new("crowd", "not shown", "%", 0.0),
-    Limit::new("talking crowd", "received max", "IP kB/s", 77.0),
     Limit::new("talking crowd: four nearest", "age p99", "ms", 25.0),
-    Limit::new("talking crowd: up to 2 m", "age p99", "ms", 80.0),
-    Limit::new("talking crowd: 2 to 5 m", "age p50", "ms", 80.0),
-    Limit::new("talking crowd", "age max", "ms", 500.0),
-    Limit::new("talking crowd", "not shown", "%", 0.0),
-    Limit::new("talking crowd", "server CPU", "cores", 0.5),
-    Limit::new("talking crowd", "machine busy", "%", BUSY_PERCENT_MAX),
-    Limit::new("cluster", "received max", "IP kB/s", 56.0),
-    Limit::new("cluster", "not shown", "%", 0.0),
     Limit::new("world / seen nodes", "received ratio", "", 1.5),
-    Limit::new("world / seen nodes", "join bytes ratio", "", 1.5),
-    Limit::new("world / seen nodes", "join time ratio", "", 1.5),
     Limit::new("slow link", "confirmation p95", "ms", 100.0),
 ];
 
