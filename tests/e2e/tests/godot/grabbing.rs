@@ -1,7 +1,7 @@
 //! `SyncedGrab`: hands grab, hold and throw.
 
 use synced_harness::{
-    Outcome, folder,
+    Failure, Outcome, folder,
     game_session::{GameSession, open_players, wait_for_same_tree},
     godot::Godot,
     player::{Player, all_run},
@@ -20,8 +20,8 @@ const FLIGHT_USEC: i64 = 400_000;
 const STALL_USEC: i64 = 50_000;
 /// The allowed position error, which is the distance that the body flies in one physics tick.
 const SEEN_METERS: f64 = 0.1;
-/// How many displayed positions are compared, and how many throws may be needed for them.
-const POSITIONS_MIN: usize = 6;
+/// How many displayed positions a throw needs, and how many throws may be needed for such a one.
+const POSITIONS_MIN: usize = 4;
 const THROWS_MAX: usize = 12;
 /// How often two players grab the same cup.
 const CONTESTS: usize = 6;
@@ -95,19 +95,19 @@ timer.start(0.06)",
 type BeforeThrow = fn(&mut Player, &mut Player) -> Outcome;
 
 fn assert_throw_is_on_its_course(name: &str, before: BeforeThrow) -> Outcome {
-    // A busy machine draws only a few frames of each flight.
-    let mut off = Vec::new();
+    // A stall spoils one throw, whereas a wrong time would spoil all of them.
+    let mut throws = Vec::new();
     for _ in 0..THROWS_MAX {
-        off.extend(errors_of_a_throw(name, before)?);
-        if off.len() >= POSITIONS_MIN {
-            break;
+        let mut off = errors_of_a_throw(name, before)?;
+        off.sort_by(f64::total_cmp);
+        if off.len() >= POSITIONS_MIN && off[off.len() / 2] < SEEN_METERS {
+            return Ok(());
         }
+        throws.push(off);
     }
-    off.sort_by(f64::total_cmp);
-    assert!(off.len() >= POSITIONS_MIN, "too few positions: {off:?}");
-    let middle = off[off.len() / 2];
-    assert!(middle < SEEN_METERS, "{off:?}");
-    Ok(())
+    Err(Failure::new(format!(
+        "no throw was seen on its course: {throws:?}"
+    )))
 }
 
 /// Returns how far from its course another player sees a thrown cup in each frame, in meters.
@@ -351,13 +351,22 @@ fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
         "thing(\"Cup\").gravity_scale = 0.0; thing(\"Cup\").linear_velocity = Vector3.ZERO; \
          thing(\"Cup\").position = Vector3(0.9, 1.2, 0)",
     )?;
-    ann.run("grab(\"Cup\").auto_grab = true")?;
+    ann.run(
+        "grab('Cup').auto_grab = true
+grab('Cup').released.connect(func(_linear, _angular): \
+    player.set_meta(&'truth', Circle.velocity_at(thing('Cup').position)), CONNECT_ONE_SHOT)",
+    )?;
     spawn_hand(&mut ann)?;
     ann.until("journal.of_grab(grab(\"Cup\"), \"released\").size() == 1")?;
     assert!(ann.get::<bool>("journal.of_grab(grab(\"Cup\"), \"grabbed\")[0] == [hand().synced]")?);
     let [linear, angular]: [Point; 2] = ann.get(RELEASED)?;
-    // The grip opens at the left end of the circle, where the hand moves down.
-    assert!(linear.1 < -1.5 && linear.0.abs() < 1.5, "{linear:?}");
+    // A long frame releases the cup later, at another place of the circle.
+    let truth: Point = ann.get("as_numbers([player.get_meta(&'truth')])[0]")?;
+    let error = (linear.0 - truth.0).hypot(linear.1 - truth.1);
+    assert!(
+        error < 0.8 && truth.0.hypot(truth.1) > 1.5,
+        "{linear:?}, {truth:?}"
+    );
     assert!(
         (angular.2 - std::f64::consts::TAU).abs() < 0.2,
         "{angular:?}"

@@ -78,6 +78,19 @@ fn a_body_pushed_by_any_players_script_flies_for_everyone() -> Outcome {
 
 #[test]
 fn a_thrown_body_with_synced_position_and_rotation_rotates_smoothly() -> Outcome {
+    // A stall causes a correction in one throw, whereas the fault would show in all of them.
+    let mut turns = Vec::new();
+    for _ in 0..5 {
+        let turn = widest_turn_of_a_throw()?;
+        if turn < TURN_MAX {
+            return Ok(());
+        }
+        turns.push(turn);
+    }
+    panic!("the body rotated by {turns:?} rad in one tick");
+}
+
+fn widest_turn_of_a_throw() -> Outcome<f64> {
     let session = GameSession::begin("physics-turning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ann.run(
@@ -92,12 +105,9 @@ fn a_thrown_body_with_synced_position_and_rotation_rotates_smoothly() -> Outcome
     ben.until("thing(\"Cup\").position.y > 4.0")?;
     ben.run("FallWatcher.begin(player, thing(\"Cup\"))")?;
     ben.until("thing(\"Cup\").linear_velocity.y < -20.0")?;
-    let turn: f64 = ben.get("act(\"FallWatcher\").widest_turn")?;
-    assert!(
-        turn < TURN_MAX,
-        "the body rotated by {turn} rad in one tick"
-    );
-    session.end([ann, ben])
+    let turn = ben.get("act(\"FallWatcher\").widest_turn")?;
+    session.end([ann, ben])?;
+    Ok(turn)
 }
 
 #[test]

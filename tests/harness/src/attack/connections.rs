@@ -70,8 +70,10 @@ pub(super) async fn watch(attacker: &Attacker) -> Outcome<Ending> {
 
 /// Closes each connection at once, so that only the rate limit applies.
 pub(super) async fn connect_and_close(attacker: &Attacker) -> Outcome<Ending> {
+    // On a busy machine, one connection after the other would be hardly faster than the limit.
+    let connect = async || attacker.connect().await.is_ok();
     for _ in 0..3 * SITE_HANDSHAKES.burst {
-        if attacker.connect().await.is_err() {
+        if tokio::join!(connect(), connect(), connect(), connect()) != (true, true, true, true) {
             return Ok(Ending::NotAccepted);
         }
     }
