@@ -58,6 +58,8 @@ func _set_controller_of(driver: Variant) -> void:
 func _add_controller() -> void:
 	_controller = XRController3D.new()
 	_controller.name = "Controller"
+	# A script that turns the pickable toward its controller needs a direction.
+	_controller.position = Vector3(0, -0.02, 0.05)
 	add_child(_controller)
 	var camera := get_viewport().get_camera_3d()
 	for own in camera.get_parent().get_children() if camera is XRCamera3D else []:

@@ -117,7 +117,12 @@ fn refused<G: Game>(game: &mut G, id: NodeId, reason: Rejection, work: &mut Work
             if !game.lives().is_hidden(id) {
                 game.lives_mut().set(id, Life::Opening);
             }
-            work.command(TreeCommand::Report(id, Fault::Refused(reason)));
+            // The spawned scenes of a session that has ended stay until the end of the frame.
+            let is_doomed = tree::root_of(game, id)
+                .is_some_and(|root| tree::lineage(game, &root).any(|above| game.is_queued(&above)));
+            if !is_doomed {
+                work.command(TreeCommand::Report(id, Fault::Refused(reason)));
+            }
         }
     }
 }

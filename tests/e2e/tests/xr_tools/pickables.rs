@@ -61,6 +61,28 @@ fn a_gun_that_reads_its_controller_fires_in_every_game() -> Outcome {
 
 #[test]
 #[ignore = "needs GODOT_XR_TOOLS"]
+fn a_reserved_tool_stays_its_owners_and_ends_with_the_session_without_errors() -> Outcome {
+    let room = Room::open("tool")?;
+    let mut both = [room.join("ann")?, room.join("ben")?];
+    all_run(&mut both, "world.offer_tool()")?;
+    let [ann, ben] = &mut both;
+    ben.add_latency()?;
+    ben.run("world.get_node('SyncedSpawner').spawn_custom(Vector3(1.5, 1.4, 1.5))")?;
+    ben.run("await seconds(0.3); await world.take(world.tool_path())")?;
+    ann.until("world.tool_path() and world.pickable(world.tool_path()).is_picked_up()")?;
+    ben.run("await world.release_grip()")?;
+    ann.until("not world.pickable(world.tool_path()).is_picked_up()")?;
+    ann.run("await world.take(world.tool_path())")?;
+    ann.until("world.denied.size() == 1 and not world.holds(world.tool_path())")?;
+    // XR Tools' hand fails if a body that it touches is freed.
+    ann.run("await world.move_to(Vector3(-2, 2, 3)); await seconds(0.3)")?;
+    ann.run("SyncedSession.leave(); await SyncedSession.session_left")?;
+    ann.run("world.get_node('SyncedSpawner').spawn_custom(Vector3.ONE); await seconds(0.2)")?;
+    room.close(both.into())
+}
+
+#[test]
+#[ignore = "needs GODOT_XR_TOOLS"]
 fn when_two_hands_grab_one_ball_one_keeps_it_and_the_other_lets_go() -> Outcome {
     let room = Room::open("contest")?;
     let mut both = [room.join("ann")?, room.join("ben")?];

@@ -30,6 +30,30 @@ func add_lever(lever_name: String, place: Vector3) -> void:
 	add_child(lever)
 
 
+## Lets the spawner make a ball that is reserved for its maker, and later gets a synced child.
+func offer_tool() -> void:
+	$SyncedSpawner.spawn_function = func(place: Vector3) -> Node:
+		var tool: RigidBody3D = (load("res://things/ball.tscn") as PackedScene).instantiate()
+		var grab := SyncedGrab.new()
+		grab.keep_ownership = true
+		var synced := SyncedNode.new()
+		synced.live_properties = ["transform"]
+		for child: Node in [synced, grab]:
+			tool.add_child(child, true)
+		var part := Node.new()
+		part.add_child(SyncedNode.new(), true)
+		tool.ready.connect(tool.add_child.bind(part, true), CONNECT_DEFERRED)
+		tool.position = place
+		tool.gravity_scale = 0.0
+		tool.add_to_group(&"tools")
+		return tool
+
+
+func tool_path() -> NodePath:
+	var tool := get_tree().get_first_node_in_group(&"tools")
+	return get_path_to(tool) if tool else ^""
+
+
 ## Makes the ball a gun that uses its controller without a check, as single-player games do.
 func arm_ball() -> void:
 	var controller: XRController3D = $XROrigin3D/RightHand

@@ -551,14 +551,18 @@ impl SyncedNode {
 
     /// Whether players pick the root up, and own it only while they hold it.
     fn is_grabbable(&self) -> bool {
-        let lets_go = |child: Gd<Node>| {
-            child.is_class("SyncedGrab") && !child.get("keep_ownership").booleanize()
-        };
         self.ownership_transfer.0 != Self::TRANSFER_BY_OWNER
+            && !self.is_reserved()
             && self.get_root().is_some_and(|root| {
-                root.has_method("get_picked_up_by")
-                    || root.get_children().iter_shared().any(lets_go)
+                root.has_method("get_picked_up_by") || grabs_of(&root).next().is_some()
             })
+    }
+
+    /// Whether the owner keeps the root after letting it go.
+    fn is_reserved(&self) -> bool {
+        let keeps = |grab: Gd<Node>| grab.get("keep_ownership").booleanize();
+        self.get_root()
+            .is_some_and(|root| grabs_of(&root).any(keeps))
     }
 
     /// The id, while the node is in the tree.
@@ -609,6 +613,7 @@ impl SyncedNode {
             stick_mask: self.stick_mask,
             favors_attacker: self.favor_attacker,
             is_grabbable: self.is_grabbable(),
+            is_reserved: self.is_reserved(),
         }
     }
 
@@ -719,4 +724,9 @@ class_enums! {
             PRECISION_COARSE = settings::PRECISION_COARSE,
         }
     }
+}
+
+fn grabs_of(root: &Gd<Node>) -> impl Iterator<Item = Gd<Node>> {
+    let children = (0..root.get_child_count()).filter_map(|index| root.get_child(index));
+    children.filter(|child| child.is_class("SyncedGrab"))
 }

@@ -206,6 +206,18 @@ pub(super) fn act(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId, 
     let Some(pickable) = tools.borrow().acted_on(&node) else {
         return;
     };
+    // A grab is shown at the time of its hand, which a quick action overtakes.
+    if pickable
+        .holder()
+        .is_none_or(|holder| snap_zones::is_zone(&holder))
+    {
+        return session.with(|state| {
+            let logged = state.replicated.get(id).and_then(|node| node.attachment());
+            if logged.is_some_and(|held| held.mount.is_hand()) {
+                state.attachments.add_action(id, is_pressed);
+            }
+        });
+    }
     as_session(tools, &node, || _ = script::call(&node, method, &[]));
     // The same code has used the pickable up in its holder's game, which despawns it.
     if pickable.is_alive() && node.is_queued_for_deletion() {

@@ -68,7 +68,7 @@ impl XrToolsPass {
                     .retain_mut(|withheld| withheld.goes_on(state))
             })
         });
-        while let Some((id, is_pressed)) = session.with(|state| state.attachments.next_action()) {
+        for (id, is_pressed) in session.with(|state| state.attachments.take_actions()) {
             mirror::act(session, tools, id, is_pressed);
         }
         let is_joined = session.with(|state| state.connection.is_joined());

@@ -114,15 +114,21 @@ fn hold(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable, h
             ..holders::in_hand(state, id, hand, offset)
         }
     });
+    let is_reserved = session.with(|state| {
+        state
+            .scene
+            .get(id)
+            .is_some_and(|node| node.config().is_reserved)
+    });
     attach::to_hand(
         session,
         id,
         Attachment {
-            is_shared: !is_worn,
+            is_shared: !is_worn && !is_reserved,
             travels: true,
             ..Attachment::new(mount)
         },
-        true,
+        !is_reserved,
     );
     session.with(|state| {
         state

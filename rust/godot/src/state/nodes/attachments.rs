@@ -385,8 +385,8 @@ impl Attachments {
         }
     }
 
-    pub(crate) fn next_action(&mut self) -> Option<(NodeId, bool)> {
-        self.actions.pop_front()
+    pub(crate) fn take_actions(&mut self) -> VecDeque<(NodeId, bool)> {
+        std::mem::take(&mut self.actions)
     }
 }
 

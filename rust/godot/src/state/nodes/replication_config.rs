@@ -52,6 +52,8 @@ pub(crate) struct ReplicationConfig {
     pub stick_mask: u32,
     /// Whether players pick the root up, and own it only while they hold it.
     pub is_grabbable: bool,
+    /// Whether the owner keeps the root after letting it go.
+    pub is_reserved: bool,
 }
 
 impl ReplicationConfig {
