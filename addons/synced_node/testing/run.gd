@@ -107,7 +107,7 @@ func _start(player: int, is_restart: bool) -> int:
 	OS.set_environment("SYNCED_NODE_PLAYER_DATA", OS.get_environment("SYNCED_TEST_FOLDER").path_join("data %d" % player))
 	# Without a profile, a restarted game could get the key of another player who has crashed.
 	OS.set_environment("SYNCED_NODE_IDENTITY", "test player %d" % player)
-	var arguments := ["--headless", "--no-header", "--path", _project, "--script", PLAYER]
+	var arguments := ["--headless", "--no-header", "--xr-mode", "off", "--path", _project, "--script", PLAYER]
 	if _options.has("fps"):
 		arguments += ["--max-fps", _options["fps"]]
 	return OS.create_process(_godot, arguments)

@@ -6,7 +6,7 @@ const SCRIPT := "(script)"
 
 ## The current camera, and the origins and characters that carry it.
 var _carriers: Array[Node] = []
-## The groups by which scripts can find the player.
+## The groups that only a part of the player is in.
 var _groups := PackedStringArray()
 var _lookups: Dictionary[Script, String] = {}
 var _lookup := RegEx.create_from_string(
@@ -17,7 +17,9 @@ var _lookup := RegEx.create_from_string(
 func add(carrier: Node) -> void:
 	_carriers.append(carrier)
 	for part: Node in [carrier] + carrier.get_children().filter(_is_body):
-		_groups.append_array(part.get_groups())
+		for group in part.get_groups():
+			if part.get_tree().get_node_count_in_group(group) == 1:
+				_groups.append(group)
 
 
 ## Returns what each reference leads to, by the name of its variable or [constant SCRIPT].
@@ -25,11 +27,9 @@ func add(carrier: Node) -> void:
 func find(node: Node, objects: Dictionary) -> Dictionary:
 	var found := {}
 	_carriers = _carriers.filter(is_instance_valid)
-	# The scene around a rig may well set it up.
-	if not _carriers.any(node.is_ancestor_of):
-		for variable: String in objects:
-			if _is_player(objects[variable], node):
-				found[variable] = str(objects[variable].name)
+	for variable: String in objects:
+		if _is_player(objects[variable], node):
+			found[variable] = str(objects[variable].name)
 	var script: Script = node.get_script()
 	if script not in _lookups:
 		_lookups[script] = _find_lookup(script.source_code)
@@ -42,7 +42,7 @@ func _is_player(target: Node, user: Node) -> bool:
 	if target in _carriers or (target.get_parent() in _carriers and _is_body(target)):
 		return true
 	var is_autoload := user.get_parent() is Window
-	return not is_autoload and not target.is_ancestor_of(user) and target.get_children().any(_carriers.has)
+	return not is_autoload and target != user and not target.is_ancestor_of(user) and target.get_children().any(_carriers.has)
 
 
 func _is_body(node: Node) -> bool:

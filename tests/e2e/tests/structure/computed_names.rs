@@ -24,8 +24,9 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 16] = [
+const LOCAL_TOOLS: [&str; 17] = [
     "editor/android_permissions.gd",
+    "editor/debugger/unshared/finding.gd",
     "editor/debugger/unshared/late_joiner.gd",
     "editor/debugger/unshared/page.gd",
     "editor/debugger/unshared/remedy.gd",

@@ -17,7 +17,7 @@ var _page: Control
 func _enter_tree() -> void:
 	if "--diagnose" in OS.get_cmdline_user_args():
 		# An earlier run has left its answers.
-		EditorInterface.get_editor_settings().set_project_metadata("synced_node", "answers", {})
+		DirAccess.remove_absolute("res://.godot/editor/synced_node_answers.cfg")
 		EditorInterface.get_editor_settings().set_setting("network/debug/remote_port", OS.get_environment("DEBUG_ADDRESS").get_slice(":", 2).to_int())
 		get_tree().create_timer(TIMEOUT_SEC).timeout.connect(_give_up)
 		_diagnose.call_deferred()

@@ -168,6 +168,11 @@ func _compare(key: String) -> void:
 	for row: Dictionary in rows.values():
 		if row.state != first.state:
 			properties.merge(first.state.merged(row.state))
+	# Nodes without a name are matched by their number, and may have nothing to do with each other.
+	if "@" in key:
+		if properties and not first.is_authored and "@" not in first.parent and false not in presence.values():
+			_keep(Finding.new(first, "", presence, Finding.Kind.ADDED))
+		return
 	for property: String in properties:
 		_compare_property(rows, property)
 

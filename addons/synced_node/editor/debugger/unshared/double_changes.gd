@@ -4,6 +4,7 @@ extends RefCounted
 ## in both.
 
 const Finding := preload("finding.gd")
+const SourceLines := preload("source_lines.gd")
 ## Two writes of a synced property have the same cause if they are closer than this, in seconds.
 const WRITE_GAP_MAX := 0.5
 const KEPT_MAX := 5000
@@ -74,5 +75,7 @@ func get_findings() -> Dictionary[String, Finding]:
 
 func _keep(finding: Finding) -> void:
 	finding.is_lasting = true
+	var earlier: Finding = _findings.get(finding.get_key())
+	finding.is_derived = earlier.is_derived if earlier else SourceLines.are_setters(finding)
 	if _findings.size() < KEPT_MAX:
 		_findings[finding.get_key()] = finding

@@ -14,6 +14,8 @@ const TITLES := {
 	Kind.ONE_PLAYER: "Assumes one player", Kind.ADDED: "Made at run time", Kind.REMOVED: "Removed locally",
 }
 
+static var _file: ConfigFile
+
 ## The node's row from the survey of a game that has it.
 var node: Dictionary
 ## Empty if the node itself is missing.
@@ -23,6 +25,9 @@ var values: Dictionary
 var kind: Kind
 ## Whether the previous comparison found it too. Otherwise a change may just be on its way.
 var is_lasting := false
+
+## Whether only setters assign the variable, so that it follows from others.
+var is_derived := false
 
 var _changes_everywhere := false
 
@@ -55,21 +60,20 @@ func get_key() -> String:
 	return "%s:%s" % [node.key, property]
 
 
-## Like [method get_key], but the same for each spawned instance, and in later runs.
+## Like [method get_key], but the same for each instance of a scene, and in later runs.
 func get_lasting_key() -> String:
-	return "%s:%s" % [":".join(node.places[-1]) if node.places else node.key, property]
+	var place: String = ":".join(node.places[0]) if node.places else node.key
+	return "%s:%s" % [node.script if kind == Kind.ONE_PLAYER else place, property]
 
 
 ## Returns the answer that was given in this or an earlier run.
 func get_answer() -> Answer:
-	var answers := _answers()
-	return answers[get_lasting_key()] if get_lasting_key() in answers else Answer.NONE
+	return _answers().get_value("answers", get_lasting_key(), Answer.NONE)
 
 
 func set_answer(answer: Answer) -> void:
-	var answers := _answers().duplicate()
-	answers[get_lasting_key()] = answer
-	EditorInterface.get_editor_settings().set_project_metadata("synced_node", "answers", answers)
+	_answers().set_value("answers", get_lasting_key(), answer)
+	_answers().save(_answers_path())
 
 
 ## Whether the finding needs no change, by the author's answer or else by a guess.
@@ -90,7 +94,7 @@ func describe_values() -> String:
 	for player: String in values:
 		var value: Variant = values[player]
 		if property.is_empty():
-			value = "has it" if value else "lacks it"
+			value = "lacks it" if not value else "has it" if false in values.values() else "has its own"
 		elif kind == Kind.ONE_PLAYER:
 			value = "its own " + value if property != Survey.OwnPlayer.SCRIPT else value
 		elif (value is String or value is StringName) and not is_any_part_covered(property, node):
@@ -108,8 +112,16 @@ func describe_values() -> String:
 func _is_probably_local() -> bool:
 	var is_body := ClassDB.is_parent_class(node.type, &"PhysicsBody3D") or ClassDB.is_parent_class(node.type, &"PhysicsBody2D")
 	var is_restless := _changes_everywhere and not (is_body and property.get_slice(":", 0) == "position")
-	return node.scope != Survey.Scope.SHARED or is_restless
+	return node.scope != Survey.Scope.SHARED or is_restless or is_derived
 
 
-static func _answers() -> Dictionary:
-	return EditorInterface.get_editor_settings().get_project_metadata("synced_node", "answers", {})
+static func _answers() -> ConfigFile:
+	if _file == null:
+		_file = ConfigFile.new()
+		_file.load(_answers_path())
+	return _file
+
+
+## The editor's own project metadata is saved only when it exits.
+static func _answers_path() -> String:
+	return EditorInterface.get_editor_paths().get_project_settings_dir().path_join("synced_node_answers.cfg")

@@ -46,7 +46,7 @@ func _init(comparison: Comparison = null) -> void:
 	_shows_local.tooltip_text = "Also list menus, sounds, values that keep changing in every game,\nand what you have called personal or for show."
 	_answers.allow_unpress = true
 	_late.text = "Add Late Joiner"
-	_late.tooltip_text = "Start another instance, to see what a player lacks who joins now."
+	_late.tooltip_text = "Start another instance, to see what a player lacks who joins now.\nIt gets a guest's user arguments, and runs without a headset."
 	_open.text = "Open Script"
 	_advice.mouse_filter = Control.MOUSE_FILTER_PASS
 	var bar := HBoxContainer.new()
@@ -135,19 +135,20 @@ func _select(finding: Finding) -> void:
 	if _is_selected(finding):
 		return
 	_selected = finding
-	_remedy = Remedy.new(finding) if finding else null
 	_lines.assign(SourceLines.find(finding) if finding else [])
 	_show_selection()
 
 
 func _show_selection() -> void:
 	var answer := _selected.get_answer() if _selected else Finding.Answer.NONE
+	# A remedy loads scenes, which takes time and may print their errors.
+	_remedy = Remedy.new(_selected) if answer == Finding.Answer.SHARED else null
 	for button in _answers.get_buttons():
 		button.disabled = _selected == null
 		button.set_pressed_no_signal(button.get_meta(&"answer") == answer)
 	_open.disabled = _lines.is_empty()
-	_apply.disabled = answer != Finding.Answer.SHARED or not _remedy.can_apply()
-	_apply.text = _remedy.get_title() if _selected else "Add SyncedNode"
+	_apply.disabled = _remedy == null or not _remedy.can_apply()
+	_apply.text = _remedy.get_title() if _remedy else "Add SyncedNode"
 	if _selected == null:
 		_advise("")
 		return

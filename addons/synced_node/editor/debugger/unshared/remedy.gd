@@ -35,6 +35,8 @@ func _init(finding: Finding) -> void:
 		_advice = "A game has removed this node only for itself. Enable Players Can Despawn on its SyncedNode, and call despawn()."
 	elif finding.values.values().any(func(value: Variant) -> bool: return value != null and typeof(value) not in PropertyCheck.SYNCABLE_TYPES):
 		_advice = "A value of this type cannot be synced. Sync a variable whose setter sets it."
+	elif finding.values.values().any(func(value: Variant) -> bool: return value is Dictionary and null in value):
+		_advice = "The keys of this dictionary are objects. Rebuild it in each game from what is synced."
 	else:
 		_choose_scene(node)
 		if finding.kind in [Finding.Kind.TWICE, Finding.Kind.LATE]:

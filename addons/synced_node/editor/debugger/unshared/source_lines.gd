@@ -16,16 +16,30 @@ static func find(finding: Finding) -> Array[Dictionary]:
 		var text: String = finding.property if finding.property.is_valid_unicode_identifier() else finding.values.values()[0]
 		_search(own, RegEx.create_from_string(r"^\s[^#]*\Q%s\E" % text), found)
 	elif finding.property.is_valid_unicode_identifier():
-		_search(own, RegEx.create_from_string(r"^\s+(self\.)?" + finding.property + CHANGE), found)
+		var script: Script = load(own) if ResourceLoader.exists(own, "Script") else null
+		while script != null:
+			_search(script.resource_path, RegEx.create_from_string(r"^\s+(self\.)?" + finding.property + CHANGE), found)
+			script = script.get_base_script()
 		# Any node has the engine's properties, so only a line that names this one counts.
 		var is_variable: bool = finding.property in finding.node.get("variables", []) or finding.kind == Finding.Kind.TWICE
 		var receiver := "" if is_variable else r"\Q%s\E\W*" % finding.node.path.get_file()
 		_search_project(RegEx.create_from_string(r"(?i)^\s[^#]*%s\.%s%s" % [receiver, finding.property, CHANGE]), found)
 	elif finding.property.is_empty() and not finding.node.is_authored and finding.node.places:
 		_search_project(RegEx.create_from_string(r"\Q%s\E" % finding.node.places[0][0].get_file()), found)
+		var loads := found.duplicate()
+		found.clear()
+		for at: Dictionary in loads:
+			_search(at.file, RegEx.create_from_string(r"\.instantiate\("), found)
+		found.append_array(loads if found.is_empty() else [])
 	elif finding.property.is_empty():
 		_search(own, RegEx.create_from_string(r"^\s[^#]*free\(\)"), found)
 	return found.slice(0, LINES_MAX)
+
+
+## Returns [code]true[/code] if the finding's variable is assigned only below a [code]var[/code] line.
+static func are_setters(finding: Finding) -> bool:
+	var lines := find(finding)
+	return not lines.is_empty() and lines.all(func(at: Dictionary) -> bool: return at.function.is_empty())
 
 
 static func describe(lines: Array[Dictionary]) -> String:
