@@ -11,6 +11,7 @@ extends Node
 
 enum Stage { ARRIVED, HAS_MINGLED, AT_TABLE, HAS_PLAYED, AT_TENNIS, AT_TOWER, RESTING, REPORTED }
 
+const ScreenLog := preload("../film/screen_log.gd")
 const BEACON_SEC := 0.1
 const STILL_SEC := 1.5
 const REST_TIMEOUT_SEC := 90.0
@@ -42,6 +43,8 @@ func _ready() -> void:
 	await _enter()
 	body = BotBody.new(self, _main.player)
 	add_child(body)
+	if OS.get_environment(ScreenLog.VARIABLE):
+		add_child(ScreenLog.new(self))
 	var seconds := Arguments.value("--bot").to_float()
 	if seconds > 0.0:
 		await _play(seconds)
