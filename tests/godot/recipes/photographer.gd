@@ -19,6 +19,8 @@ const SHOTS := {
 	vehicle = [Vector3(9.5, 2, -1.4), Vector3(5, 1.1, 1.3), ["Cart"]],
 	mechanisms = [Vector3(1.2, 1.9, -3.6), Vector3(3.7, 1.2, -8), ["Door", "Drawer", "Wheel"]],
 	shared_video = [Vector3(0.5, 1.8, -1), Vector3(0, 1.85, -6), ["Screen"]],
+	own_tool = [Vector3(5.6, 1.9, 5.9), Vector3(7.1, 1.42, 8.3), []],
+	same_room = [Vector3(-2.6, 1.7, -1.6), Vector3(0, 1.3, 0.2), []],
 	panel = [Vector3(-2, 1.6, -0.9), Vector3(-2, 1.48, -3), ["Poll"]],
 }
 
@@ -53,7 +55,8 @@ func take(title: String) -> void:
 	_camera.get_child(0).force_update_transform()
 	for node in scene.get_children():
 		if node is Node3D:
-			node.visible = node.name in shot[2] + ["Table", "XROrigin3D"] or title == "bow" and node.name.begins_with("Arrow")
+			node.visible = node.name in shot[2] + ["Table", "XROrigin3D"] or title == "bow" and node.name.begins_with("Arrow") \
+					or title == "own_tool" and node.is_in_group("tools")
 	scene.get_node("SyncedAvatar").get_avatar().name_tag.show()
 	var form: Control = scene.get_node("Friends")
 	if title == "invitation":

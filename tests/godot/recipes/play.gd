@@ -29,6 +29,8 @@ func _test() -> void:
 	await _shoot_arrow(2)
 	await _box()
 	await _open_and_turn()
+	await _use_own_tools()
+	await _align()
 	await _race_for_seat()
 	await _ride(1, 2)
 	await _stand_up()
@@ -271,6 +273,51 @@ func _box() -> void:
 	at("SyncedAvatar").animate_hands = true
 
 
+func _tool_of(who: int) -> Node3D:
+	var tools := get_tree().get_nodes_in_group("tools").filter(func(tool: Node) -> bool:
+		return tool.get_node("SyncedNode").get_owner_id() == who)
+	return tools[0] if tools.size() == 1 else null
+
+
+func _use_own_tools() -> void:
+	await all_see("each player has one tool", func() -> bool: return _tool_of(1) and _tool_of(2))
+	if player < 3:
+		await take(_tool_of(player))
+	await picture("own_tool")
+	if player < 3:
+		await tap(KEY_E)
+	await all_see("a dropped tool stays reserved", func() -> bool:
+		return [1, 2].all(func(who: int) -> bool:
+			var grab: SyncedGrab = _tool_of(who).get_node("SyncedGrab") if _tool_of(who) else null
+			return grab and not grab.is_held() and grab.can_grab() == (who == player)))
+
+
+## The guest's headset has another origin and heading in the room than the host's.
+func _align() -> void:
+	var room := Transform3D(Basis(Vector3.UP, 0.8), Vector3(1.5, 0, -2)) if player == 2 else Transform3D()
+	if player < 3:
+		at("SyncedAvatar").animate_hands = false
+		rig.global_transform = room * Transform3D(Basis(Vector3.UP, 1.2 * (3 - 2 * player)), Vector3(0.6 * (3 - 2 * player), 0, 0.5))
+		for corner: Vector3 in [Vector3(0, 1.05, 0), Vector3(0, 1.05, -0.5)]:
+			await frames()
+			me.right_hand.global_position = room * corner
+			at("SameRoom").touch()
+		await frames()
+		me.right_hand.global_position = room * Vector3(0, 1.05, 0.3)
+	await all_see("hands that meet in the room meet in the game", func() -> bool:
+		return at("SyncedAvatar").get_avatar(3 - player).right_hand.global_position.distance_to(room * Vector3(0, 1.05, 0.3)) < 0.01)
+	await all_see("the other's body and voice are off", func() -> bool:
+		return not at("SyncedAvatar").get_avatar(3 - player).humanoid.visible and SyncedSession.voice.get_player_volume(3 - player) == 0.0)
+	at("SameRoom").set_process(false)
+	for avatar: SyncedAvatar.Body in at("SyncedAvatar").get_avatars():
+		avatar.humanoid.show()
+	await picture("same_room")
+	# The other steps use global positions.
+	scene.transform = Transform3D()
+	await stand(3 + player, 6)
+	at("SyncedAvatar").animate_hands = true
+
+
 func _race_for_seat() -> void:
 	await meet()
 	if player < 3:
@@ -371,6 +418,7 @@ func _join_late() -> void:
 	await all_see("the signs agree", func() -> bool: return state.call() == expected and [at("Poll").soup, at("Poll").salad] == [2, 2])
 	await all_see("the film agrees", func() -> bool: return absf(at("Screen/Video").stream_position - expected[3]) < 0.2)
 	await all_see("the riders are in their seats", _are_seated)
+	await all_see("the late joiner has a tool too", func() -> bool: return _tool_of(1) and _tool_of(2) and _tool_of(3))
 	await all_see("the door is still open", func() -> bool: return at("Door").rotation.y < -0.6)
 
 
@@ -383,6 +431,7 @@ func _go_on() -> void:
 		SyncedSession.leave()
 		await SyncedSession.session_left
 	await all_see("a player has left", func() -> bool: return SyncedSession.get_players().size() == 2)
+	await all_see("and so has their tool", func() -> bool: return get_tree().get_nodes_in_group("tools").size() == 2)
 	await _fetch(3)
 	if player == 3:
 		await reach(at("Plate").position)

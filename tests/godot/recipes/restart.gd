@@ -7,6 +7,7 @@ var _acts: Array[Array] = [
 	[_hold.bind("Gun"), 2, _shoot.bind(2)],
 	[_hold.bind("Sword2"), 2, _fence],
 	[_hold.bind("Bow"), 2, _shoot_arrow.bind(2)],
+	[_use_own_tools, 2, _use_own_tools],
 	[_hold_the_wheel, 2, _open_and_turn],
 	[_ride.bind(2, 1), 2, _ride_again],
 	[_ride.bind(1, 2), 1, _ride_again],

@@ -64,7 +64,7 @@ fn the_tutorial_has_at_most_ten_pages_and_each_leads_to_the_next() -> Outcome {
 }
 
 #[test]
-fn the_manual_for_making_a_game_has_at_most_30_000_words() -> Outcome {
+fn the_manual_for_making_a_game_has_fewer_than_30_000_words() -> Outcome {
     let index = quotes::read(format!("{DOCS}/making_a_game.md"))?;
     let pages = listed(&index);
     assert!(pages.len() > TUTORIAL_PAGES_MAX, "{pages:?}");
@@ -75,7 +75,7 @@ fn the_manual_for_making_a_game_has_at_most_30_000_words() -> Outcome {
             .count();
     }
     assert!(
-        words <= GAME_MANUAL_WORDS_MAX,
+        words < GAME_MANUAL_WORDS_MAX,
         "the manual has {words} words: move details of single methods to the class reference"
     );
     Ok(())
