@@ -81,6 +81,14 @@ impl CodeBlock {
             format!("extends \"{base}\"\nfunc run() -> void:\n{body}")
         }
     }
+
+    /// Returns a [`Player`](crate::player::Player)'s expression for a new `Node` with the block as
+    /// its script.
+    #[must_use]
+    pub fn node(&self) -> String {
+        let script = serde_json::Value::from(self.script("res://docs/context.gd"));
+        format!("scripted(Node.new(), {script})")
+    }
 }
 
 fn list_files(folder: &Path, extension: &str, found: &mut Vec<PathBuf>) -> Outcome {

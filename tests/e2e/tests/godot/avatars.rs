@@ -182,6 +182,7 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
     }
     let mute =
         CodeBlock::find(CUSTOMIZING_PAGE, "_on_mute_toggled")?.script("res://docs/context.gd");
+    ben.add_latency()?;
     ben.run(&format!("scripted(world, {mute:?})._on_mute_toggled(true)"))?;
     assert!(ben.get::<bool>(&format!("{OWN}.voice.microphone_muted"))?);
     ann.until(&format!("{mouth} < 0.0025"))?;
@@ -245,6 +246,7 @@ fn the_guides_friends_meet_by_an_invite_and_play_catch_in_a_room() -> Outcome {
 fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outcome {
     let session = GameSession::begin("avatars-follow")?;
     let mut ann = session.open("ann", "avatars")?;
+    ann.add_latency()?;
     let hats = CodeBlock::find(CUSTOMIZING_PAGE, "add_hat")?.code;
     ann.run(&format!(
         "{AVATARS}.models.assign([null, load('res://acts/puppet.gd').variant('mixamo')])\n\

@@ -179,6 +179,7 @@ fn the_next_host_of_a_dedicated_server_continues_the_level_and_can_restart_it() 
     let main = "world.get_node(\"Main\")";
     let join = |name| -> Outcome<Player> {
         let mut player = session.open(name, "nothing")?;
+        player.add_latency()?;
         player.run(&format!("var code := {code}\n{}", build.join("\n")))?;
         player.until(&format!(
             "SyncedSession.is_joined() and {main}.level != null"
@@ -212,12 +213,12 @@ fn animations_play_for_everybody() -> Outcome {
     };
     let lasting = code(page, "var action")? + &CodeBlock::find(page, "func wave")?.code;
     let [mut ann, mut ben] = play("animations", &lasting, &build("\"action\""))?;
-    ben.until(&plays("idle"))?;
-    ann.run("synced(\"Actor\").request_ownership(); world.get_node(\"Actor\").action = \"walk\"")?;
-    ben.until(&plays("walk"))?;
-    ann.until("synced(\"Actor\").is_owner()")?;
-    ann.run("press(\"ui_accept\")")?;
-    ben.until(&plays("wave"))?;
+    ann.until(&plays("idle"))?;
+    ben.run("synced(\"Actor\").request_ownership(); world.get_node(\"Actor\").action = \"walk\"")?;
+    ann.until(&plays("walk"))?;
+    ben.until("synced(\"Actor\").is_owner()")?;
+    ben.run("press(\"ui_accept\")")?;
+    ann.until(&plays("wave"))?;
     end([ann, ben])
 }
 
@@ -244,8 +245,8 @@ fn the_examples_for_migrating_from_other_libraries_work() -> Outcome {
     let build = "add_synced(\"Avatar\", scripted(CharacterBody3D.new(), code), {live_properties \
         = [\"position\"]})";
     let [mut ann, mut ben] = play("netfox", &code(page, "move_and_slide")?, build)?;
-    ann.run("synced(\"Avatar\").request_ownership(); Input.action_press(\"ui_right\")")?;
-    ben.until("world.get_node(\"Avatar\").position.x > 0.5")?;
+    ben.run("synced(\"Avatar\").request_ownership(); Input.action_press(\"ui_right\")")?;
+    ann.until("world.get_node(\"Avatar\").position.x > 0.5")?;
     end([ann, ben])?;
 
     let page = "addons/synced_node/docs/coming_from_multiplayer_synchronizer.md";
@@ -264,6 +265,8 @@ fn the_examples_for_migrating_from_other_libraries_work() -> Outcome {
     ann.until("world.get_meta(\"said\", []) == [2, \"hello\"]")?;
     ann.run("world.get_node(\"Chat\").whisper(me, \"to myself\")")?;
     ann.until("world.get_meta(\"said\", []) == [1, \"to myself\"]")?;
+    ben.run("world.get_node(\"Chat\").whisper(1, \"psst\")")?;
+    ann.until("world.get_meta(\"said\", []) == [2, \"psst\"]")?;
     ben.quit()?;
     ann.run("await world.get_node(\"Chat\").host_again()")?;
     ann.until("SyncedSession.is_joined() and journal.count(\"session_joined\") == 2")?;
@@ -280,8 +283,8 @@ fn a_wall_built_by_a_script_appears_for_everyone() -> Outcome {
         main.add_child(spawner)
         world.add_child(main)";
     let [mut ann, mut ben] = play("wall", &code(page, "build_wall")?, build)?;
-    ann.run("world.get_node(\"Main\").add_wall()")?;
-    ben.until(
+    ben.run("world.get_node(\"Main\").add_wall()")?;
+    ann.until(
         "world.get_node(\"Main\").get_children().any(func(node: Node) -> bool: return node is \
          CSGBox3D and node.size.x == 5.0)",
     )?;
@@ -312,12 +315,19 @@ fn objects_held_with_another_toolkit_are_replicated() -> Outcome {
     );
     let [mut ann, mut ben] = play("toolkit", &code(page, "$Grabbable")?, &body)?;
     let grabbable = "world.get_node(\"Body/Grabbable\")";
-    ann.run(&format!("{grabbable}.grabbed.emit()"))?;
-    ben.until(&format!("not {grabbable}.enabled"))?;
-    ben.run(&format!("{grabbable}.grabbed.emit()"))?;
-    ben.until(&format!("{grabbable}.drops == 1"))?;
-    ann.run(&format!("{grabbable}.released.emit()"))?;
-    ben.until(&format!("{grabbable}.enabled"))?;
+    for turn in 0..2 {
+        let [holder, rival] = if turn == 0 {
+            [&mut ann, &mut ben]
+        } else {
+            [&mut ben, &mut ann]
+        };
+        holder.run(&format!("{grabbable}.grabbed.emit()"))?;
+        rival.until(&format!("not {grabbable}.enabled"))?;
+        rival.run(&format!("{grabbable}.grabbed.emit()"))?;
+        rival.until(&format!("{grabbable}.drops == 1"))?;
+        holder.run(&format!("{grabbable}.released.emit()"))?;
+        rival.until(&format!("{grabbable}.enabled"))?;
+    }
     end([ann, ben])?;
 
     let hand = "var shown := Node3D.new()
@@ -325,10 +335,10 @@ fn objects_held_with_another_toolkit_are_replicated() -> Outcome {
         world.add_child(shown)
         add_synced(\"Hand\", scripted(Node3D.new(), code), {live_properties = [\"transform\"]})";
     let [mut ann, mut ben] = play("toolkit-hand", &code(page, "shown_right_hand")?, hand)?;
-    ann.run(
+    ben.run(
         "synced(\"Hand\").request_ownership(); world.get_child(0).position = Vector3(1, 2, 3)",
     )?;
-    ben.until("world.get_node(\"Hand\").position == Vector3(1, 2, 3)")?;
+    ann.until("world.get_node(\"Hand\").position == Vector3(1, 2, 3)")?;
     end([ann, ben])
 }
 
@@ -350,6 +360,7 @@ fn play(name: &str, code: &str, build: &str) -> Outcome<[Player; 2]> {
     let build: Vec<_> = build.lines().map(str::trim_start).collect();
     let build = build.join("\n");
     for player in &mut players {
+        player.add_latency()?;
         player.run(&format!("var code := {code}\n{build}"))?;
         player.run(&format!(
             "if SyncedSession.get_state() == SyncedSession.STATE_OFFLINE: \

@@ -13,7 +13,7 @@ use synced_harness::{
 
 use crate::game_servers;
 
-const PAGE: &str = "addons/synced_node/docs/game_logic.md";
+const PAGE: &str = "addons/synced_node/docs/game_servers.md";
 /// The guide's main scene. Its camera lowers the detail of the target for the shooter, and its roof
 /// is the only wall.
 const SCENE: &str = r#"[gd_scene format=3]

@@ -19,11 +19,7 @@ fn arrives(player: &mut Player, invitation: &str) -> Outcome {
 
 /// An expression for a node with the page's script that contains this text.
 fn script(text: &str) -> Outcome<String> {
-    let code = CodeBlock::find(PAGE, text)?.code;
-    Ok(format!(
-        "scripted(Node.new(), {:?})",
-        format!("extends Node\n{code}")
-    ))
+    Ok(CodeBlock::find(PAGE, text)?.node())
 }
 
 #[test]

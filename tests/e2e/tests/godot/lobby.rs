@@ -74,6 +74,7 @@ fn a_ray_types_a_name_and_scrolls_to_a_player_to_quieten_block_kick_and_report()
     // The manual's script hides the panel, and must bring it back with the reason.
     let menu = CodeBlock::find("addons/synced_node/docs/safety_menu.md", "func toggle")?.code;
     let menu = menu.replace("Lobby3D", "Panel");
+    bob.add_latency()?;
     bob.run(&format!("world.add_child(scripted(Node.new(), {menu:?}))"))?;
     click_in_row(&mut ann, "bob", "Kick")?;
     click(&mut ann, &["Cheating", "N", "O", "Ban", "Send"])?;

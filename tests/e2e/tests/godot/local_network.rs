@@ -4,7 +4,9 @@ use std::{net::Ipv4Addr, path::Path, process::Command};
 
 use serde_json::{Value, json};
 use synced_harness::{
-    Failure, Outcome, folder,
+    Failure, Outcome,
+    code_blocks::CodeBlock,
+    folder,
     game_session::{GAME_NAME, GAME_VERSION},
     lan::{Lan, UpnpRouter},
     player::Player,
@@ -13,6 +15,7 @@ use synced_harness::{
 };
 use synced_protocol::control::PROTOCOL_VERSION;
 
+const PAGE: &str = "addons/synced_node/docs/local_network.md";
 const ROWS: &str = "world.part(\"LanGames\").get_children()";
 const NAMES: &str = "Array(SyncedSession.lan.get_games()).map(func(game): return game.name)";
 const ROUTER: u8 = 4;
@@ -318,6 +321,41 @@ fn forged_announcements_are_filtered_bounded_and_pinned() -> Outcome {
     assert_eq!(ann.get::<Vec<String>>(NAMES)?.len(), 64);
     ann.quit()?;
     eve.quit()
+}
+
+#[test]
+fn the_guides_scripts_find_a_game_and_open_a_port_of_the_router() -> Outcome {
+    let (folder, lan) = (folder::fresh("local-network-guide")?, Lan::new(4)?);
+    let [mut ann, mut ben, mut cat] = players(&lan, &folder, ["ann", "ben", "cat"], "nothing")?;
+    lan.put_outside(2, ROUTER, PUBLIC)?;
+    let _router = UpnpRouter::start(&lan, ROUTER, None, ALLOW, &folder)?;
+    let call = |player: &mut Player, block: &str| {
+        let guide = CodeBlock::find(PAGE, block)?.node();
+        player.run(&format!(
+            "world.add_child({guide})\nworld.get_child(-1).{block}"
+        ))
+    };
+
+    ann.run("SyncedSession.host({lan_name = 'Ada'})")?;
+    cat.add_latency()?;
+    call(&mut cat, "search()")?;
+    cat.wait_for_log("Ada at ")?;
+    cat.run("world.get_child(-1).join_chosen(SyncedSession.lan.get_games()[0])")?;
+    ann.until("SyncedSession.get_players().size() == 2")?;
+    cat.quit()?;
+
+    ann.run("SyncedSession.leave(); await SyncedSession.session_left")?;
+    call(&mut ann, "host_for_friends()")?;
+    ann.wait_for_log("Send this to your friends: ")?;
+    let url: String = ann.get("SyncedSession.get_invite_url()")?;
+    let (_, port_and_pin) = url.rsplit_once(':').unwrap();
+    ben.add_latency()?;
+    ben.run(&format!(
+        "SyncedSession.connect_to_server('synced://{PUBLIC}:{port_and_pin}')"
+    ))?;
+    ben.until("SyncedSession.get_players().size() == 2")?;
+    ben.quit()?;
+    ann.quit()
 }
 
 #[test]

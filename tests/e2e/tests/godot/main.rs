@@ -80,6 +80,7 @@ mod scenes;
 mod setters;
 mod shared_physics;
 mod single_player;
+mod snippets;
 mod spawn_poses;
 mod stale_bodies;
 mod standalone_headsets;

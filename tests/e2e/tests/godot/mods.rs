@@ -106,7 +106,11 @@ fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
         .map_err(|_| Failure::new("expected two players"))?;
     players.iter_mut().try_for_each(add_lamp)?;
     let [ann, ben] = &mut players;
-    let host = |mods: &[&Path]| format!("SyncedSession.host({{port = 0, mods = {mods:?}}})");
+    let line = CodeBlock::find(PAGE, "host({mods = [\"res://rules")?.code;
+    let host = |mods: &[&Path]| {
+        line.trim()
+            .replace("[\"res://rules.elf\"]", &format!("{mods:?}, port = 0"))
+    };
     let missing = host(&[Path::new("res://missing.elf")]);
     assert!(ann.get::<bool>(&format!("{missing} == ERR_INVALID_PARAMETER"))?);
     ann.run(&host(&[&lenient, &rules]))?;
@@ -133,9 +137,9 @@ fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
     let mut ann = session.open("ann", "nothing")?;
     add_lamp(&mut ann)?;
     let url = session.server_mut().url();
-    ann.run(&format!(
-        "SyncedSession.connect_to_server({url:?}, {{mods = [{rules:?}]}})"
-    ))?;
+    let line = CodeBlock::find(PAGE, "play.example.org")?.code;
+    let line = line.replace("synced://play.example.org", &url);
+    ann.run(&line.replace("\"res://rules.elf\"", &format!("{rules:?}")))?;
     ann.until(
         "SyncedSession.is_joined() and not world.get_node(\"Lamp/SyncedNode\").is_pending()",
     )?;
@@ -336,10 +340,14 @@ fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
     let mut players: [Player; 2] = players
         .try_into()
         .map_err(|_| Failure::new("expected two players"))?;
-    sit_down(
-        &mut players[0],
-        &format!("host({{port = 0, mods = [{cards:?}], scene_rules = {scenes:?}}})"),
-    )?;
+    let line = CodeBlock::find(PAGE, "cards.elf")?
+        .code
+        .replace("\"res://cards.elf\"", &format!("{cards:?}"))
+        .replace(
+            "\"res://scene_rules.json\"",
+            &format!("{scenes:?}, port = 0"),
+        );
+    sit_down(&mut players[0], line.trim_start_matches("SyncedSession."))?;
     let invite: String = players[0].get("SyncedSession.get_invite_url()")?;
     sit_down(&mut players[1], &format!("connect_to_server({invite:?})"))?;
     deal_twice(&mut players)?;
@@ -348,6 +356,7 @@ fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
 
 /// Opens the guide's table, and starts a session with this call.
 fn sit_down(player: &mut Player, start: &str) -> Outcome {
+    player.add_latency()?;
     player.run(&format!(
         "player.add_sibling(load(\"res://cards/table.tscn\").instantiate())\nSyncedSession.{start}"
     ))?;
@@ -420,6 +429,7 @@ fn join(session: &GameSession, name: &str) -> Outcome<Player> {
 fn add_lamp(player: &mut Player) -> Outcome {
     let code = CodeBlock::find(PAGE, "notice")?.code;
     let code = serde_json::Value::from(code);
+    player.add_latency()?;
     player.run(&format!(
         "add_synced(\"Lamp\", scripted(Node.new(), {code}), \
          {{confirmed_properties = [\"score\", \"brightness\"], write_access = \

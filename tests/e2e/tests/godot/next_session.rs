@@ -55,8 +55,8 @@ fn only_a_guest_who_hosts_continues_the_world_of_a_host_who_has_quit() -> Outcom
     let [mut ann, mut ben, mut cleo, mut dan] =
         session.join_all(["ann", "ben", "cleo", "dan"], "things")?;
     let guide = CodeBlock::find("addons/synced_node/docs/away.md", "host_left")?;
-    let guide = Value::from(format!("extends Node\n{}", guide.code));
-    dan.run(&format!("player.add_child(scripted(Node.new(), {guide}))"))?;
+    dan.add_latency()?;
+    dan.run(&format!("player.add_child({})", guide.node()))?;
     ann.run("thing('Board').label = 'secret'")?;
     for guest in [&mut ben, &mut cleo, &mut dan] {
         guest.until("thing('Board').label == 'secret'")?;

@@ -27,7 +27,9 @@ fn script(text: &str) -> Outcome<Value> {
 
 /// Starts a game with the guide's scene, and with three coins to collect.
 fn start(session: &GameSession, name: &str) -> Outcome<Player> {
-    with_progress(session.open(name, "nothing")?)
+    let mut player = session.open(name, "nothing")?;
+    player.add_latency()?;
+    with_progress(player)
 }
 
 pub(crate) fn with_progress(mut player: Player) -> Outcome<Player> {

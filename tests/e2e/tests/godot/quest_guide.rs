@@ -13,6 +13,7 @@ use synced_harness::{
 };
 
 const PAGE: &str = "addons/synced_node/docs/sign_in.md";
+const SERVICE_PAGE: &str = "addons/synced_node/docs/tokens.md";
 /// Answers in place of the stores, which accept only the proof "good".
 const STORES: &str = r#"
 globalThis.fetch = async (url, options) => Response.json(url.includes("oculus")
@@ -25,9 +26,9 @@ globalThis.fetch = async (url, options) => Response.json(url.includes("oculus")
 #[test]
 fn a_stores_proof_becomes_a_token_and_a_forged_one_does_not() -> Outcome {
     let folder = folder::fresh("quest-sign-in-service")?;
-    let code = CodeBlock::in_language(PAGE, "js", "createServer")?.code + STORES;
+    let code = CodeBlock::in_language(SERVICE_PAGE, "js", "createServer")?.code + STORES;
     fs::write(folder.join("sign_in.mjs"), code).map_err(Failure::of("sign_in.mjs"))?;
-    let start = CodeBlock::in_language(PAGE, "sh", "genpkey")?.code;
+    let start = CodeBlock::in_language(SERVICE_PAGE, "sh", "genpkey")?.code;
     let start = format!("PATH=$TOOLS:$PATH\n{start}PORT=0 exec node sign_in.mjs");
     let mut command = shell(&folder, &start)?;
     command.env("TOOLS", setup::path("node")?);
@@ -37,6 +38,7 @@ fn a_stores_proof_becomes_a_token_and_a_forged_one_does_not() -> Outcome {
     let options = game_server().set("tokens", folder.join("public.pem").display());
     let session = GameSession::begin_with("quest-sign-in", &options)?;
     let mut ann = session.open("ann", "nothing")?;
+    ann.add_latency()?;
     let script = CodeBlock::find(PAGE, "func join_with")?.script("res://docs/context.gd");
     ann.run(&format!(
         "ProjectSettings.set_setting('synced_node/rooms/server_url', {:?})\nscripted(world, {:?})",

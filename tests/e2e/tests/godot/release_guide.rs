@@ -27,6 +27,7 @@ fn a_room_keeps_its_name_and_values_through_a_release_and_a_rollback() -> Outcom
             .set("host_rights", true),
     )?;
     let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "nothing")?.remove(0);
+    ann.add_latency()?;
     let script = CodeBlock::find(PAGE, "extends Label")?.code;
     ann.run(&format!(
         "player.set_meta(\"notice\", scripted(Label.new(), {script:?}))\n\

@@ -10,6 +10,7 @@ use std::{
 use serde_json::Value;
 use synced_harness::{
     Failure, Outcome,
+    code_blocks::CodeBlock,
     game_session::{GameSession, wait_for_same_tree},
     player::Player,
     process::Process,
@@ -57,8 +58,10 @@ fn a_recorded_room_is_replayed_with_pause_seek_and_speed_to_its_digest() -> Outc
 
     let at_end = state(&folder, &["room.synrec"])?;
     assert_eq!(at_end["digest"], story.digest);
+    let guide = CodeBlock::find("addons/synced_node/docs/recording.md", "replay.play")?.node();
+    let guide = guide.replace("user://match.synrec", &file.display().to_string());
     viewer.run(&format!(
-        "SyncedSession.replay.play({file:?})\nSyncedSession.replay.paused = true"
+        "player.add_child({guide})\npress('ui_accept')\npress('ui_left')"
     ))?;
     viewer.until("SyncedSession.is_joined() and SyncedSession.replay.is_active()")?;
     let start: u64 = viewer.get(NOW)?;

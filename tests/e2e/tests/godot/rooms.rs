@@ -21,6 +21,7 @@ const BOARD: &str = "add_synced(\"Board\", scripted(Node.new(), \"extends Node\\
 fn players<const N: usize>(folder: &Path, url: &str, names: [&str; N]) -> Outcome<[Player; N]> {
     let mut players = open_players(&Godot::find()?, folder, &names, "nothing")?;
     for player in &mut players {
+        player.add_latency()?;
         player.run(&format!(
             "ProjectSettings.set_setting(\"synced_node/rooms/server_url\", {url:?})\n{BOARD}"
         ))?;
@@ -58,9 +59,9 @@ fn leave(player: &mut Player) -> Outcome {
 
 /// Awaits a function of the guide.
 fn run_guide(player: &mut Player, block: &str, call: &str) -> Outcome {
-    let code = Value::from(CodeBlock::find(PAGE, block)?.script("res://docs/context.gd"));
+    let guide = CodeBlock::find(PAGE, block)?.node();
     player.run(&format!(
-        "var guide := scripted(Node.new(), {code})\nawait guide.{call}\nguide.free()"
+        "var guide := {guide}\nawait guide.{call}\nguide.free()"
     ))
 }
 
@@ -240,7 +241,10 @@ fn a_room_of_a_cluster_is_found_through_any_server_and_survives_a_crash() -> Out
         &format!("join_room({code:?}, {{server_url = {url:?}}})"),
     )?;
 
+    let guide = CodeBlock::find("addons/synced_node/docs/clusters.md", "server_changed")?;
+    ann.run(&format!("player.add_child({})", guide.node()))?;
     cluster.kill(ann.get("SyncedSession.debug.get_server_id()")?)?;
+    ann.wait_for_log("connected to server")?;
     ann.run("world.get_node(\"Board\").score = 3")?;
     ben.until("world.get_node(\"Board\").score == 3")?;
     assert_eq!(ann.get::<String>("SyncedSession.get_room_code()")?, code);
@@ -286,6 +290,9 @@ fn a_room_is_listed_and_joined_over_tcp_where_udp_is_blocked() -> Outcome {
         "[SyncedSession.debug.get_transport(), SyncedSession.debug.get_stats().transport.kind]";
     assert_eq!(ann.get::<[String; 2]>(transports)?, ["udp"; 2]);
     assert_eq!(ben.get::<[String; 2]>(transports)?, ["tcp"; 2]);
+    let guide = CodeBlock::find("addons/synced_node/docs/networks.md", "describe_connection")?;
+    ben.run(&format!("world.add_child({})", guide.node()))?;
+    assert!(ben.get::<bool>("'blocks UDP' in world.get_child(-1).describe_connection()")?);
     ann.quit()?;
     ben.quit()?;
     server.stop()

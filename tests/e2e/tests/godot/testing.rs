@@ -76,7 +76,7 @@ fn the_runner_runs_a_games_tests_and_its_exit_code_reports_failure() -> Outcome 
     for test in ["icon", "menu", "crash"] {
         run(
             &project,
-            &[&format!("res://tests/{test}_test.gd")],
+            &["--round-trip=80", &format!("res://tests/{test}_test.gd")],
             0,
             "1 of 1 tests passed",
         )?;

@@ -61,6 +61,7 @@ impl GuardedServer {
     fn connect(&self, player: &mut Player, token: &str) -> Outcome {
         let code = CodeBlock::find(PAGE, "connect_to_server(\"synced:")?.code;
         let code = code.replace("synced://192.0.2.7:4870#sha256=…", &self.url);
+        player.add_latency()?;
         player.run(&code.replace("eyJ…", token))
     }
 
@@ -79,6 +80,8 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
     let known: (Vec<String>, String) =
         ann.get("[SyncedSession.get_player_roles(), SyncedSession.get_players()[me]]")?;
     assert_eq!(known, (vec!["admin".to_owned()], "anna".to_owned()));
+    let handler = CodeBlock::find(PAGE, "token_expired")?.node();
+    ben.run(&format!("player.add_child({handler})"))?;
     for (token, fault, reason) in [
         ("", "token_missing", "this server requires a signed token"),
         ("eyJ…", "token_invalid", "the player's token is invalid"),
@@ -87,6 +90,7 @@ fn a_player_with_the_guides_token_joins_and_others_are_refused_with_a_reason() -
         ben.until("journal.count(\"session_failed\") == 1")?;
         let (_, text): (String, String) = ben.get("journal.last(\"session_failed\")")?;
         assert!(text.contains(reason), "{text}");
+        ben.wait_for_log(reason)?;
         assert_eq!(ben.get::<String>("SyncedSession.get_error_code()")?, fault);
         ben.run("journal.all(\"session_failed\").clear()")?;
     }

@@ -104,6 +104,7 @@ fn script(text: &str) -> Outcome<Value> {
 /// Builds the guide's main scene, whose script enters a room.
 fn start(session: &GameSession, name: &str, token: &str, opens_vault: bool) -> Outcome<Player> {
     let mut player = session.open(name, "things")?;
+    player.add_latency()?;
     // The rules at this path are those of another scene's board.
     player.run("world.get_node(\"Board\").free()")?;
     let (url, coins) = (session.server().url(), script("var coins")?);

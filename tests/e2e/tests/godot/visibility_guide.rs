@@ -49,6 +49,7 @@ fn players_see_only_their_own_cards_until_the_dealer_shows_them() -> Outcome {
 /// Builds the guide's two scenes, and waits for the player's hand.
 fn sit_down(session: &GameSession, name: &str) -> Outcome<Player> {
     let mut player = session.open(name, "nothing")?;
+    player.add_latency()?;
     let cards = Value::from(CodeBlock::find(PAGE, "var cards")?.code);
     let connect = format!("connect_to_server({:?})", session.server().url());
     let table = CodeBlock::find(PAGE, "func sit_down")?

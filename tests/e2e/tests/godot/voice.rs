@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use synced_harness::{
     Failure, Outcome,
+    code_blocks::CodeBlock,
     game_session::{GameSession, game_server},
     player::Player,
     voice::SoundServer,
@@ -95,6 +96,54 @@ fn speech_is_heard_within_its_range_until_it_is_muted() -> Outcome {
     ben.run("world.voices()[1].get_node(\"../SyncedNode\").request_ownership()")?;
     ben.until("world.faults == [\"input_disabled\"]")?;
     ann.until("world.voices()[0].is_speaking() and AudioServer.get_bus_effect_count(0) == 0")?;
+    ben.run("await world.leave()")?;
+    session.end([ben, ann])
+}
+
+#[test]
+fn the_guides_scripts_show_a_fault_and_talk_by_a_button_over_a_radio() -> Outcome {
+    let session = GameSession::begin_with("voice-guide", &game_server().set("host_rights", true))?;
+    let sound = SoundServer::start(session.folder())?;
+    sound.plug_in("microphone")?;
+    let mut ann = sound.open_player(session.godot(), "ann")?;
+    let mut ben = sound.open_player(session.godot(), "ben")?;
+    for player in [&mut ann, &mut ben] {
+        player.add_latency()?;
+        session.connect(player)?;
+    }
+    // Each script takes its turn on the node above the voice.
+    let attach = |text| -> Outcome<String> {
+        let block = CodeBlock::find("addons/synced_node/docs/voice.md", text)?;
+        let script = format!("extends Node3D\n{}", block.code);
+        Ok(format!(
+            "scripted(world.voice().get_parent(), {script:?}).notification(Node.NOTIFICATION_READY)"
+        ))
+    };
+    let hint = "world.voice().get_node('../Hint').text";
+    ann.run(&format!(
+        "var hint := Label.new(); hint.name = 'Hint'; world.add_voice().add_sibling(hint)\n{}",
+        attach("microphone_failed")?
+    ))?;
+    ann.until(&format!("'Enable Input' in {hint}"))?;
+    ann.run("world.enable_input()")?;
+    let _speech = sound.speak(SPEECH)?;
+    ann.until(&format!("{hint} == ''"))?;
+    ben.until(HEARS_ANN)?;
+
+    ann.run(&format!(
+        "InputMap.add_action('talk')\n{}",
+        attach("push_to_talk")?
+    ))?;
+    ann.until("world.voice().activation == SyncedVoice.ACTIVATION_PUSH_TO_TALK")?;
+    ann.run("Input.action_press('talk')")?;
+    ben.until(HEARS_ANN)?;
+
+    ben.run("look_from(5000.0)")?;
+    ben.until("not world.voice(1).is_speaking()")?;
+    ann.run(&attach("use_radio")?)?;
+    ann.run("SyncedSession.set_player_team(1, 1); SyncedSession.set_player_team(2, 1)")?;
+    ann.run("world.voice().get_parent().use_radio(true)")?;
+    ben.until(HEARS_ANN)?;
     ben.run("await world.leave()")?;
     session.end([ben, ann])
 }
