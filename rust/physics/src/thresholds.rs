@@ -3,7 +3,7 @@
 //! A name ends in its unit: `_M` for meters, `_S` for seconds, `_M_S` for meters per second and
 //! `_RAD` for radians. A `_SHARE` is a fraction, and a [`Micros`] carries its own unit.
 
-use synced_protocol::time::Micros;
+use synced_protocol::{live::MAX_VALUE_AGE, time::Micros};
 
 // Speeds and distances that several parts share.
 
@@ -337,6 +337,9 @@ pub(crate) const WRIST_LEVER_M: f32 = 0.04;
 pub(crate) const WRIST_TORQUE_NM_KG: [f32; 2] = [0.3, 4.0];
 /// The time by which the stamp of a physics tick can be ahead of a grab in the same frame.
 pub(crate) const GRAB_STAMP_ERROR: Micros = Micros::from_millis(30);
+/// An older state is not taken for a throw. Games and servers repeat the last state from before a
+/// grab, such as after a reconnection, and raise its stamp to the oldest that a datagram can carry.
+pub(crate) const THROW_AGE_MAX: Micros = Micros(MAX_VALUE_AGE.0 / 2);
 
 // Meetings of two flying bodies.
 

@@ -59,6 +59,8 @@ func _sleep_with_things(sleeper: int, announced: bool) -> void:
 		figure(what + ": seen again", began + _seconds + (_ANNOUNCEMENT_MSEC / 1000.0 if announced else 0.0))
 	await meet()
 	await all_see("all are present", func() -> bool: return is_up() and not SyncedSession.is_away(sleeper) and status() == "")
+	# The new connection repeats the cup's last state from before the grab, at the latest with a refresh.
+	await get_tree().create_timer(0.0 if announced else 2.0).timeout
 	await all_see("the sleeper has what nobody took", func() -> bool:
 		return holder_of("Cup") == sleeper and holder_of("Key") == (sleeper if has_server else 3) \
 				and at("Cup").global_position.distance_to(avatar(sleeper).left_hand.global_position) < 0.5)

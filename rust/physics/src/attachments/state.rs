@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 
 use super::hold::{Hold, HoldEvent};
-use crate::thresholds::{APPROACH_TIME_MAX, ATTACHMENT_WAIT_MAX, GRAB_STAMP_ERROR};
+use crate::thresholds::{APPROACH_TIME_MAX, ATTACHMENT_WAIT_MAX, GRAB_STAMP_ERROR, THROW_AGE_MAX};
 
 /// One game's state of what holds a node. All times are session times.
 ///
@@ -364,9 +364,10 @@ impl AttachmentState {
             .push_back(answer.map_or_else(HoldEvent::Denied, |()| HoldEvent::Granted));
     }
 
-    /// Records a streamed pose that is not relative to a holder. It dates a throw exactly, and may
-    /// arrive before the log's entry. Returns `false` if the pose is obsolete.
-    pub fn streamed(&mut self, stamp: Micros) -> bool {
+    /// Records a streamed pose that is not relative to a holder, and has arrived at the time `now`.
+    /// It dates a throw exactly, and may arrive before the log's entry. Returns `false` if the pose
+    /// is obsolete.
+    pub fn streamed(&mut self, stamp: Micros, now: Micros) -> bool {
         let Some(held) = self.logged.lasting() else {
             if let Due::At(_, at) = &mut self.due {
                 *at = stamp.min(*at);
@@ -379,6 +380,7 @@ impl AttachmentState {
         let is_thrown = mount.is_hand()
             && !is_dragged
             && stamp > self.logged_at
+            && now.since(stamp) < THROW_AGE_MAX
             && held.partner.is_none()
             && stamp.since(mount.since) > GRAB_STAMP_ERROR;
         if !is_thrown {

@@ -3,6 +3,7 @@
 use synced_protocol::{
     attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
+    live::MAX_VALUE_AGE,
     mutation::{Mutation, ParentRef},
     time::Micros,
 };
@@ -143,7 +144,7 @@ fn another_players_grab_and_throw_are_shown_with_its_hand() {
     let mut state = confirmed(hand(OTHER));
     assert_eq!(holders(&mut state, 999), []);
     assert_eq!(holders(&mut state, 1_000), [OTHER]);
-    assert!(state.streamed(Micros::from_millis(2_000)));
+    assert!(state.streamed(Micros::from_millis(2_000), Micros::from_millis(2_100)));
     state.confirm(None, Micros::from_millis(2_300));
     assert_eq!(holders(&mut state, 1_999), [OTHER]);
     assert_eq!(holders(&mut state, 2_000), []);
@@ -156,9 +157,18 @@ fn the_streams_of_a_former_mover_and_of_a_dragged_body_are_no_throws() {
     (dragged.mount.coupling, dragged.mount.is_streamed) = (Coupling::Loose, true);
     for (attachment, ms, is_used) in [(hand(OTHER), 1_080, false), (dragged, 2_000, true)] {
         let mut state = confirmed(attachment);
-        assert_eq!(state.streamed(Micros::from_millis(ms)), is_used);
+        let stamp = Micros::from_millis(ms);
+        assert_eq!(state.streamed(stamp, stamp), is_used);
         assert_eq!(holders(&mut state, 3_000), [OTHER]);
     }
+}
+
+#[test]
+fn a_repeated_state_from_before_the_grab_is_no_throw() {
+    let mut state = confirmed(hand(OTHER));
+    let now = Micros::from_secs(10);
+    assert!(!state.streamed(now - MAX_VALUE_AGE, now));
+    assert_eq!(holders(&mut state, 10_000), [OTHER]);
 }
 
 #[test]

@@ -13,27 +13,23 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::Pose,
     time::Micros,
-    value::{BodyState, Value},
+    value::Value,
 };
 use synced_transport::clock;
 
 use super::holders;
 use crate::{
-    engine::{hierarchy::self_and_ancestors, math, physics_interpolation, pose, space, variant},
+    engine::{hierarchy::self_and_ancestors, math, physics_interpolation, pose, variant},
     state::{Holder, Mounted, PropertyKey, SessionHandle, SessionState},
 };
 
 /// A node that is this close to its place is not moved, in meters.
 const PLACED_M: f32 = 1e-5;
 
-/// A body's first state is up to a tick and a frame younger than its release. A body below this
-/// speed therefore leaves the hand that much earlier, because the hand may move away at once.
+/// If a body's first state is lost, the next is up to a tick and a frame younger than the release.
+/// A body below this speed leaves the hand that much earlier, because the hand may move on at once.
 const PUT_DOWN_M_S: f32 = 0.5;
 const PUT_DOWN_LEAD: Micros = Micros::from_millis(30);
-
-/// A throw begins within this distance of the shown hand, plus its way in this time.
-const THROW_REACH_M: f32 = 1.0;
-const THROW_LAG_S: f32 = 0.5;
 
 /// The point of a frame at which nodes are placed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -224,7 +220,6 @@ pub(crate) fn receive(
         return true;
     }
     match value {
-        Value::Body(body) if is_from_elsewhere(state, at.node, body) => true,
         Value::Body(body) => {
             let is_put_down = Vec3::from(body.linear_velocity).length() < PUT_DOWN_M_S;
             let lead = if is_put_down {
@@ -232,7 +227,8 @@ pub(crate) fn receive(
             } else {
                 Micros::ZERO
             };
-            !state.attachments.entry(at.node).streamed(stamp.since(lead))
+            let now = state.clock.now();
+            !(state.attachments.entry(at.node)).streamed(stamp.since(lead), now)
         }
         // This is no throw, and may only precede an entry that changes the kind of the mount.
         _ => state
@@ -241,25 +237,6 @@ pub(crate) fn receive(
             .and_then(|node| node.attachment())
             .is_some_and(|held| !held.mount.is_streamed),
     }
-}
-
-/// Whether a state cannot be the throw of a node that is shown in a hand. Servers repeat the last
-/// state from before the grab. If it is a throw after all, the log's entry ends the hold.
-fn is_from_elsewhere(state: &SessionState, id: NodeId, body: &BodyState) -> bool {
-    let is_carried = state
-        .attachments
-        .mounted(id)
-        .is_some_and(|mounted| matches!(mounted.role, Role::Placed { .. }))
-        && (state.replicated.get(id).and_then(|node| node.attachment()))
-            .is_some_and(|held| held.mount.is_hand() && !held.mount.is_streamed);
-    let reach_m = THROW_REACH_M + THROW_LAG_S * Vec3::from(body.linear_velocity).length();
-    is_carried
-        && holders::root(state, id).is_some_and(|root| {
-            space::root::shared_pose(&root)
-                .position
-                .distance(body.position.into())
-                > reach_m
-        })
 }
 
 /// Keeps a node from colliding with the bodies that carry it. It would push them forever.

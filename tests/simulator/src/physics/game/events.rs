@@ -204,6 +204,7 @@ impl Game {
             paddle.stream.push(stamp, value);
             return;
         }
+        let now = self.session_time(self.now);
         let Some(ball) = self
             .balls
             .get_mut(id)
@@ -214,7 +215,7 @@ impl Game {
         let Value::Body(state) = value else {
             return;
         };
-        if !ball.holding.state.streamed(stamp) || ball.ownership.announcer().is_some() {
+        if !ball.holding.state.streamed(stamp, now) || ball.ownership.announcer().is_some() {
             return;
         }
         let motion = BodyMotion::Simulated(state);
