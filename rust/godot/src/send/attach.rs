@@ -1,7 +1,7 @@
 //! Attaches and detaches nodes: locally at once, and for other players once confirmed.
 
 use godot::prelude::*;
-use synced_physics::{BodyEvent, Mover};
+use synced_physics::{BodyEvent, Mover, PhysicsPass};
 use synced_protocol::{
     attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{ClientSeq, NodeId, PlayerId},
@@ -17,9 +17,10 @@ use crate::{
     scene::{
         advice::{self, Goal},
         attachments::{self, Moment, holders},
+        physics::PhysicsScene,
         report, tree, view,
     },
-    state::{HolderChange, OptimisticChange, Proposal, SessionHandle, SessionState},
+    state::{Holder, HolderChange, OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// Where a node is to be attached, other than in a hand.
@@ -286,6 +287,14 @@ pub(crate) fn detach(session: &SessionHandle, id: NodeId, caller: Caller) -> Opt
         Some(())
     })?;
     submit(session, &[id], caller)
+}
+
+/// Tells the other games at once of a body that this player's hand has put down.
+pub(crate) fn stream_if_put_down(state: &mut SessionState, change: &HolderChange) {
+    let is_own_hand = |holder: &Holder| holder.is_own && holder.mount.is_hand();
+    if change.now.is_empty() && change.before.iter().any(is_own_hand) {
+        PhysicsPass::stream_put_down(&mut PhysicsScene::new(state), change.id, clock::now());
+    }
 }
 
 /// Drops a node whose socket refuses it, or whose holder was freed without the session's knowledge.

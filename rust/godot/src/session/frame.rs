@@ -324,6 +324,7 @@ fn announce_holders(session: &SessionHandle, features: &Features) {
             node.emit("holder_changed", &[]);
         }
         attach::drop_if_unsupported(session, change);
+        session.with(|state| attach::stream_if_put_down(state, change));
     }
 }
 

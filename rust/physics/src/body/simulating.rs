@@ -1,8 +1,12 @@
 //! The step of a body that this player moves.
 
+use synced_protocol::value::BodyState;
+
 use super::{Body, BodyEvent, Need, states::Motion};
 use crate::{
-    engine::{Command, Mode, Velocities},
+    engine::{Command, EngineBody, Mode, Velocities, speed},
+    ownership::Mover,
+    thresholds::SLOW_M_S,
     tick::Step,
 };
 
@@ -65,6 +69,17 @@ impl Body {
                 Some(Need::ConfirmRest)
             }
         }
+    }
+
+    /// Returns the state of a body that this player's hand has released, if it is slow. The body
+    /// then counts as simulated before the next tick, so that no plain pose replaces that state.
+    pub(crate) fn put_down(&mut self, engine: &dyn EngineBody) -> Option<BodyState> {
+        let state = engine.state();
+        let is_free = self.mover == Mover::Me && engine.mode() == Mode::Awake;
+        (is_free && state.is_plausible() && speed(&state) < SLOW_M_S).then(|| {
+            self.sensed.mode = Mode::Awake;
+            state
+        })
     }
 
     /// Whether a hand has pulled the body on a joint.

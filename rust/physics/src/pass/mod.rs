@@ -245,6 +245,16 @@ impl PhysicsPass {
         scene.for_each_body(|shared| shared.body.after_step(shared.engine));
     }
 
+    /// Streams a slow body that this player's hand has just released, at the local time `now`. Its
+    /// first state ends the hold on other screens, and the hand may move away before the next tick.
+    /// A fast body waits for that tick, because its flight begins only then.
+    pub fn stream_put_down(scene: &mut impl Scene, id: NodeId, now: Micros) {
+        let shared = scene.body(id).filter(|shared| shared.engine.is_alive());
+        if let Some(state) = shared.and_then(|shared| shared.body.put_down(shared.engine)) {
+            stream(scene, id, now, state);
+        }
+    }
+
     /// Replaces [`Self::run`] while a recording is played.
     pub fn follow_recording(scene: &mut impl Scene) {
         scene.for_each_body(|shared| {

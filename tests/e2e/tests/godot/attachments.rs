@@ -61,6 +61,11 @@ fn a_hold_can_end_with_a_tap_a_lost_holder_or_a_door() -> Outcome {
     play("endings")
 }
 
+#[test]
+fn a_thing_that_is_put_down_does_not_follow_the_hand() -> Outcome {
+    play("put_down")
+}
+
 fn play_mechanisms(name: &str, engine: &str) -> Outcome {
     let project = empty_project(name)?;
     let settings = format!("[physics]\n3d/physics_engine={engine:?}\n");
