@@ -7,7 +7,7 @@ var _acts: Array[Array] = [
 	[_hold.bind("Gun"), 2, _shoot.bind(2)],
 	[_hold.bind("Sword2"), 2, _fence],
 	[_hold.bind("Bow"), 2, _shoot_arrow.bind(2)],
-	[_use_own_tools, 2, _use_own_tools],
+	[_hold_own_tool, 2, _keep_own_tool],
 	[_hold_the_wheel, 2, _open_and_turn],
 	[_ride.bind(2, 1), 2, _ride_again],
 	[_ride.bind(1, 2), 1, _ride_again],
@@ -74,6 +74,19 @@ func _hold(thing: String) -> void:
 		await until("the progress is kept", func() -> bool: return at("Progress").coins == 10)
 		await take(at(thing))
 	await all_see(thing + " is held", func() -> bool: return at(thing + "/SyncedGrab").get_holder_id() == 2)
+
+
+func _hold_own_tool() -> void:
+	await all_see("the guest has a tool", func() -> bool: return _tool_of(2) != null)
+	if player == 2:
+		await take(_tool_of(2))
+	await all_see("the tool is held", func() -> bool: return _tool_of(2).get_node("SyncedGrab").is_held())
+
+
+func _keep_own_tool() -> void:
+	await all_see("the tool was dropped", func() -> bool: return _tool_of(2) and not _tool_of(2).get_node("SyncedGrab").is_held())
+	await _use_own_tools()
+	check("the guest has got no second tool", player == 3 or get_tree().get_nodes_in_group("tools").size() == 2)
 
 
 func _hold_the_wheel() -> void:

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
-    mutation::Mutation,
+    mutation::{Mutation, OnOwnerLeft},
 };
 
 use crate::state::{OptimisticChange, Proposal, SessionState};
@@ -37,6 +37,9 @@ pub(crate) fn send(
         if !outgoing.transaction.steps.iter().all(is_known) {
             return None;
         }
+        let is_kept = matches!(outgoing.transaction.steps[..], [Mutation::Detach { .. }])
+            && is_reserved(state, id);
+        released.extend((outgoing.releases && !is_kept).then_some(id));
         proposal
             .transaction
             .guards
@@ -50,7 +53,6 @@ pub(crate) fn send(
         } else {
             OptimisticChange::Attachment(id)
         });
-        released.extend(outgoing.releases.then_some(id));
     }
     proposal.transaction.steps.extend(later);
     let seq = state.propose(proposal)?;
@@ -67,4 +69,14 @@ pub(crate) fn send(
         ));
     }
     Some(seq)
+}
+
+/// Whether the owner keeps a node that leaves the hand. A restarted game lets go of what it held,
+/// and may not have the instance yet.
+fn is_reserved(state: &SessionState, id: NodeId) -> bool {
+    match state.scene.get(id) {
+        Some(node) => node.config().is_reserved,
+        None => (state.replicated.get(id))
+            .is_some_and(|node| node.spawn().policy.on_owner_left == OnOwnerLeft::Despawn),
+    }
 }
