@@ -2,10 +2,7 @@
 
 use synced_protocol::{time::Micros, value::BodyState};
 
-use super::{
-    Body, Displacement, Need, Placement,
-    states::{Arrival, Motion},
-};
+use super::{Body, Displacement, Need, Placement, states::Motion};
 use crate::{
     correction::BodyOffset,
     engine::{Velocities, speed},
@@ -87,11 +84,7 @@ impl Body {
                 is_undone: true,
                 ..moved
             });
-        let is_first = self.arrival != Arrival::Complete;
-        // The stream of an owner or of the next mover may still tell that the body is elsewhere.
-        if self.arrival == Arrival::Streamed && !matches!(self.mover, Mover::Owner(_)) {
-            self.arrival = Arrival::Complete;
-        }
+        let is_first = self.arrival.place(self.mover);
         let from = match self.motion {
             Motion::Settling { .. } if is_first => *confirmed,
             // Nothing but damping would stop a body on a hinge there.

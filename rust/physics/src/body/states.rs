@@ -44,6 +44,18 @@ pub(super) enum Arrival {
     Complete,
 }
 
+impl Arrival {
+    /// Records a placement at the confirmed pose. Returns whether the copy was still new.
+    pub(super) fn place(&mut self, mover: Mover) -> bool {
+        let is_new = *self != Self::Complete;
+        // The stream of an owner or of the next mover may still tell that the body is elsewhere.
+        if *self == Self::Streamed && !matches!(mover, Mover::Owner(_)) {
+            *self = Self::Complete;
+        }
+        is_new
+    }
+}
+
 impl Motion {
     pub(super) const SETTLING: Self = Self::Settling { attempts: 0 };
     pub(super) const PLACING: Self = Self::Placing { glide: None };

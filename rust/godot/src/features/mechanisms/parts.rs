@@ -1,5 +1,7 @@
 //! Takes the parts of a mechanism out of the ordinary replication, and returns them to it.
 
+use std::collections::BTreeMap;
+
 use synced_physics::{Body, BodyEvent, Mover, Request, Scene};
 use synced_protocol::{id::NodeId, simulation::SimulationClaim};
 use synced_transport::clock;
@@ -33,18 +35,19 @@ pub(super) fn claim(state: &mut SessionState, parts: &[NodeId]) {
 /// are put to rest in turns strain their joints, and can wake each other forever.
 pub(crate) fn rest_together(state: &mut SessionState, rested: &mut Vec<NodeId>) {
     let logic = |id: NodeId| Some(state.scene.alive(id)?.body()?.logic());
+    let mut moves_by_part = BTreeMap::new();
     let has_moving_part = |id: &mut NodeId| {
-        let jointed = state
-            .scene
-            .alive(*id)
-            .filter(|_| logic(*id).is_some_and(Body::is_jointed));
-        let body = jointed.and_then(|node| node.root().clone().try_cast().ok());
-        let parts = body.map(|body| Assembly::around(state, &body).ids(state));
-        parts
-            .into_iter()
-            .flatten()
-            .filter_map(logic)
-            .any(Body::is_simulating)
+        if !moves_by_part.contains_key(id)
+            && logic(*id).is_some_and(Body::is_jointed)
+            && let Some(node) = state.scene.alive(*id)
+            && let Ok(body) = node.root().clone().try_cast()
+        {
+            let parts = Assembly::around(state, &body).ids(state);
+            let mut bodies = parts.iter().copied().filter_map(logic);
+            let moves = bodies.any(Body::is_simulating);
+            moves_by_part.extend(parts.into_iter().map(|part| (part, moves)));
+        }
+        logic(*id).is_some_and(Body::is_jointed) && moves_by_part.get(id) == Some(&true)
     };
     for id in Vec::from_iter(rested.extract_if(.., has_moving_part)) {
         if let Some(node) = state.scene.get_mut(id) {
