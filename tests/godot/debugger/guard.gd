@@ -9,3 +9,7 @@ var ammunition := 10
 func _on_bell() -> void:
 	ammunition -= 1
 	hide()
+
+
+func _on_game_over() -> void:
+	get_tree().reload_current_scene()

@@ -1,16 +1,20 @@
 extends RefCounted
 ## Finds the scripts that refer to this game's own player, and so to another one in each game.
 
-## Stands for a line of the script, in place of a variable's name.
+const Values := preload("values.gd")
+## These stand for a line of the script, in place of a variable's name.
 const SCRIPT := "(script)"
+const SCENE_CHANGE := "(scene change)"
 
 ## The current camera, and the origins and characters that carry it.
 var _carriers: Array[Node] = []
 ## The groups that only a part of the player is in.
 var _groups := PackedStringArray()
-var _lookups: Dictionary[Script, String] = {}
+## What each script's text does, by [constant SCRIPT] and [constant SCENE_CHANGE].
+var _lookups: Dictionary[Script, Dictionary] = {}
 var _lookup := RegEx.create_from_string(
-		r"""#.*|(get_camera_3d|XRToolsPlayerBody|get_xr_camera|get_xr_origin)|_in_group\(&?["']([^"']+)["']""")
+		r"""#.*|(get_camera_3d|XRToolsPlayerBody|get_xr_camera|get_xr_origin)|_in_group\(&?["']([^"']+)["']"""
+		+ r"""|(change_scene_to_|reload_current_scene)|"[^"\n]*#[^"\n]*["]""")
 
 
 ## Records a part of the player. Add all before the first [method find].
@@ -22,7 +26,7 @@ func add(carrier: Node) -> void:
 				_groups.append(group)
 
 
-## Returns what each reference leads to, by the name of its variable or [constant SCRIPT].
+## Returns what each reference leads to, by the name of its variable or by a constant above.
 ## [param objects] has the node's variables that hold nodes.
 func find(node: Node, objects: Dictionary) -> Dictionary:
 	var found := {}
@@ -32,25 +36,32 @@ func find(node: Node, objects: Dictionary) -> Dictionary:
 			found[variable] = str(objects[variable].name)
 	var script: Script = node.get_script()
 	if script not in _lookups:
-		_lookups[script] = _find_lookup(script.source_code)
-	if _lookups[script]:
-		found[SCRIPT] = _lookups[script]
-	return found
+		_lookups[script] = _find_lookups(script)
+	return found.merged(_lookups[script])
 
 
 func _is_player(target: Node, user: Node) -> bool:
-	if target in _carriers or (target.get_parent() in _carriers and _is_body(target)):
+	if target in _carriers or (target.get_parent() in _carriers and _is_body(target)) or _is_on_controller(target):
 		return true
 	var is_autoload := user.get_parent() is Window
 	return not is_autoload and target != user and not target.is_ancestor_of(user) and target.get_children().any(_carriers.has)
+
+
+func _is_on_controller(node: Node) -> bool:
+	return node != null and ((node is XRNode3D and node.get_parent() in _carriers) or _is_on_controller(node.get_parent()))
 
 
 func _is_body(node: Node) -> bool:
 	return node is CollisionObject3D
 
 
-func _find_lookup(source: String) -> String:
-	for found in _lookup.search_all(source):
+func _find_lookups(script: Script) -> Dictionary:
+	if script == null or Values.is_known_addon(script.resource_path):
+		return {}
+	var lookups := _find_lookups(script.get_base_script())
+	for found in _lookup.search_all(script.source_code):
 		if found.get_string(1) or (found.get_string(2) and found.get_string(2) in _groups):
-			return found.get_string(1) if found.get_string(1) else found.get_string().trim_prefix("_")
-	return ""
+			lookups.get_or_add(SCRIPT, found.get_string().trim_prefix("_"))
+		elif found.get_string(3):
+			lookups.get_or_add(SCENE_CHANGE, found.get_string().trim_suffix("_to_"))
+	return lookups

@@ -155,7 +155,7 @@ func _is_plain(type: int) -> bool:
 func _plain(value: Variant, budget: float, depth: int) -> Variant:
 	var type := typeof(value)
 	if type == TYPE_STRING and value.length() > TEXT_MAX:
-		return "%s… (%d)" % [value.left(TEXT_MAX), value.length()]
+		return "%s… (hash %x)" % [value.left(TEXT_MAX), value.hash()]
 	if type == TYPE_FLOAT and is_nan(value):
 		return "nan"  # Otherwise its array would differ from itself.
 	if type < TYPE_DICTIONARY:

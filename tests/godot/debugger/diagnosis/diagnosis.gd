@@ -67,9 +67,9 @@ func _share(tab: Control) -> void:
 	await _until("the tab beside Errors", func() -> bool: return tab.get_index() == 2)
 	var table := (await _row(tab, "Not Shared", ["Game/Door", "is_locked", "Ann (1): true", BEN + ": false"])).get_tree()
 	var expected := [
-		"Game _is_ben", "Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation", "Game/Guard target",
-		"Game/Radio/Lamp light_energy", "Game/Statue (albedo color)", "Game/Sword (the node)", "Game/Tray enabled",
-		"Game/Wagon position:y",
+		"Game _is_ben", "Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation",
+		"Game/Guard (scene change)", "Game/Guard target", "Game/Radio/Lamp light_energy", "Game/Statue (albedo color)",
+		"Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y",
 	]
 	var listed := func() -> Array: return table.get_root().get_children().map(
 			func(row: TreeItem) -> String: return "%s %s" % [row.get_text(0), row.get_text(1)])
@@ -77,8 +77,8 @@ func _share(tab: Control) -> void:
 	var apply: Button = _page.get_child(0).get_child(-1)
 	for edit: Array in [
 		[1, "Game", "Coin/SyncedNode", "players_can_despawn", true],
-		[5, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
-		[9, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
+		[6, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
+		[10, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
 		[2, "Door", "SyncedNode", "confirmed_properties", PackedStringArray(["is_locked"])],
 		[3, "Door", "SyncedNode", "live_properties", PackedStringArray(["transform"])],
 	]:
@@ -93,6 +93,7 @@ func _share(tab: Control) -> void:
 	(await _row(tab, "Not Shared", ["Game/Sword", "Ann (1): lacks it"])).select(0)
 	_press("Shared")
 	await _until("the advice to spawn", func() -> bool: return apply.disabled and "SyncedSpawner" in _advice())
+	await _until("the line that makes it", func() -> bool: return "_play_alone() in game.gd" in _advice())
 	(await _row(tab, "Not Shared", ["Game _is_ben"])).select(0)
 	for is_listed: bool in [false, true]:
 		_press("Personal")

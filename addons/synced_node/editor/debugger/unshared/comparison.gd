@@ -96,8 +96,10 @@ func clear() -> void:
 func get_findings() -> Array:
 	var findings := _double_changes.get_findings().duplicate()
 	for finding: Finding in _findings.values():
-		if finding.is_lasting:
-			findings.get_or_add(finding.get_key(), finding)
+		var key := finding.get_key()
+		# A value that follows from others would hide the fact that it differs.
+		if finding.is_lasting and (key not in findings or findings[key].is_derived):
+			findings[key] = finding
 	return findings.values()
 
 

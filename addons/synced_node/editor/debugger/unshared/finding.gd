@@ -66,6 +66,12 @@ func get_lasting_key() -> String:
 	return "%s:%s" % [node.script if kind == Kind.ONE_PLAYER else place, property]
 
 
+## Returns the node's path. A generated name says nothing, so the scene's file follows it.
+func describe_node() -> String:
+	var has_scene: bool = node.path.get_file().begins_with("@") and node.places and node.places[0][1] == "."
+	return "%s (%s)" % [node.path, node.places[0][0].get_file()] if has_scene else node.path
+
+
 ## Returns the answer that was given in this or an earlier run.
 func get_answer() -> Answer:
 	return _answers().get_value("answers", get_lasting_key(), Answer.NONE)
@@ -96,7 +102,7 @@ func describe_values() -> String:
 		if property.is_empty():
 			value = "lacks it" if not value else "has it" if false in values.values() else "has its own"
 		elif kind == Kind.ONE_PLAYER:
-			value = "its own " + value if property != Survey.OwnPlayer.SCRIPT else value
+			value = "its own " + value if property.is_valid_unicode_identifier() else value
 		elif (value is String or value is StringName) and not is_any_part_covered(property, node):
 			value = '"%s"' % value.c_escape()
 		elif value is float:

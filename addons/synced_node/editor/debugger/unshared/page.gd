@@ -89,7 +89,7 @@ func refresh() -> void:
 	_late.disabled = not _comparison.has_result() or not _comparison.is_running()
 	for finding: Finding in findings.values():
 		var is_local := finding.is_local()
-		var label := "%s %s" % [finding.node.path, finding.property]
+		var label := "%s %s" % [finding.describe_node(), finding.property]
 		_count += int(not is_local)
 		if (_shows_local.button_pressed or not is_local) and (_filter.text.is_empty() or label.containsn(_filter.text)):
 			shown.append([int(is_local), label, shown.size(), finding])
@@ -118,7 +118,7 @@ func _placeholder() -> String:
 
 func _fill(row: TreeItem, finding: Finding, is_local: bool) -> void:
 	row.set_metadata(0, finding)
-	row.set_text(0, finding.node.path)
+	row.set_text(0, finding.describe_node())
 	row.set_text(1, finding.property if finding.property else "(the node)")
 	row.set_text(2, Finding.TITLES[finding.kind])
 	row.set_text(3, finding.describe_values())

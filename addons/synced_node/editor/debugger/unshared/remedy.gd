@@ -23,7 +23,9 @@ func _init(finding: Finding) -> void:
 		_anchor = node.get("anchor", {})
 		_path = _property_path(finding)
 	var is_unnamed: bool = "@" in node.key
-	if finding.kind == Finding.Kind.ONE_PLAYER:
+	if finding.property == Finding.Survey.OwnPlayer.SCENE_CHANGE:
+		_advice = "Only one player changes the scene here. Let the host call SyncedSession.change_level()."
+	elif finding.kind == Finding.Kind.ONE_PLAYER:
 		_advice = "Each game means its own player here. Let the authority choose one, for example with SyncedAvatar.get_nearest_avatar()."
 	elif finding.kind == Finding.Kind.TWICE and Finding.is_any_part_covered(finding.property, node):
 		_advice = ONE_GAME + "If each player's act counts, add to it with a SyncedTransaction."
