@@ -123,7 +123,10 @@ pub(crate) fn report_local(session: &SessionHandle, id: NodeId, fault: Fault) {
             let cause = "because this player may not despawn it";
             (
                 path,
-                format!("the node was freed only locally, {cause}. {advice}"),
+                format!(
+                    "the node was freed only locally, {cause}. {advice}. If every game runs this \
+                     code or animation, free the node only where is_authority() is true"
+                ),
             )
         }
         Fault::Removed { path, is_authored } => {
