@@ -11,7 +11,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::Pose,
     limits::MAX_NAME_BYTES,
-    mutation::{OnOwnerLeft, ParentRef},
+    mutation::ParentRef,
     time::Micros,
 };
 
@@ -151,12 +151,13 @@ impl Colliders {
         if now.since(self.listed_at) >= SCAN_INTERVAL {
             self.listed_at = now;
             self.characters.clear();
-            self.characters.extend(
-                state
-                    .owned_movable(usize::MAX)
-                    .filter(|(id, node)| state.accepted_owner(*id).is_some() && is_character(node))
-                    .map(|(id, _)| id),
-            );
+            let is_played = |id: &&NodeId| {
+                state.accepted_owner(**id).is_some()
+                    && (state.scene.get(**id))
+                        .is_some_and(|node| node.is_attachable() && is_character(node))
+            };
+            self.characters
+                .extend(state.scene.characters().iter().filter(is_played));
         }
         self.candidates
             .extend(state.scene.trackers().map(|(id, ..)| id));
@@ -183,12 +184,7 @@ fn authority(state: &SessionState, id: NodeId) -> PlayerId {
 }
 
 fn is_character(node: &SceneNode) -> bool {
-    node.body().is_none()
-        && !node.config().is_grabbable
-        && node.is_alive()
-        && (node.config().policy.on_owner_left == OnOwnerLeft::Despawn
-            && !node.config().confirms_contacts
-            || node.root().is_class("CharacterBody3D"))
+    node.body().is_none() && node.may_be_character()
 }
 
 /// Returns the part that a node has in contacts, and the player who moves it.

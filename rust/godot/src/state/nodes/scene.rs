@@ -44,6 +44,8 @@ pub(crate) struct SceneNodes {
     confirming: BTreeSet<NodeId>,
     /// Their number, including those bodies.
     confirming_count: usize,
+    /// The movable nodes that [may be characters](SceneNode::may_be_character).
+    characters: BTreeSet<NodeId>,
     generation: u64,
     /// The nodes whose properties have to be listed or read again.
     stale: StaleNodes,
@@ -163,6 +165,11 @@ impl SceneNodes {
         &self.confirming
     }
 
+    /// The movable nodes that [may be characters](SceneNode::may_be_character).
+    pub(crate) const fn characters(&self) -> &BTreeSet<NodeId> {
+        &self.characters
+    }
+
     pub(crate) const fn has_confirming(&self) -> bool {
         self.confirming_count > 0
     }
@@ -181,6 +188,9 @@ impl SceneNodes {
             self.confirming.insert(id);
             self.confirming_count += 1;
         }
+        if node.config().has_live_position() && node.may_be_character() {
+            self.characters.insert(id);
+        }
         self.tracked.extend(node.tracker().is_some().then_some(id));
         self.nodes.insert(id, Box::new(node));
     }
@@ -189,6 +199,7 @@ impl SceneNodes {
         self.changed(id);
         let node = *self.nodes.remove(&id)?;
         self.snapshots.remove(&id);
+        self.characters.remove(&id);
         self.confirming.remove(&id);
         self.confirming_count -= usize::from(node.config().confirms_contacts);
         if node.tracker().is_some() {

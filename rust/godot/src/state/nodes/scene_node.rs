@@ -9,7 +9,7 @@ use synced_client::teleport::TeleportMark;
 use synced_physics::{BodyEvent, BodyMut, Mover, NodeOwnership};
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
-    mutation::Lane,
+    mutation::{Lane, OnOwnerLeft},
     value::Value,
 };
 use synced_world::Proposer;
@@ -445,6 +445,15 @@ impl SceneNode {
     /// Whether other games can place the node in a holder's frame. Its owner could move it anyway.
     pub(crate) fn is_attachable(&self) -> bool {
         self.tracker.is_none() && self.config.has_live_position()
+    }
+
+    /// Whether the node is a character, or leaves with its owner like an avatar, and is no thing.
+    pub(crate) fn may_be_character(&self) -> bool {
+        let is_personal = self.config.policy.on_owner_left == OnOwnerLeft::Despawn
+            && !self.config.confirms_contacts;
+        !self.config.is_grabbable
+            && self.is_alive()
+            && (is_personal || self.root().is_class("CharacterBody3D"))
     }
 
     /// Stops or resumes syncing the pose as a property. Returns whether that is a change.

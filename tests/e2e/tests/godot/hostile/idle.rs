@@ -1,5 +1,7 @@
 //! State without an instance in a game adds no work to that game's idle frames.
 
+use std::time::{Duration, Instant};
+
 use synced_harness::{Failure, Outcome};
 use synced_protocol::{
     attachment::{Attachment, HolderKind, Mount},
@@ -23,7 +25,10 @@ use super::{
 const NODES_PER_KIND: usize = 100;
 const FRAMES: u64 = 50;
 /// New nodes are examined once, a few in each frame, so the first measurements are higher.
-const MEASUREMENTS_MAX: usize = 300;
+const MEASUREMENTS_MAX: usize = 60;
+/// Physics looks for its anchors at this interval, twice among 128 nodes of each player.
+const ANCHOR_INTERVAL: Duration = Duration::from_millis(400);
+const ANCHOR_VISITS: u64 = 2 * 2 * 128;
 const LIVE: PropertyId = PropertyId(1);
 
 /// Returns the steps by which a player leaves one kind of state on a node.
@@ -83,10 +88,11 @@ const KINDS: &[Kind] = &[
 #[test]
 fn no_state_without_an_instance_adds_work_to_an_idle_frame() -> Outcome {
     let mut victim = Victim::start("hostile-idle")?;
-    // Every frame has exactly one tick, and the passes for sockets and contacts run.
+    // Every frame has exactly one tick, and the passes for sockets and contacts run. A measurement
+    // takes long enough to include the work that is due at intervals.
     victim.player.run(
         "Engine.physics_ticks_per_second = 1000\nEngine.max_physics_steps_per_frame = 1\n\
-         Engine.max_fps = 200\nworld.add_child(SyncedSocket.new())\n\
+         Engine.max_fps = 80\nworld.add_child(SyncedSocket.new())\n\
          var blade := Area3D.new()\nvar part := SyncedNode.new()\npart.confirm_contacts = true\n\
          blade.add_child(part, true)\nworld.add_child(blade, true)",
     )?;
@@ -196,13 +202,11 @@ fn add_bans_and_mutes(server: &mut HostileServer) -> Outcome {
 fn assert_returns_to(before: [u64; 2], victim: &mut Victim) -> Outcome {
     let mut now = before;
     for _ in 0..MEASUREMENTS_MAX {
+        let began = Instant::now();
         now = work(victim)?;
-        // Work that is due at intervals may add less than one to each frame.
-        if now
-            .iter()
-            .zip(before)
-            .all(|(now, before)| *now < before + FRAMES)
-        {
+        let searches = began.elapsed().div_duration_f64(ANCHOR_INTERVAL).ceil() as u64;
+        // Other work that is due at intervals may add less than one to each frame.
+        if now[0] < before[0] + FRAMES + searches * ANCHOR_VISITS && now[1] < before[1] + FRAMES {
             assert!(victim.player.get::<bool>("SyncedSession.is_joined()")?);
             return Ok(());
         }
