@@ -13,7 +13,8 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-QUICK_MEASUREMENTS='binary_id(synced-e2e::xr) and test(/^capture::/)'
+QUICK_MEASUREMENTS='(binary_id(synced-e2e::xr) and test(/^capture::/))
+  or (binary_id(synced-e2e::godot) and test(/^motion::session_time_and_platforms|^prediction::a_node_blends/))'
 SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-bench::program) and test(/^subcommands::bots_/))
   or (binary_id(synced-e2e::cluster) and test(/^backup_load::/))

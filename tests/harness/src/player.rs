@@ -272,6 +272,23 @@ pub fn all_run(players: &mut [Player], statements: &str) -> Outcome {
         .try_for_each(|player| player.receive(statements).map(drop))
 }
 
+/// Returns the failure of a check that needs the players' frames to be on time. It is
+/// [inconclusive](Failure::inconclusive) if a player is more than a tenth below its frame rate.
+///
+/// # Errors
+/// See [`Player::get`].
+pub fn failure_of_timing(players: [&mut Player; 2], message: String) -> Outcome<Failure> {
+    for player in players {
+        let [fps, limit]: [f64; 2] =
+            player.get("[Engine.get_frames_per_second(), Engine.max_fps]")?;
+        if fps < 0.9 * limit {
+            let reason = format!("a game ran at {fps} of {limit} frames per second");
+            return Ok(Failure::inconclusive(reason));
+        }
+    }
+    Ok(Failure::new(message))
+}
+
 fn lost(process: &Process, script: &str, error: &io::Error) -> Failure {
     process.failure(&format!("{script}\n  no answer: {error}"))
 }

@@ -483,6 +483,10 @@ fn the_end_of_a_large_level_is_spread_over_frames() -> Outcome {
         walk(player, FOREST)?;
     }
     ann.run(&format!("for number in 600: {LEVEL}.{SPAWN}"))?;
+    // A slow game adds one scene in each frame, so each part gets its own time limit.
+    for count in (50..600).step_by(50) {
+        ben.until(&format!("{LEVEL}.get_child_count() > {count}"))?;
+    }
     ben.until(&shows(LEVEL, "", 600))?;
     ben.run(&format!(
         "player.set_meta(&\"frames\", {{}})\n\

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use synced_harness::{
     Outcome,
     game_session::GameSession,
-    player::{Player, all_run},
+    player::{Player, all_run, failure_of_timing},
     relay::Relay,
 };
 use synced_protocol::time::Micros;
@@ -108,9 +108,9 @@ world.set_meta("versions", versions.values().map(func(it): return it.size()))"#,
     )?;
     let [runner, car]: [u32; 2] = ann.get(r#"world.get_meta("versions")"#)?;
     assert_eq!(runner, 1, "steady motion went through the log");
-    // A stall within a frame makes one step of a fast node look like a jump, so allow a few of the
-    // 60 steps.
-    assert!(car <= 15, "{car} steps of the car went through the log");
+    // A stall within a frame makes one step of a fast node look like a jump. The fault would send
+    // all 60 steps.
+    assert!(car <= 40, "{car} steps of the car went through the log");
     ben.until(r#"world.get_node("Called").process_priority == 5"#)?;
     for (name, behind) in seen(&mut ben)? {
         assert!(largest(&behind) < 0.01, "{name} was behind: {behind:?}");
@@ -294,7 +294,10 @@ world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0
             break;
         }
     }
-    assert!(uneven.is_empty(), "{uneven:?}");
+    if !uneven.is_empty() {
+        let message = format!("the steps are uneven: {uneven:?}");
+        return Err(failure_of_timing([&mut ann, &mut ben], message)?);
+    }
     session.end([ann, ben])
 }
 

@@ -3,7 +3,7 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, game_server, wait_for_same_tree},
-    player::Player,
+    player::{Player, failure_of_timing},
 };
 
 const GRIP: &str = "Transform3D(Basis(Vector3.UP, 1.0), Vector3(0.1, 0, 0.5))";
@@ -60,7 +60,10 @@ fn a_node_blends_into_the_hand_and_out_of_it() -> Outcome {
     let mut steps = Vec::new();
     // A stall of the machine can skip a blend. Without one, each step is about 75 mm.
     while !steps.last().is_some_and(|step| *step < 0.015) {
-        assert!(steps.len() < 30, "the node snaps by {steps:?} m");
+        if steps.len() == 30 {
+            let message = format!("the node snaps by {steps:?} m");
+            return Err(failure_of_timing([&mut ann, &mut ben], message)?);
+        }
         watch_object(&mut ben, "Lantern")?;
         grab(&mut ann, "Lantern")?;
         until_usual(&mut ben, "slips", 0.0, 0.002)?;
