@@ -87,10 +87,11 @@ impl GameSession {
 
     fn start(name: &str, options: &ServerOptions, conditions: Conditions) -> Outcome<Self> {
         let godot = Godot::find()?;
-        let folder = if conditions == Conditions::default() {
-            folder::fresh(name)?
-        } else {
-            folder::fresh(&format!("{name},{conditions}"))?
+        // Two cells may run at once, although the scenario overrides all that they differ in.
+        let named = [Conditions::current()?, conditions];
+        let folder = match named.iter().find(|set| **set != Conditions::default()) {
+            Some(set) => folder::fresh(&format!("{name},{set}"))?,
+            None => folder::fresh(name)?,
         };
         let server = SyncedServer::start(&folder, options)?;
         Ok(Self {

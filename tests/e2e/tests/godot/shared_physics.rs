@@ -452,12 +452,12 @@ fn the_authority_moves_an_unowned_body_whether_it_is_frozen_or_not() -> Outcome 
         both[1].until(&format!("absf({BALL}.position.x - {x}) < 0.05"))?;
         wait_for_identical_rest(&mut both)
     };
-    moves_to(-3.0, "ball.position.x = -3")?;
+    moves_to(-4.0, "ball.position.x = -4")?;
     moves_to(
         -5.0,
         "ball.freeze = true
 for frame in 40:
-	ball.position.x = -3.05 - 0.05 * frame
+	ball.position.x = -4.025 - 0.025 * frame
 	await player.get_tree().process_frame",
     )?;
     moves_to(-5.1, "ball.position.x = -5.1")?;
