@@ -15,8 +15,8 @@ pub struct NodeOwnership {
     /// The simulator of an unowned physics body.
     simulator: Simulator,
     /// This player's pending claim to simulate the body, and the resulting simulator. The claim is
-    /// treated as granted.
-    claimed: Option<(ClientSeq, Simulator)>,
+    /// treated as granted, unless the log has already decided against it.
+    claimed: Option<(ClientSeq, SimulationClaim, Simulator)>,
     /// The player who has announced a touch. It counts as the simulator until its claim arrives.
     announcer: Option<PlayerId>,
     /// Whether this player streams the node's live properties while it is unowned.
@@ -84,13 +84,17 @@ impl NodeOwnership {
 
     /// The body's simulator while it is unowned.
     pub fn simulator(&self) -> Simulator {
-        self.claimed.map_or(self.simulator, |(_, claimed)| claimed)
+        self.claimed.map_or(self.simulator, |(.., claimed)| claimed)
     }
 
     /// Applies the log's change of the simulator.
     pub fn set_simulator(&mut self, simulator: Simulator) {
         self.announcer
             .take_if(|announcer| *announcer == simulator.player);
+        // The silent player was only late, and its resting pose must replace the stale copy.
+        self.claimed.take_if(|(_, claim, _)| {
+            matches!(claim, SimulationClaim::Takeover { from } if *from != simulator.player)
+        });
         self.simulator = simulator;
     }
 
@@ -193,14 +197,14 @@ impl NodeOwnership {
     /// Records this player's claim to simulate the body.
     pub fn claim(&mut self, seq: ClientSeq, claim: SimulationClaim, me: PlayerId) {
         let granted = claim.decide(self.simulator, me, LogIndex(u64::MAX));
-        self.claimed = Some((seq, granted));
+        self.claimed = Some((seq, claim, granted));
         self.announcer = None;
     }
 
     /// Clears the request or claim that proposal `seq` made.
     pub fn resolve(&mut self, seq: ClientSeq) {
         self.requested.take_if(|requested| *requested == seq);
-        self.claimed.take_if(|(claimed, _)| *claimed == seq);
+        self.claimed.take_if(|(claimed, ..)| *claimed == seq);
     }
 
     /// Whether the unowned body is waiting for a player to resume its simulation.
@@ -214,6 +218,27 @@ impl NodeOwnership {
             me
         } else {
             self.owner
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_resting_pose_ends_a_pending_takeover_but_not_a_pending_touch() {
+        let (silent, me, since) = (PlayerId(1), PlayerId(2), LogIndex(3));
+        for (claim, expected) in [
+            (SimulationClaim::Takeover { from: silent }, Mover::Nobody),
+            (SimulationClaim::Touch { since }, Mover::Me),
+        ] {
+            let player = silent;
+            let mut ownership = NodeOwnership::new(PlayerId::SERVER, Simulator { since, player });
+            ownership.claim(ClientSeq(1), claim, me);
+            assert_eq!(ownership.mover(me), Mover::Me);
+            ownership.set_simulator(Simulator::default());
+            assert_eq!(ownership.mover(me), expected, "{claim:?}");
         }
     }
 }
