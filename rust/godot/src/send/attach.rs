@@ -170,6 +170,8 @@ pub(crate) fn stick(session: &SessionHandle) {
                 .alive(id)
                 .and_then(|node| node.mover(state.connection.me()))
             {
+                // A request is shown at once, and the copy may still be on its way to the hit.
+                _ if state.attachments.shown(id).is_none() => false,
                 Some(Mover::Nobody) => state.is_first_choice(id),
                 mover => mover == Some(Mover::Me),
             }

@@ -130,7 +130,8 @@ impl Body {
                             .max(flying.filter.lag().as_secs_f64() as f32)
         {
             flying::pass_through(flying, player, position, step);
-            if flying.filter.flies_to(position, 0.5) {
+            // The rest of the way is a jump if the body stops there.
+            if flying.filter.flies_to(position, 0.25) {
                 return;
             }
             flying.filter.join(
