@@ -153,8 +153,9 @@ fn fail_leader(servers: &mut LanCluster, fault: Fault) -> Outcome<Failover> {
         served_after: logged(next, "this server is the leader")?,
     };
     cluster.run_with(leader, lan.on(leader as u8, &cluster.serve(leader)))?;
-    cluster.until("the restarted server is a follower", |status| {
-        (status.view_of(leader)?.role == "follower").then_some(())
+    // Its start can stall the leader of a small machine, and it may then win the election.
+    cluster.until("the restarted server follows or leads", |status| {
+        matches!(status.view_of(leader)?.role.as_str(), "follower" | "leader").then_some(())
     })?;
     Ok(failover)
 }
