@@ -18,7 +18,7 @@ var _level: Array[Node]
 var _level_paths: PackedStringArray
 var _entered: Node
 var _watch_stride := 1
-## The number of watched nodes of the entered level that have yet to enter the view.
+## The number of watched nodes of the level that have yet to enter the view.
 var _awaited := 0
 
 
@@ -125,6 +125,8 @@ func open_party() -> void:
 func open_level(kind: String, count: int) -> void:
 	_open(_scenes.grid("Level", kind, count, Vector3(5, 0.1, 5), 1.0, 150))
 	_level = $Level.get_children()
+	for thing in _level if _session else []:
+		_await_entry(thing)
 
 
 func open_spawner() -> void:
@@ -193,9 +195,12 @@ func count_awake() -> int:
 	return get_tree().get_nodes_in_group(&"bodies").filter(is_awake).size()
 
 
-## Whether the session has at least this many nodes, if it is the addon's.
+## Whether the session has at least this many nodes, if it is the addon's, and the level's have entered
+## the view. A guest spreads that work over many frames.
 func has_synced_nodes(count: int) -> bool:
-	return not _session or _session.debug.get_stats().get("client", {}).get("world", {}).get("nodes", 0) >= count
+	if not _session:
+		return true
+	return _awaited == 0 and _session.debug.get_stats().get("client", {}).get("world", {}).get("nodes", 0) >= count
 
 
 ## Reads the three variables of each prop of the level, which is the least that polling can do.
@@ -263,9 +268,13 @@ func _load_level(path: String) -> void:
 	for group in _entered.get_children():
 		_freeze_for_guest(group)
 		for index in range(group.get_child_count() - 1, -1, -_watch_stride) if _session else []:
-			group.get_child(index).get_node("SyncedNode").entered_view.connect(_count_entry, CONNECT_ONE_SHOT)
-			_awaited += 1
+			_await_entry(group.get_child(index))
 	add_child(_entered)
+
+
+func _await_entry(thing: Node) -> void:
+	thing.get_node("SyncedNode").entered_view.connect(_count_entry, CONNECT_ONE_SHOT)
+	_awaited += 1
 
 
 func _count_entry() -> void:
