@@ -22,17 +22,18 @@ SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|
   or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter|^carriers::hands_/))
   or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
-# These take from 15 seconds to a minute each. Shorter tests cover most of their code.
+# These take from 15 seconds to two minutes each. Shorter tests cover most of their code.
 LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)/))
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
     or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)
     or test(/^health::disks_|^drills::many_/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations|demo_portal)::/)
-    or test(/^recipes::.*sleep_of_a_hosting|^carriers::a_guest_waits/)
+    or test(/^recipes::every_recipe_outlasts|^carriers::a_guest_waits|^avatars::with_scene_rules/)
+    or test(/^levels::a_moving_body_stays|^attachments::.*joints_with_godot_physics|^away::.*clocks_stood_still/)
     or test(/^many_players::four_players|^carriers::the_demo|^manual::the_search/)
     or test(/^hostile::(fuzz::arbitrary|memory::(worlds|a_world_of_100_000)|attacks::the_nodes_of_a_player)/)
-    or test(/^editor::(a_godot_that_is_too_old|the_first_headless_import)/)
+    or test(/^editor::(a_godot_that_is_too_old|the_first_headless_import|an_addon_without|an_export_has_the_scene)/)
     or test(/^peer_lifetime::a_room_gets|^recording::a_played_recording_gives/)))
   or (binary_id(synced-e2e::hands) and test(/^packets::/))
   or (binary_id(synced-e2e::xr) and (test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/)
