@@ -19,7 +19,7 @@ jobs:
     container:
       image: debian:trixie # the scripts take Godot from Debian, for the class reference
     env:
-      RUST: "1.95.0"
+      RUST: "1.100.1"
     steps:
       - run: |
           apt-get update

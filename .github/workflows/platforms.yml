@@ -18,7 +18,7 @@ jobs:
       image: debian:trixie # the scripts take Godot, Wine and an emulator from Debian
       options: --privileged # Wine and the compilers of Godot get root folders of their own
     env:
-      RUST: "1.95.0" # pinned, so that builds are reproducible
+      RUST: "1.100.1" # pinned, so that builds are reproducible
     steps:
       - run: |
           apt-get update

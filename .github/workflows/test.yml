@@ -17,7 +17,7 @@ jobs:
       image: debian:trixie # the scripts take Godot and an OpenXR runtime from Debian
       options: --privileged # tests create network namespaces and mount a small disk
     env:
-      RUST: "1.95.0"
+      RUST: "1.100.1"
       XR_TOOLS: "4.5.1"
       GODOT_XR_TOOLS: /opt/godot-xr-tools/addons/godot-xr-tools
     steps:

@@ -14,7 +14,7 @@ compiled_restore() {
     cp -a --reflink=auto "$COMPILED" "$TARGET"
   elif [ "$(cat "$TARGET/godot-api" 2>/dev/null)" != "$GODOT_API" ]; then
     # Cargo does not notice that the description of Godot's API has changed.
-    rm -rf "$TARGET"/{*,*/*}/{build,.fingerprint}/godot-*
+    rm -rf "$TARGET"/{*,*/*}/build/godot-*
   fi
   mkdir -p "$TARGET"
   echo "$GODOT_API" >"$TARGET/godot-api"
@@ -44,19 +44,17 @@ compiled_keep() {
   with_lock "$CACHE/compiled.lock" compiled_copy
 }
 
-# Prints one line per dependency and build configuration.
+# Prints one line per dependency and build configuration, which Cargo keeps in build/PACKAGE/HASH.
 compiled_list() {
-  find "$1/.fingerprint" -mindepth 1 -maxdepth 1 ! -name 'synced-*' ! -name 'simulator-*' -printf '%f\n' 2>/dev/null | sort
+  find "$1/build" -mindepth 2 -maxdepth 2 -printf '%P\n' 2>/dev/null | sed -E '/^(synced-|simulator\/)/d' | sort
 }
 
 compiled_copy() {
-  local from=$TARGET/debug work=$CACHE/.making-compiled
+  local work=$CACHE/.making-compiled
   rm -rf "$work"
-  mkdir -p "$work/deps"
-  cp -a --reflink=auto "$from"/{.fingerprint,build} "$work"
-  find "$from/deps" -type f -name 'lib*' ! -name 'libsynced_*' ! -name 'libsimulator-*' \
-    -exec cp -a --reflink=auto -t "$work/deps" {} +
-  rm -rf "$work"/{.fingerprint,build}/{synced-*,simulator-*}
+  mkdir -p "$work/build"
+  find "$TARGET/debug/build" -mindepth 1 -maxdepth 1 ! -name 'synced-*' ! -name simulator \
+    -exec cp -a --reflink=auto -t "$work/build" {} +
   # Removes the artifacts of other compilers and other descriptions of the API.
   find "$CACHE" -maxdepth 1 -name 'compiled-*' ! -path "$COMPILED" -exec rm -rf {} +
   mkdir -p "$COMPILED"

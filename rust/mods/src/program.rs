@@ -375,7 +375,8 @@ impl<'a> Symbols<'a> {
                 .and_then(|names| names.strip_prefix(name.as_bytes()));
             found.is_some_and(|rest| rest.first() == Some(&0))
         };
-        for symbol in self.table.chunks_exact(elf::SYMBOL_BYTES).map(File) {
+        let (symbols, _) = self.table.as_chunks::<{ elf::SYMBOL_BYTES }>();
+        for symbol in symbols.iter().map(|bytes| File(bytes)) {
             if is_named(symbol.u32(0)? as usize) {
                 return symbol.array(8).map(u64::from_le_bytes).map(Some);
             }

@@ -158,7 +158,11 @@ impl Pull {
                 angular: pull.share() * (pull.hand.1.angular - pull.grip.1.angular + turn),
             };
             let is_finite = changes.linear.is_finite() && changes.angular.is_finite();
-            Some(changes).filter(|_| is_finite).unwrap_or_default()
+            if is_finite {
+                changes
+            } else {
+                Velocities::default()
+            }
         })
     }
 

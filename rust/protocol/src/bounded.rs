@@ -70,7 +70,7 @@ impl<T> Growable for Vec<T> {
     }
 }
 
-impl<T> Growable for SmallVec<[T; 1]> {
+impl<T> Growable for SmallVec<T, 1> {
     type Item = T;
 
     fn capacity(&self) -> usize {

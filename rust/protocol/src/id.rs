@@ -33,44 +33,53 @@ macro_rules! number {
 number!(
     /// The id of a player in a session, at most 2^31 - 1. The leader assigns ids and never reuses
     /// them.
-    PlayerId(u32), "player {}"
+    PlayerId(u32),
+    "player {}"
 );
 number!(
     /// The id of a synced node. See [`NodeId::spawned`] and [`NodeId::derived`].
-    NodeId(u64), "node {:016x}"
+    NodeId(u64),
+    "node {:016x}"
 );
 number!(
     /// The index of a property in its node's list, below
     /// [`MAX_PROPERTIES`](crate::limits::MAX_PROPERTIES).
-    PropertyId(u8), "property {}"
+    PropertyId(u8),
+    "property {}"
 );
 number!(
     /// The sequence number of a client's proposal, counting from 1 without gaps. It is used to
     /// deduplicate retries.
-    ClientSeq(u64), "proposal {}"
+    ClientSeq(u64),
+    "proposal {}"
 );
 number!(
     /// An index in the Raft log, starting at 1. It also serves as the version of the values written
     /// by that entry.
-    LogIndex(u64), "log index {}"
+    LogIndex(u64),
+    "log index {}"
 );
 number!(
     /// The id of a server in a cluster, starting at 1. Each server has its own process, certificate
     /// and data directory. A standalone server has id 0.
-    ServerId(u16), "server {}"
+    ServerId(u16),
+    "server {}"
 );
 number!(
     /// The id of a Raft peer, which is one incarnation of a server. A server that has lost
     /// acknowledged data rejoins as a new replica. See [`ReplicaId::new`].
-    ReplicaId(u64), "replica {:012x}"
+    ReplicaId(u64),
+    "replica {:012x}"
 );
 number!(
     /// The id of a Raft group, which replicates one log.
-    GroupId(u32), "group {}"
+    GroupId(u32),
+    "group {}"
 );
 number!(
     /// A Raft term. Each election starts a new term, and each term has at most one leader.
-    Term(u64), "term {}"
+    Term(u64),
+    "term {}"
 );
 
 impl ReplicaId {

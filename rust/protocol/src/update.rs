@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The changes of an [`Update`]. Most updates have one, which needs no allocation.
-pub type ViewChanges = SmallVec<[ViewChange; 1]>;
+pub type ViewChanges = SmallVec<ViewChange, 1>;
 
 /// Changes that a client applies together.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -1,8 +1,6 @@
 //! Counts the allocations of all benchmarks. Prints one line per benchmark: the name, the number of
 //! counted rounds, and the allocations and allocated bytes of those rounds.
 
-#![expect(clippy::unwrap_used, reason = "so a count fails")]
-
 #[path = "../work/mod.rs"]
 mod work;
 

@@ -3,8 +3,6 @@
 //!
 //! Usage: `counted NAME`
 
-#![expect(clippy::unwrap_used, reason = "so a count fails")]
-
 #[path = "../work/mod.rs"]
 mod work;
 

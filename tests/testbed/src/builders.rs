@@ -111,7 +111,6 @@ pub fn steps(steps: impl IntoIterator<Item = Mutation>) -> Transaction {
 /// # Panics
 /// Panics unless there is a value and all values fit.
 #[must_use]
-#[expect(clippy::expect_used, reason = "only tests call this")]
 pub fn values_datagram(
     player: PlayerId,
     sequence: u32,
@@ -169,7 +168,6 @@ pub fn position_report(player: PlayerId, node: NodeId, x: f32) -> Vec<u8> {
 
 /// A datagram with a frame of speech for the whole room, at the highest loudness.
 #[must_use]
-#[expect(clippy::expect_used, reason = "the payload is constant")]
 pub fn loud_speech(sequence: u16, node: Option<NodeId>) -> Vec<u8> {
     let payload = Payload::new(&[0; 40]).expect("the payload fits");
     let speech = Speech {

@@ -31,7 +31,7 @@ pub struct ValueBuffer {
     /// The values, sorted by time and without duplicates. There are usually two to four, stored
     /// inline for cache locality, because a game reads about a thousand of these buffers every
     /// frame.
-    values: SmallVec<[TimedValue; 4]>,
+    values: SmallVec<TimedValue, 4>,
     capacity: usize,
     meaning: Meaning,
     /// The recent step size of a numeric value, with the sign of the last step.

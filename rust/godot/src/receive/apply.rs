@@ -166,7 +166,7 @@ impl ApplyPass {
         }
         loop {
             let event = match self.held.take() {
-                Some(event) => Some(event).filter(|_| state.connection.is_joined())?,
+                Some(event) => state.connection.is_joined().then_some(event)?,
                 None => {
                     let event = self.take_event(state)?;
                     if let Some(id) = waiting_subject(&event, state) {

@@ -17,7 +17,7 @@ pub(super) const EVENTS: usize = 32;
 
 /// Prepares the confirmed values among the next [`EVENTS`] events. Changes no state.
 pub(super) fn upcoming_values(state: &mut SessionState) {
-    let mut keys = SmallVec::<[_; EVENTS]>::new();
+    let mut keys = SmallVec::<_, EVENTS>::new();
     if let Some(channel) = state.connection.channel() {
         channel.peek(EVENTS, |event| {
             if let SessionEvent::PropertySet { node, property, .. } = *event {
@@ -25,12 +25,12 @@ pub(super) fn upcoming_values(state: &mut SessionState) {
             }
         });
     }
-    let mut found = SmallVec::<[_; EVENTS]>::new();
+    let mut found = SmallVec::<_, EVENTS>::new();
     for at in keys {
         let nodes = state.scene.get(at.node).zip(state.replicated.get(at.node));
         found.extend(nodes.map(|nodes| (nodes, usize::from(at.property.0))));
     }
-    let mut listed = SmallVec::<[_; EVENTS]>::new();
+    let mut listed = SmallVec::<_, EVENTS>::new();
     for ((node, replicated), index) in found {
         replicated
             .spawn()

@@ -18,7 +18,7 @@ pub(crate) fn set_confirmed(
     write: &PropertyWrite,
     at: PropertyKey,
 ) -> ReadBack {
-    let mut others = SmallVec::<[_; 8]>::new();
+    let mut others = SmallVec::<_, 8>::new();
     let is_scripted = write.target.is_scripted();
     if is_scripted {
         session.with(|state| {
@@ -26,7 +26,7 @@ pub(crate) fn set_confirmed(
             others.extend(confirm::other_confirmed(state, at));
         });
     }
-    let others: SmallVec<[_; 8]> = others
+    let others: SmallVec<_, 8> = others
         .into_iter()
         .filter_map(|(at, target)| {
             let value = target.read()?;

@@ -238,10 +238,9 @@ impl ChangeDetector {
         for node in self.found.moved.drain(..) {
             report_moved(session, node);
         }
-        for index in 0..self.found.refused.len() {
-            report_refused(session, self.found.refused[index]);
+        for at in self.found.refused.drain(..) {
+            report_refused(session, at);
         }
-        self.found.refused.clear();
         for at in self.found.set_after_spawn.drain(..) {
             report_set_after_spawn(session, at);
         }
@@ -262,7 +261,7 @@ impl ChangeDetector {
         for node in nodes {
             let (id, is_turn) = (node.id, node.turn == self.turn);
             if is_turn || node.properties.iter().any(|watched| watched.is_read) {
-                let read: SmallVec<[_; 8]> = (node.properties.iter())
+                let read: SmallVec<_, 8> = (node.properties.iter())
                     .map(|watched| watched.is_read.then(|| values.next()).flatten())
                     .collect();
                 let is_moving = state.scene.active_bodies().contains(&id);
@@ -665,7 +664,7 @@ pub(crate) fn propose_with_jumps(
     }
     jumps::append(session, node, &mut written, now);
     if !written.is_empty() {
-        let containers: SmallVec<[_; 8]> = written
+        let containers: SmallVec<_, 8> = written
             .iter()
             .filter(|(_, value)| matches!(value, Value::Array(_) | Value::Dictionary(_)))
             .map(|&(property, _)| PropertyKey { node, property })

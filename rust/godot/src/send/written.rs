@@ -227,7 +227,7 @@ fn propose_written(session: &SessionHandle, id: NodeId, has_jumped: bool) {
     }) else {
         return;
     };
-    let values: SmallVec<[_; 8]> = targets
+    let values: SmallVec<_, 8> = targets
         .into_iter()
         .filter_map(|(property, target)| Some((property, target.read_anywhere()?)))
         .collect();

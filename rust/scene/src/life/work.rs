@@ -69,7 +69,7 @@ pub(super) enum Step<G: Game> {
 #[must_use = "the work must be polled"]
 pub struct Work<G: Game> {
     /// The next step is the last of the first `scheduled`. The others are in their order.
-    steps: SmallVec<[Step<G>; 4]>,
+    steps: SmallVec<Step<G>, 4>,
     scheduled: usize,
     epoch: u64,
     deadline: Micros,

@@ -50,7 +50,7 @@ fn child() {
     let background = store.background();
     thread::spawn(move || background.run(|_, _| {}).unwrap());
     let mut out = std::io::stdout();
-    for number in done + 1.. {
+    for number in done + 1..u64::MAX {
         store.write(&numbered(&mut history, number)).unwrap();
         out.write_all(format!("wrote {number}\n").as_bytes())
             .unwrap();

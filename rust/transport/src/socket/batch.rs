@@ -48,7 +48,7 @@ impl SendBatch {
     pub(crate) fn flush(&mut self, socket: &dyn Socket) {
         while !self.queued.is_empty() {
             let sent = {
-                let mut transmits = SmallVec::<[_; TRANSMITS_MAX]>::new();
+                let mut transmits = SmallVec::<_, TRANSMITS_MAX>::new();
                 transmits.extend(self.queued.iter().map(view));
                 socket.send(&transmits)
             };

@@ -85,7 +85,7 @@ impl Control {
 
 /// Sends the first transmits, and returns how many. An error concerns the first one.
 pub(super) fn sendmmsg(socket: &UdpSocket, transmits: &[Transmit<'_>]) -> io::Result<usize> {
-    let mut messages = SmallVec::<[_; TRANSMITS_MAX]>::new();
+    let mut messages = SmallVec::<_, TRANSMITS_MAX>::new();
     messages.extend(
         transmits
             .iter()
@@ -99,7 +99,7 @@ pub(super) fn sendmmsg(socket: &UdpSocket, transmits: &[Transmit<'_>]) -> io::Re
                 control: Control::of(transmit),
             }),
     );
-    let mut headers = SmallVec::<[libc::mmsghdr; TRANSMITS_MAX]>::new();
+    let mut headers = SmallVec::<libc::mmsghdr, TRANSMITS_MAX>::new();
     // SAFETY: A header consists of integers and pointers, for which zero is valid.
     headers.resize(messages.len(), unsafe { mem::zeroed() });
     for (header, message) in headers.iter_mut().zip(&mut messages) {

@@ -212,7 +212,8 @@ fn read_joints(path: &Path, clip: &Clip) -> Outcome<Vec<Joints>> {
         .iter()
         .map(|chunk| f32::from_le_bytes(*chunk))
         .collect();
-    let frames = numbers.chunks_exact(3 * BONES.len()).skip(LEAD_IN);
+    let (frames, _) = numbers.as_chunks::<{ 3 * BONES.len() }>();
+    let frames = frames.iter().skip(LEAD_IN);
     if frames.len() != clip.frames.len() || !numbers.iter().all(|number| number.is_finite()) {
         let problem = "lacks frames or has NaN: see the log beside it";
         return Err(Failure::new(format!("{} {problem}", path.display())));

@@ -4,8 +4,6 @@
 //! [`Counters`] checks this. No test asserts a duration. The files of each test's last run are in
 //! `target/runs`.
 
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
-
 mod api;
 mod backup;
 mod backup_load;

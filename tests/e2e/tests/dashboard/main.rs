@@ -1,7 +1,5 @@
 //! The dashboard in a real Chromium, with a real server and real players.
 
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
-
 mod access;
 mod actions;
 mod cluster;

@@ -1,8 +1,6 @@
 //! Tests of real `synced serve` processes on real sockets, with bots and with misbehaving
 //! clients.
 
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
-
 mod attacks;
 mod backup;
 mod game;

@@ -1,7 +1,5 @@
 //! Checks the structural rules of the workspace. Each rule has a test that shows it can fail.
 
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
-
 mod comments;
 mod computed_names;
 mod cycles;

@@ -44,7 +44,7 @@ fn mutates(block: &ItemImpl) -> bool {
         ImplItem::Fn(method) if !is_test_only(&method.attrs) => {
             let receiver = method.sig.receiver();
             receiver.is_some_and(|receiver| {
-                receiver.reference.is_some() && receiver.mutability.is_some()
+                matches!(receiver.kind, syn::ReceiverKind::Reference(_, _, Some(_)))
             })
         }
         _ => false,

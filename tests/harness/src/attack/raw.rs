@@ -212,7 +212,7 @@ fn config(certificate: &Path) -> Outcome<ClientConfig> {
         .map_err(|error| Failure::new(format_args!("{}: {error}", certificate.display())))?;
     let mut roots = RootCertStore::empty();
     roots.add(certificate).map_err(Failure::new)?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = synced_transport::crypto_provider();
     let mut tls = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(Failure::new)?

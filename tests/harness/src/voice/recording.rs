@@ -30,8 +30,9 @@ impl Recording {
         let bytes = fs::read(&path).map_err(Failure::of(path.display()))?;
         let envelope = |offset: usize| {
             let level = |frame: &[u8]| i16::from_le_bytes([frame[offset], frame[offset + 1]]);
-            let milliseconds = bytes.chunks_exact(FRAME_BYTES * SAMPLE_RATE / 1_000);
+            let (milliseconds, _) = bytes.as_chunks::<{ FRAME_BYTES * SAMPLE_RATE / 1_000 }>();
             let levels: Vec<f64> = milliseconds
+                .iter()
                 .map(|millisecond| {
                     millisecond
                         .chunks(FRAME_BYTES)

@@ -1,7 +1,5 @@
 //! The simulator finds injected bugs, and replays its runs.
 
-#![expect(clippy::panic, clippy::unwrap_used, reason = "tests fail by panicking")]
-
 mod adversary;
 mod bank;
 mod congestion;

@@ -107,7 +107,6 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
     }
 
     /// Returns a running server.
-    #[expect(clippy::expect_used, reason = "the test fails")]
     pub fn server(&self, id: ServerId) -> &S {
         self.host(id)
             .process
@@ -131,7 +130,6 @@ impl<S: PeerLogic, C: Logic> EventLoop<S, C> {
     }
 
     /// Calls `act` with a running server and its local time, then carries out its outputs.
-    #[expect(clippy::expect_used, reason = "the test fails")]
     pub fn act<T>(&mut self, id: ServerId, act: impl FnOnce(&mut S, Micros) -> T) -> T {
         let local = self.local(id);
         let server = self.host_mut(id).process.as_mut();

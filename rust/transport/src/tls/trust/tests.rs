@@ -146,10 +146,14 @@ fn a_certificate_without_its_key_is_refused_even_where_any_certificate_is_accept
     let policy = TrustPolicy::new(&Trust::default(), None).unwrap();
     for (key, is_accepted) in [(&host.key, true), (&impostor.key, false)] {
         let shown = SingleCertAndKey::from(CertifiedKey::new(host.cert.clone(), Arc::clone(key)));
-        let server = ServerConfig::builder()
+        let server = ServerConfig::builder_with_provider(crate::crypto_provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(shown));
-        let client = ClientConfig::builder()
+        let client = ClientConfig::builder_with_provider(crate::crypto_provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
             .dangerous()
             .with_custom_certificate_verifier(policy.verifier([127, 0, 0, 1].into()).unwrap())
             .with_no_client_auth();

@@ -303,9 +303,12 @@ impl<'a> Requests<'a> {
                 player: self.player(),
                 team: Team(1),
             },
-            3 => Mutation::Unban {
-                player: Some(self.present_or_past_player()).filter(|_| self.random.chance(0.5)),
-            },
+            3 => {
+                let player = self.present_or_past_player();
+                Mutation::Unban {
+                    player: self.random.chance(0.5).then_some(player),
+                }
+            }
             4 => self.kick(),
             _ => Mutation::Locate {
                 nodes: vec![(node, Location::At([self.place(); 3]))],
