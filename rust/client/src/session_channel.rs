@@ -633,6 +633,8 @@ impl Logic for NetworkSession {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use synced_protocol::{
         hlc::HlcTimestamp,
         id::{LogIndex, PlayerId},
@@ -653,10 +655,7 @@ mod tests {
         let mut send = |event| network.events.ring.push(event).unwrap();
         send(SessionEvent::Welcomed(PlayerId(1)));
         send(SessionEvent::PlayerLeft(PlayerId(2)));
-        assert!(matches!(
-            channel.next_event(),
-            Some(SessionEvent::Welcomed(_))
-        ));
+        assert_matches!(channel.next_event(), Some(SessionEvent::Welcomed(_)));
         assert!(channel.next_event().is_none());
         send(SessionEvent::Clock(Default::default()));
         assert!(channel.next_event().is_none());
@@ -667,13 +666,13 @@ mod tests {
             received_at: Micros::ZERO,
         }));
         let rest: Vec<_> = std::iter::from_fn(|| channel.next_event()).collect();
-        assert!(matches!(
+        assert_matches!(
             *rest,
             [
                 SessionEvent::PlayerLeft(_),
                 SessionEvent::Clock(_),
                 SessionEvent::CommitEnd(_)
             ]
-        ));
+        );
     }
 }

@@ -235,6 +235,8 @@ fn remove_incomplete_scenes(old: &mut World, new: &World, mut emit: impl FnMut(S
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use synced_protocol::{
         id::ClientSeq,
         message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
@@ -315,9 +317,6 @@ mod tests {
     #[test]
     fn a_recording_cannot_make_the_spectator_a_player() {
         let events = jump([World::new(), world_of(SPECTATOR)]);
-        assert!(matches!(
-            *events,
-            [SessionEvent::Ended(EndReason::Unplayable(_))]
-        ));
+        assert_matches!(*events, [SessionEvent::Ended(EndReason::Unplayable(_))]);
     }
 }

@@ -162,6 +162,8 @@ impl ReceivedMotion {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const fn ms(ms: u64) -> Micros {
@@ -209,13 +211,13 @@ mod tests {
             received.push(TeleportMark::default().next().stamp(ms(at)), moving(0.0));
         }
         let shown = [20, 40].map(|at| received.take_until(ms(at), 1.0));
-        assert!(matches!(
+        assert_matches!(
             shown,
             [
                 Some(BodyMotion::Teleported(_)),
                 Some(BodyMotion::Simulated(_))
             ]
-        ));
+        );
     }
 
     #[test]

@@ -629,6 +629,8 @@ impl<'de> Deserialize<'de> for Value {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn nested(depth: usize) -> Value {
@@ -692,9 +694,6 @@ mod tests {
     #[test]
     fn an_oversized_value_is_refused() {
         let bytes = vec![0; MAX_VALUE_BYTES + 1];
-        assert!(matches!(
-            Value::from_bytes(&bytes),
-            Err(DecodeError::TooLong { .. })
-        ));
+        assert_matches!(Value::from_bytes(&bytes), Err(DecodeError::TooLong { .. }));
     }
 }

@@ -1,5 +1,7 @@
 //! Tests that each component that stores data from a hostile server stays within its own limit.
 
+use std::assert_matches;
+
 use allocation_counter::measure;
 use synced_client::{
     SessionConfig,
@@ -94,7 +96,7 @@ fn the_session_ends_when_unread_events_exceed_the_memory_limit() {
     }
     let too_slow = EndReason::Closed(CloseReason::ByUs(CloseCode::TooSlow));
     let last = events(&mut script.session).pop();
-    assert!(matches!(last, Some(SessionEvent::Ended(reason)) if reason == too_slow));
+    assert_matches!(last, Some(SessionEvent::Ended(reason)) if reason == too_slow);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Tests how a session finds its room, and the room browser, message by message.
 
+use std::assert_matches;
+
 use synced_client::{RoomBrowser, SessionConfig, event::EndReason, limits::ROOM_RESTARTS_MAX};
 use synced_protocol::{
     control::encode_first,
@@ -121,7 +123,7 @@ fn a_referral_pins_the_room_and_its_sender_is_dropped_after_the_join() {
     let first = script.connection();
     script.advance(ms(3_000));
     script.send_first(&ServerMessage::Leader(referral(9, [1, 2, 3])));
-    assert!(matches!(requested(&script)[..], [(_, "server-1")]));
+    assert_matches!(requested(&script)[..], [(_, "server-1")]);
     assert_eq!(script.connect().room, by_code());
     script.advance(ms(3_000));
     script.send_first(&ServerMessage::Welcome(room_welcome([1, 2, 3], 1)));
@@ -151,7 +153,7 @@ fn another_server_of_the_room_is_tried_if_the_named_server_is_down() {
         connection,
         reason: CloseReason::TimedOut,
     });
-    assert!(matches!(requested(&script)[..], [(_, "server-2")]));
+    assert_matches!(requested(&script)[..], [(_, "server-2")]);
 }
 
 #[test]
@@ -254,7 +256,7 @@ fn a_room_change_outlasts_an_outage_as_long_as_a_session() {
     script.advance(ms(295_000));
     assert_eq!(script.game.ended, None);
     script.advance(ms(6_000));
-    assert!(matches!(script.game.ended, Some(EndReason::Closed(_))));
+    assert_matches!(script.game.ended, Some(EndReason::Closed(_)));
 }
 
 #[test]
@@ -291,7 +293,7 @@ fn a_browser_returns_the_list_the_refusal_or_a_timeout() {
             ms(600),
             answer.map_or(Event::Woken, |bytes| Event::Frame { connection, bytes }),
         );
-        assert!(matches!(browser.poll_output(), Some(Output::Close { .. })));
+        assert_matches!(browser.poll_output(), Some(Output::Close { .. }));
         assert_eq!(browser.into_result(), result);
     }
 }

@@ -1,8 +1,11 @@
 //! Tests the channel between the game's and the network's thread.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering},
+use std::{
+    assert_matches,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
 };
 
 use crate::common::{
@@ -197,7 +200,7 @@ fn the_driver_runs_until_the_game_reads_the_last_event_or_drops_the_channel() {
     session.handle(NOW, Event::Woken);
     assert!(session.is_finished());
     let last = read(&mut channel).pop();
-    assert!(matches!(last, Some(SessionEvent::Ended(EndReason::Left))));
+    assert_matches!(last, Some(SessionEvent::Ended(EndReason::Left)));
     drop(session);
     assert!(channel.is_abandoned());
     channel.propose(give(NodeId(1), PlayerId(1)));

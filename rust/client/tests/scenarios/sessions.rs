@@ -1,5 +1,7 @@
 //! Tests sessions of several players with one server, in virtual time.
 
+use std::assert_matches;
+
 use crate::common::{
     authored_cup, cup, game, give,
     mirror::Decision,
@@ -286,10 +288,7 @@ fn without_retries_an_unreachable_server_ends_the_session() {
     net.set_server_reachable(false);
     net.join("ann");
     net.run_for(ms(100));
-    assert!(matches!(
-        net.client(0).game.ended,
-        Some(EndReason::Closed(_))
-    ));
+    assert_matches!(net.client(0).game.ended, Some(EndReason::Closed(_)));
 }
 
 #[test]
@@ -305,10 +304,7 @@ fn if_enabled_the_first_connection_is_retried_until_the_time_limit() {
     net.join_with(config.clone());
     net.run_for(Micros::from_secs(11));
     assert!(net.client(0).game.attempts.len() > 3);
-    assert!(matches!(
-        net.client(0).game.ended,
-        Some(EndReason::Closed(_))
-    ));
+    assert_matches!(net.client(0).game.ended, Some(EndReason::Closed(_)));
 
     let late = net.join_with(config);
     net.run_for(Micros::from_secs(3));

@@ -1,5 +1,7 @@
 //! A game that is suspended, and the guests of one.
 
+use std::assert_matches;
+
 use synced_client::{SessionConfig, command::SessionCommand, event::EndReason};
 use synced_protocol::{
     control::encode,
@@ -72,7 +74,7 @@ fn a_guest_waits_longer_for_a_hosting_game_that_has_announced_its_sleep() {
         assert!(script.requested_connection().is_some(), "{presence:?}");
         assert_eq!(script.game.ended, None);
         script.advance(ms(2_000));
-        assert!(matches!(script.game.ended, Some(EndReason::Closed(_))));
+        assert_matches!(script.game.ended, Some(EndReason::Closed(_)));
     }
 }
 

@@ -1,5 +1,7 @@
 //! Golden bytes, round trips and malformed input of the message format.
 
+use std::assert_matches;
+
 use proptest::{collection::vec, option, prelude::*};
 use synced_protocol::{
     id::{LogIndex, ReplicaId, ServerId, Term},
@@ -317,10 +319,7 @@ fn members_and_snapshots_over_their_limits_are_rejected() {
         offer(1, 16),
         Err(DecodeError::OutOfRange { what: "members" })
     );
-    assert!(matches!(
-        offer(1, MAX_REPLICAS + 1),
-        Err(DecodeError::TooLong { .. })
-    ));
+    assert_matches!(offer(1, MAX_REPLICAS + 1), Err(DecodeError::TooLong { .. }));
 }
 
 fn number() -> impl Strategy<Value = u64> {

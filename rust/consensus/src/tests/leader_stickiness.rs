@@ -1,6 +1,8 @@
 //! Tests leader stickiness, on which the leader lease depends: a replica grants no votes for a
 //! while after contact with a leader.
 
+use std::assert_matches;
+
 use synced_protocol::{id::GroupId, time::Micros};
 
 use crate::{
@@ -74,10 +76,10 @@ pub(crate) fn grants(messages: &[Message]) -> bool {
 pub(crate) fn follower(term: u64) -> TestReplica {
     let mut replica = TestReplica::start(Micros::ZERO);
     let messages = replica.receive(CONTACT, 2, &heartbeat(term, Micros(7)));
-    assert!(matches!(
+    assert_matches!(
         &messages[..],
         [Message::HeartbeatResponses(STICKINESS, responses)] if responses.sent_at == Micros(7)
-    ));
+    );
     replica
 }
 
@@ -191,10 +193,10 @@ fn the_response_to_a_repeated_heartbeat_echoes_its_timestamp() {
     replica.receive(CONTACT, 2, &heartbeat(2, Micros(1_007)));
     for sent_at in [Micros(7), Micros(1_007), Micros(7)] {
         let messages = replica.receive(CONTACT + Micros(2_000), 2, &heartbeat(2, sent_at));
-        assert!(matches!(
+        assert_matches!(
             &messages[..],
             [Message::HeartbeatResponses(STICKINESS, responses)] if responses.sent_at == sent_at
-        ));
+        );
     }
 }
 

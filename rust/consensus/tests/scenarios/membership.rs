@@ -1,5 +1,7 @@
 //! Membership changes.
 
+use std::assert_matches;
+
 use synced_consensus::{ChangeError, RaftRole, TargetMembers};
 use synced_protocol::{id::ServerId, time::Micros};
 
@@ -260,7 +262,7 @@ fn invalid_target_members_are_rejected_with_advice() {
     assert!(request(vec![0, 1, 2]).contains("at least 1"));
     assert!(request((1..=17).collect()).contains("at most 15"));
     let at_follower = cluster.act(server(2), |c, _| c.change_members(GROUP, target(1..=3)));
-    assert!(matches!(at_follower, Err(ChangeError::NotLeader { .. })));
+    assert_matches!(at_follower, Err(ChangeError::NotLeader { .. }));
 }
 
 #[test]

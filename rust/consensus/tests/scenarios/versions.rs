@@ -1,5 +1,7 @@
 //! Servers with different protocol versions.
 
+use std::assert_matches;
+
 use bytes::Bytes;
 use synced_consensus::{PEER_VERSION, PeerVersions};
 use synced_protocol::{error::DecodeError, time::Micros};
@@ -62,6 +64,6 @@ fn a_message_of_an_unknown_version_is_rejected_and_counted() {
     let result = cluster.act(leader, |c, now| {
         c.receive(now, server(3), Bytes::copy_from_slice(&message))
     });
-    assert!(matches!(result, Err(DecodeError::BadTag { .. })));
+    assert_matches!(result, Err(DecodeError::BadTag { .. }));
     assert_eq!(cluster.status(leader).counters.messages_refused, 1);
 }

@@ -1,4 +1,5 @@
 use std::{
+    assert_matches,
     cell::Cell,
     io::{Cursor, Read, Seek, SeekFrom},
 };
@@ -269,7 +270,7 @@ fn hostile_records_with_valid_checksums_are_reported_as_damage() {
     };
     assert_eq!(damage(Vec::new(), true, 1), Damage::Digest);
     let stranger = vec![ViewChange::PlayerLeft(PlayerId(9))];
-    assert!(matches!(damage(stranger, true, 1), Damage::Change(_)));
+    assert_matches!(damage(stranger, true, 1), Damage::Change(_));
     // Two bytes in the file are a hundred times as many in memory.
     let endless = damage(vec![ViewChange::Host(ANN); 5_000], false, 200);
     assert!(endless.to_string().contains("update memory"), "{endless}");

@@ -1,5 +1,7 @@
 //! The changes that a mod makes in `on_event` and `tick`.
 
+use std::assert_matches;
+
 use synced_mods::{Fault, Mod, Reaction, Rehearsal, Verdict};
 use synced_protocol::{
     id::{PlayerId, PropertyId},
@@ -104,8 +106,8 @@ fn a_restart_needs_the_consent_of_a_mods_own_function() {
         decision.verdict
     };
     assert_eq!(verdict("on_restart", 0), Verdict::Allowed);
-    assert!(matches!(verdict("on_restart", NAME), Verdict::Rejected(_)));
-    assert!(matches!(verdict("on_propose", 0), Verdict::Rejected(_)));
+    assert_matches!(verdict("on_restart", NAME), Verdict::Rejected(_));
+    assert_matches!(verdict("on_propose", 0), Verdict::Rejected(_));
 }
 
 #[test]

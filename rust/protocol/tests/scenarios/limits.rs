@@ -1,5 +1,7 @@
 //! The limits that decoders and encoders enforce: the last valid value and the first invalid one.
 
+use std::assert_matches;
+
 use synced_protocol::{
     bits::BitWriter,
     control::{self, FirstFrame},
@@ -203,14 +205,11 @@ fn a_players_datagram_still_fits_when_it_is_relayed() {
 
     let fullest = writer.bytes();
     assert_eq!(fullest.len(), MAX_UP_DATAGRAM_BYTES);
-    assert!(matches!(Datagram::decode(fullest), Ok(Datagram::Up(_))));
+    assert_matches!(Datagram::decode(fullest), Ok(Datagram::Up(_)));
     let header = relay_header(PlayerId(1), HlcTimestamp::ZERO);
     let relayed = [&header, &fullest[1..]].concat();
     assert_eq!(relayed.len() + ROOM_PREFIX_BYTES, MAX_DATAGRAM_BYTES);
-    assert!(matches!(
-        Datagram::decode(&relayed),
-        Ok(Datagram::Down { .. })
-    ));
+    assert_matches!(Datagram::decode(&relayed), Ok(Datagram::Down { .. }));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Golden bytes of every datagram and block.
 
+use std::assert_matches;
+
 use glam::{Quat, Vec3};
 use synced_protocol::{
     error::DecodeError,
@@ -61,7 +63,7 @@ fn assert_blocks(live: &LiveDatagram<'_>) {
     assert_eq!(input.node, NodeId(0x1_0000_0002));
     assert_eq!(input.raw, hex(INPUT_BLOCK));
 
-    assert!(matches!(input.kind, BlockKind::Input { batch } if batch == &input.raw[10..]));
+    assert_matches!(input.kind, BlockKind::Input { batch } if batch == &input.raw[10..]);
 }
 
 #[test]
@@ -162,10 +164,10 @@ fn ping_and_pong_match_golden_bytes() {
     let golden = hex("03 0807060504030201 0201");
     let sent_at = Micros(0x0102_0304_0506_0708);
     assert_eq!(dump(&encode_ping(sent_at, Loss(0x0102))), dump(&golden));
-    assert!(matches!(
+    assert_matches!(
         Datagram::decode(&golden),
         Ok(Datagram::Ping { sent_at: s, down_loss: Loss(0x0102) }) if s == sent_at
-    ));
+    );
 
     let golden = hex("04 0100000000000000 0002000000000000 0000030000000000 0400 1027");
     let pong = Pong {
@@ -176,15 +178,12 @@ fn ping_and_pong_match_golden_bytes() {
         peers_loss: Loss::ALL,
     };
     assert_eq!(dump(&encode_pong(&pong)), dump(&golden));
-    assert!(matches!(Datagram::decode(&golden), Ok(Datagram::Pong(p)) if p == pong));
+    assert_matches!(Datagram::decode(&golden), Ok(Datagram::Pong(p)) if p == pong);
     for whole in [&hex("03 0807060504030201 0201"), &golden] {
         let cut = Datagram::decode(&whole[..whole.len() - 1]);
-        assert!(matches!(cut, Err(DecodeError::Truncated)));
+        assert_matches!(cut, Err(DecodeError::Truncated));
         let longer = [whole.as_slice(), &[0]].concat();
-        assert!(matches!(
-            Datagram::decode(&longer),
-            Err(DecodeError::Trailing)
-        ));
+        assert_matches!(Datagram::decode(&longer), Err(DecodeError::Trailing));
     }
 }
 
@@ -203,10 +202,10 @@ fn unknown_datagrams_and_blocks_are_refused() {
         let bytes = golden(&["01", HEADER, tag, &"00".repeat(64)]);
         let live = up(&bytes);
         let mut blocks = live.blocks();
-        assert!(matches!(
+        assert_matches!(
             blocks.next(),
             Some(Err(DecodeError::BadTag { what: "block", .. }))
-        ));
+        );
         assert!(blocks.next().is_none(), "no block is read after an error");
     }
 }

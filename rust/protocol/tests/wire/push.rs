@@ -1,5 +1,7 @@
 //! Golden bytes of live values and their acknowledgements, and the limits of both.
 
+use std::assert_matches;
+
 use allocation_counter::measure;
 use synced_protocol::{
     error::DecodeError,
@@ -164,7 +166,7 @@ fn an_acknowledgement_matches_golden_bytes() {
         hex("09 04030201 0500000000000000 1e"),
     );
     assert_eq!(dump(&ack.encode()), dump(&golden));
-    assert!(matches!(Datagram::decode(&golden), Ok(Datagram::Ack(read)) if read == ack));
+    assert_matches!(Datagram::decode(&golden), Ok(Datagram::Ack(read)) if read == ack);
 }
 
 #[test]

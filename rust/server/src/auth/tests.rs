@@ -1,6 +1,6 @@
 //! Tests with tokens from other issuers, and with invalid tokens.
 
-use std::{fs, time::Duration};
+use std::{assert_matches, fs, time::Duration};
 
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp};
 use rcgen::{KeyPair, PKCS_ED25519};
@@ -193,7 +193,7 @@ fn replaced_keys_are_reloaded_in_the_background() {
     // Invalid tokens do not trigger another reload immediately.
     assert_eq!(fault(verifier.verify(&token)), TokenFault::Invalid);
     verifier.forget_last_reading();
-    assert!(matches!(verifier.verify(&token), TokenVerdict::Undecided));
+    assert_matches!(verifier.verify(&token), TokenVerdict::Undecided);
     let granted = (0..1_000).find_map(|_| {
         std::thread::sleep(Duration::from_millis(10));
         match verifier.verify(&token) {

@@ -1,6 +1,6 @@
 //! `synced players reports`.
 
-use std::fs;
+use std::{assert_matches, fs};
 
 use serde_json::Value as Json;
 use synced_client::{SessionConfig, event::EndReason};
@@ -82,9 +82,9 @@ fn a_report_outlasts_a_restore_and_a_deletion_of_data_and_leads_to_a_ban() {
     run(&format!("players reports dismiss {id}"));
     assert_ne!(attempt(&format!("players reports dismiss {id}")).1, Some(0));
     assert!(run("players reports").contains("no reports"));
-    assert!(matches!(
+    assert_matches!(
         join(server.invitation(), ann()).err(),
         Some(EndReason::Refused(Refusal::Removed { minutes: 1.., .. }))
-    ));
+    );
     stop(server);
 }

@@ -1,6 +1,6 @@
 //! The rooms of a standalone server: `synced rooms`, several games, and tokens that name rooms.
 
-use std::{fs, path::Path, thread, time::Duration};
+use std::{assert_matches, fs, path::Path, thread, time::Duration};
 
 use serde_json::{Value, json};
 use synced_client::{SessionConfig, event::EndReason};
@@ -167,6 +167,6 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
         assert_eq!(end_of(version, token, room.clone()), expected, "{room:?}");
     }
     let end = end_of("", &any, by_code("CCCCCC", ""));
-    assert!(matches!(end, Some(EndReason::Refused(_))));
+    assert_matches!(end, Some(EndReason::Refused(_)));
     stop(server);
 }

@@ -125,6 +125,8 @@ impl EnvelopeKind {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -184,7 +186,7 @@ mod tests {
             let mut other = whole.to_vec();
             other[offset] = byte;
             let opened = decode(&other.into());
-            assert!(matches!(opened, Err(DecodeError::BadTag { tag, .. }) if tag == byte));
+            assert_matches!(opened, Err(DecodeError::BadTag { tag, .. }) if tag == byte);
         }
     }
 }

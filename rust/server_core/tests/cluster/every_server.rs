@@ -1,5 +1,7 @@
 //! Tests of players who are connected to followers.
 
+use std::assert_matches;
+
 use synced_client::event::EndReason;
 use synced_protocol::{
     id::{ClientSeq, ServerId},
@@ -44,10 +46,10 @@ fn players_on_all_servers_see_the_same_world() {
     for player in &players {
         assert_eq!(net.received(*player).confirmed.len(), 1);
     }
-    assert!(matches!(
+    assert_matches!(
         net.received(players[0]).rejected[&refused],
         Rejection::NotOwner { .. }
-    ));
+    );
     net.assert_same_world();
 }
 
@@ -203,10 +205,7 @@ fn every_server_enforces_the_limits() {
     let bob = net.join_at("Bob", at[1]);
     let eve = net.begin_at("Eve", at[0]);
     net.run(SOON);
-    assert!(matches!(
-        net.received(eve).ended,
-        Some(EndReason::Refused(_))
-    ));
+    assert_matches!(net.received(eve).ended, Some(EndReason::Refused(_)));
     let cup = net.spawn(ann, 1);
     let painted = [1, 2, 3].map(|number| {
         let paint = set(cup, CONFIRMED, Value::Int(number));

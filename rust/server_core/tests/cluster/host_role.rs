@@ -1,5 +1,7 @@
 //! Tests of the host role.
 
+use std::assert_matches;
+
 use synced_client::command::SessionCommand;
 use synced_protocol::{
     id::{NodeId, PlayerId, ServerId},
@@ -76,10 +78,10 @@ fn a_disconnected_host_loses_the_role_and_its_last_live_values_are_kept() {
         )
     });
     net.run(SOON);
-    assert!(matches!(
+    assert_matches!(
         net.received(ben).rejected[&early],
         Rejection::NotOwner { .. }
-    ));
+    );
     net.disconnect(ann);
     net.run(SECOND);
     assert_host(&net, ben);

@@ -1,5 +1,7 @@
 //! Every proposal is decided, and its player is notified of the result.
 
+use std::assert_matches;
+
 use synced_mods::Services;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
@@ -126,10 +128,10 @@ fn rejections_in_the_log_reach_their_player_through_any_leader() {
     net.run(Micros::from_millis(300));
     let player = net.client(bob);
     assert!(player.welcome().resumed);
-    assert!(matches!(
+    assert_matches!(
         player.received.rejected[&refused],
         Rejection::NotOwner { .. }
-    ));
+    );
     assert_eq!(
         player.received.rejected[&missing],
         Rejection::NodeMissing(NodeId(77))

@@ -1,5 +1,7 @@
 //! The confirmed lane, from the players' view.
 
+use std::assert_matches;
+
 use crate::common::{HOST_TOKEN, TestSession, config, messages::*, setups::*};
 use synced_protocol::update::Cause;
 use synced_protocol::{
@@ -183,9 +185,6 @@ fn a_large_snapshot_is_paced_and_later_commits_follow_it() {
     assert!(second > first && !session.client(bob).has_world());
     session.advance(Micros::from_secs(3));
     session.spawn(ann, 22);
-    assert!(matches!(
-        session.client(bob).commits[0].cause,
-        Cause::Proposal { .. }
-    ));
+    assert_matches!(session.client(bob).commits[0].cause, Cause::Proposal { .. });
     session.assert_same_world(&[ann, bob]);
 }

@@ -1,7 +1,7 @@
 //! An address has one share of a server's time, memory and places, whatever its rooms.
 
 use std::{
-    io,
+    assert_matches, io,
     sync::{Arc, Mutex},
 };
 
@@ -540,7 +540,7 @@ fn a_made_up_resume_token_does_not_get_past_the_lobby() {
     });
     // The room would name its own version.
     let refusal = &session.client(mal).refused;
-    assert!(matches!(refusal, Some(Refusal::Game { server, .. }) if *server == newest));
+    assert_matches!(refusal, Some(Refusal::Game { server, .. }) if *server == newest);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Player slots and mod fuel are shared among households and IPv6 sites.
 
-use std::net::IpAddr;
+use std::{assert_matches, net::IpAddr};
 
 use synced_mods::Mod;
 use synced_protocol::{
@@ -25,7 +25,7 @@ fn seated(session: &mut TestSession, addresses: impl Iterator<Item = IpAddr>) ->
         // Hundreds of joins in one instant would have to wait.
         session.advance(Micros::from_millis(10));
         let refusal = &session.client(id).refused;
-        assert!(matches!(refusal, None | Some(Refusal::NetworkFull)));
+        assert_matches!(refusal, None | Some(Refusal::NetworkFull));
         u32::from(refusal.is_none())
     };
     addresses.map(is_seated).sum()

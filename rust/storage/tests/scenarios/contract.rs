@@ -1,6 +1,6 @@
 //! The guarantees of a store in the absence of failures.
 
-use std::{fs, thread};
+use std::{assert_matches, fs, thread};
 
 use crate::common::{
     Folder, GROUPS, History, append, created, entry, found_in, identity, is_same, nothing, rebooted,
@@ -132,11 +132,11 @@ fn a_folder_in_use_cannot_be_opened() {
 fn a_store_is_created_once_and_an_empty_folder_needs_a_new_replica() {
     let folder = Folder::on_disk();
     let empty = Store::open(folder.path()).unwrap_err();
-    assert!(matches!(empty, StorageError::NotCreated { .. }));
+    assert_matches!(empty, StorageError::NotCreated { .. });
     assert!(empty.needs_new_replica());
     drop(created(&folder, Durability::Memory));
     let again = Store::create(folder.path(), &identity(Durability::Memory), &[]).unwrap_err();
-    assert!(matches!(again, StorageError::AlreadyCreated { .. }));
+    assert_matches!(again, StorageError::AlreadyCreated { .. });
     assert!(!again.needs_new_replica());
 }
 

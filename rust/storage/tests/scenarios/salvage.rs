@@ -1,7 +1,7 @@
 //! Power loss on all machines at once: the valid data in each folder is read, and a new cluster
 //! starts from it.
 
-use std::collections::BTreeMap;
+use std::{assert_matches, collections::BTreeMap};
 
 use crate::common::{
     Folder, History, Image, created, found_in, identity, is_same, rebooted, segments,
@@ -125,7 +125,7 @@ fn salvage_reports_whether_the_server_could_restart_normally() {
     let len = cut[newest].len();
     cut.get_mut(newest).unwrap().truncate(len - 1);
     let cut = salvaged(&folder, &cut);
-    assert!(matches!(cut.standing, Err(StorageError::Corrupt { .. })));
+    assert_matches!(cut.standing, Err(StorageError::Corrupt { .. }));
     assert_eq!(cut.groups, run.states[run.states.len() - 2]);
     drop(cut);
     folder.restore(image);

@@ -1,6 +1,6 @@
 //! Background log compaction, and adding and removing groups.
 
-use std::{collections::BTreeSet, fs, thread};
+use std::{assert_matches, collections::BTreeSet, fs, thread};
 
 use crate::common::{
     Folder, GROUPS, append, compaction, created, entry, found_in, lifecycle, nothing, segments,
@@ -110,7 +110,7 @@ fn a_snapshot_that_fails_in_the_background_fails_every_later_write() {
         assert!(matches!(later, StorageError::Failed { .. }), "{later}");
         assert!(later.to_string().contains("snapshot-"), "{later}");
     }
-    assert!(matches!(store.close(), Err(StorageError::Failed { .. })));
+    assert_matches!(store.close(), Err(StorageError::Failed { .. }));
 }
 
 #[test]

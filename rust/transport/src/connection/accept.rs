@@ -162,7 +162,7 @@ impl<H> Acceptor<H> {
 
 #[cfg(test)]
 mod tests {
-    use std::iter;
+    use std::{assert_matches, iter};
 
     use synced_protocol::id::ServerId;
 
@@ -207,9 +207,9 @@ mod tests {
     async fn many_concurrent_handshakes_require_address_validation() {
         let mut port = port(&PEER_POLICY, limits::PEER_CONNECTIONS_MAX);
         occupy(&mut port, 1, limits::PEER_HANDSHAKES_UNVALIDATED_MAX - 1);
-        assert!(matches!(ask(&mut port, 2, false), Admission::Accept(..)));
+        assert_matches!(ask(&mut port, 2, false), Admission::Accept(..));
         occupy(&mut port, 1, 1);
-        assert!(matches!(ask(&mut port, 2, false), Admission::Retry));
+        assert_matches!(ask(&mut port, 2, false), Admission::Retry);
     }
 
     #[tokio::test(start_paused = true)]

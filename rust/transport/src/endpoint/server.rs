@@ -208,7 +208,7 @@ impl ServerEndpoint {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::mpsc;
+    use std::{assert_matches, sync::mpsc};
 
     use synced_protocol::link::{ConnectionId, Event, Output, Target};
 
@@ -240,7 +240,7 @@ mod tests {
         let _server = server.spawn(recorder(None), Waker::new()).unwrap();
         let _client = client.spawn(recorder(Some(connect)), Waker::new()).unwrap();
         for _ in 0..2 {
-            assert!(matches!(seen.recv().unwrap(), Event::Connected { .. }));
+            assert_matches!(seen.recv().unwrap(), Event::Connected { .. });
         }
     }
 

@@ -462,7 +462,7 @@ fn connect_failure(
 
 #[cfg(test)]
 mod tests {
-    use std::{net::UdpSocket, sync::mpsc};
+    use std::{assert_matches, net::UdpSocket, sync::mpsc};
 
     use super::*;
     use crate::{
@@ -516,7 +516,7 @@ mod tests {
         let connector = connector("a:1,b:2");
         let to = |address: &str| connector.targets(Target::At(address.to_owned()));
         assert_eq!(to("[::1]:9").unwrap(), ["[::1]:9".parse().unwrap()]);
-        assert!(matches!(to("no port:x"), Err(CloseReason::Unreachable(_))));
+        assert_matches!(to("no port:x"), Err(CloseReason::Unreachable(_)));
     }
 
     #[test]

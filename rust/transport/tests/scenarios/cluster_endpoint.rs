@@ -1,6 +1,6 @@
 //! One driver serves players, other servers and a disk.
 
-use std::sync::Arc;
+use std::{assert_matches, sync::Arc};
 
 use crate::support::{
     ScriptedEndpoint, ServerEvent, client_config,
@@ -91,10 +91,10 @@ fn one_state_machine_serves_both_players_and_peers() {
     let ServerEvent::Player(Event::Connected { connection, .. }) = one.endpoint.next() else {
         panic!("no player")
     };
-    assert!(matches!(
+    assert_matches!(
         one.endpoint.next(),
         ServerEvent::Player(Event::Frame { .. })
-    ));
+    );
     two.sends(ServerId(1), "from a peer");
     assert_eq!(one.frame(), "from a peer");
     one.endpoint.outputs(Output::Frame {

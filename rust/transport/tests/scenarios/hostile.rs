@@ -1,6 +1,6 @@
 //! Clients that violate the protocol are disconnected, and others are not affected.
 
-use std::time::Duration;
+use std::{assert_matches, time::Duration};
 
 use bytes::Bytes;
 use quinn::{ConnectionError, TransportConfig, VarInt};
@@ -158,7 +158,7 @@ async fn another_alpn_protocol_is_refused_at_the_handshake() {
     let dir = TempDir::new().unwrap();
     let (server, address) = server_in(dir.path());
     let dialed = dial(dir.path(), address, "h3", TransportConfig::default()).await;
-    assert!(matches!(dialed, Err(ConnectionError::ConnectionClosed(_))));
+    assert_matches!(dialed, Err(ConnectionError::ConnectionClosed(_)));
     assert!(server.join().is_empty());
 }
 
@@ -235,17 +235,17 @@ async fn a_client_that_does_not_read_delays_a_stop_until_the_flush_timeout() {
     let last = tokio::task::spawn_blocking(move || server.join())
         .await
         .unwrap();
-    assert!(matches!(
+    assert_matches!(
         last[..],
         [Event::Closed {
             reason: CloseReason::ByUs(CloseCode::ServerStopping),
             ..
         }]
-    ));
-    assert!(matches!(
+    );
+    assert_matches!(
         connection.closed().await,
         ConnectionError::ApplicationClosed(_)
-    ));
+    );
 }
 
 #[test]

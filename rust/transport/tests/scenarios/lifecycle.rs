@@ -1,6 +1,7 @@
 //! How connections between clients and servers are established and closed.
 
 use std::{
+    assert_matches,
     net::{SocketAddr, UdpSocket},
     thread,
     time::Duration,
@@ -270,13 +271,13 @@ fn a_stopping_server_delivers_queued_frames_then_its_close_code() {
     pair.client.sends_datagram(pair.at_client, "mark");
     pair.server.datagram();
     let last = pair.server.join();
-    assert!(matches!(
+    assert_matches!(
         last[..],
         [Event::Closed {
             reason: CloseReason::ByUs(CloseCode::ServerStopping),
             ..
         }]
-    ));
+    );
     for number in 0..200_u8 {
         assert_eq!(pair.client.frame().1, vec![number; 5000]);
     }
@@ -413,7 +414,7 @@ fn binding_an_address_in_use_reports_the_conflict() {
     let mut config = server_config();
     config.listen = address;
     let error = ServerEndpoint::bind(config).unwrap_err();
-    assert!(matches!(error, TransportError::Bind { .. }));
+    assert_matches!(error, TransportError::Bind { .. });
     assert!(error.to_string().contains("already in use"), "{error}");
 }
 

@@ -1,6 +1,9 @@
 //! How servers of a cluster connect, disconnect and reconnect.
 
-use std::net::{SocketAddr, UdpSocket};
+use std::{
+    assert_matches,
+    net::{SocketAddr, UdpSocket},
+};
 
 use synced_protocol::{
     id::ServerId,
@@ -254,7 +257,7 @@ fn bind_fails_for_operator_credentials_and_ports_in_use() {
         ClusterEndpoint::bind(players, config).unwrap_err()
     };
     let operator = bind(PeerEndpointConfig::new(loopback(), cluster.operator()));
-    assert!(matches!(operator, TransportError::NotAServer));
+    assert_matches!(operator, TransportError::NotAServer);
     let server = cluster.start(1);
     let in_use = bind(PeerEndpointConfig::new(
         server.peer_addr,

@@ -1,6 +1,6 @@
 //! A client's trust in server certificates.
 
-use std::net::SocketAddr;
+use std::{assert_matches, net::SocketAddr};
 
 use synced_protocol::link::CloseReason;
 use synced_transport::{
@@ -84,7 +84,7 @@ fn unreadable_roots_are_an_error_before_anything_is_sent() {
     let mut config = client_config("127.0.0.1:1".parse().unwrap());
     config.trust = Trust::Roots("no/such/roots.pem".into());
     let error = ClientEndpoint::new(config).unwrap_err();
-    assert!(matches!(error, TransportError::File { .. }));
+    assert_matches!(error, TransportError::File { .. });
     assert!(error.to_string().contains("roots.pem"), "{error}");
 }
 

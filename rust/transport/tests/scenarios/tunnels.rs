@@ -1,6 +1,7 @@
 //! The fallback to TCP where UDP is blocked.
 
 use std::{
+    assert_matches,
     io::{Read, Write},
     net::{SocketAddr, TcpListener, TcpStream, UdpSocket},
     sync::mpsc,
@@ -194,7 +195,7 @@ fn only_a_configured_tcp_port_must_be_free() {
         ..TcpConfig::default()
     });
     let refused = ServerEndpoint::bind(config);
-    assert!(matches!(refused, Err(TransportError::BindTcp { .. })));
+    assert_matches!(refused, Err(TransportError::BindTcp { .. }));
 }
 
 /// Blocks the server's thread until the sender is dropped.

@@ -1,5 +1,7 @@
 //! Who may report a contact, and whom it names.
 
+use std::assert_matches;
+
 use synced_protocol::{
     attachment::{Attachment, Coupling, HolderKind, Mount},
     contact::{
@@ -88,10 +90,7 @@ fn a_verdict_outlives_its_nodes_and_its_player() {
     session.must(HOST, despawn(BALL));
     assert!(session.leave(A).is_ok());
     session.must(HOST, report(Shot, A, REFEREE));
-    assert!(matches!(
-        session.effects[..],
-        [Effect::Contacted { node: None, .. }]
-    ));
+    assert_matches!(session.effects[..], [Effect::Contacted { node: None, .. }]);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Guards, order and duplicates of transactions.
 
+use std::assert_matches;
+
 use crate::common::*;
 use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PropertyId},
@@ -158,7 +160,7 @@ fn a_rejection_identifies_the_missing_item() {
         despawn(NodeId::ROOT),
     ] {
         let result = session.propose(A, mutation);
-        assert!(matches!(result, Err(Rejection::NodeMissing(_))));
+        assert_matches!(result, Err(Rejection::NodeMissing(_)));
     }
 }
 

@@ -281,6 +281,8 @@ const fn is_resent(message: &ClientMessage) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use synced_protocol::{id::GroupId, link::Output, message::Game};
 
     use super::*;
@@ -322,13 +324,13 @@ mod tests {
             );
         }
         let closed = gateway.port_mut().poll_output();
-        assert!(matches!(
+        assert_matches!(
             closed,
             Some(Output::Close {
                 code: CloseCode::Malformed,
                 ..
             })
-        ));
+        );
         assert_eq!(
             [gateway.poll_released(), gateway.poll_released()],
             [Some((ID, JOINED)), None]

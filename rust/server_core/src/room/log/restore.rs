@@ -220,6 +220,8 @@ pub enum RestoreError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use synced_protocol::{
         id::LogIndex,
         id::{ClientSeq, NodeId, PlayerId},
@@ -318,9 +320,6 @@ mod tests {
     fn a_snapshot_with_a_missing_part_is_refused() {
         let mut parts = encoded(&world_with_players());
         parts.pop();
-        assert!(matches!(
-            read_snapshot(&parts),
-            Err(RestoreError::Incomplete)
-        ));
+        assert_matches!(read_snapshot(&parts), Err(RestoreError::Incomplete));
     }
 }

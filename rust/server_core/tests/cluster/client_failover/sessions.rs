@@ -1,5 +1,7 @@
 //! A session continues on another server when its own server fails.
 
+use std::assert_matches;
+
 use synced_client::{command::SessionCommand, event::EndReason, limits::FAILOVER_GRACE};
 use synced_consensus::TICK;
 use synced_protocol::{id::ServerId, link::Logic, time::Micros, value::Value};
@@ -176,7 +178,7 @@ fn without_a_new_leader_the_session_ends_after_the_time_limit() {
     stage.lose_quorum();
     stage.run(Micros::from_secs(30));
     let log = stage.log(ANN);
-    assert!(matches!(log.game.ended, Some(EndReason::Closed(_))));
+    assert_matches!(log.game.ended, Some(EndReason::Closed(_)));
     assert_eq!(log.open.len(), 0, "no connection remains open");
     assert!(log.attempts < 60, "{}", log.attempts);
 }

@@ -1,5 +1,7 @@
 //! Bans by a room's host, which only that room knows.
 
+use std::assert_matches;
+
 use serde_json::json;
 use synced_client::{SessionConfig, event::EndReason};
 use synced_protocol::{
@@ -86,8 +88,8 @@ fn a_ban_keeps_a_device_and_its_address_out_of_one_room_even_on_new_disks() {
     let seq = net.propose(player, pay(other, bank, 1));
     net.run(SECOND);
     let (_, outcome) = &net.received(player).outcomes[&seq];
-    assert!(matches!(outcome, Outcome::Aborted(abort)
-            if abort.reason == Rejection::Room(RoomFault::Banned)));
+    assert_matches!(outcome, Outcome::Aborted(abort)
+            if abort.reason == Rejection::Room(RoomFault::Banned));
 
     let (room, who) = (bank.code.to_string(), format!("Guest {mallory}"));
     net.operate(&json!({"do": "unban_in_room", "room": room, "key": 1, "who": who}));

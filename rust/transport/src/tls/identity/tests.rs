@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use tempfile::TempDir;
 
 use super::*;
@@ -106,7 +108,7 @@ fn a_key_of_another_certificate_is_rejected() {
     ServerIdentity::load_or_create(a.path()).unwrap();
     ServerIdentity::load_or_create(b.path()).unwrap();
     let result = ServerIdentity::load(&a.path().join(CERTIFICATE_FILE), &b.path().join(KEY_FILE));
-    assert!(matches!(result, Err(TransportError::File { .. })));
+    assert_matches!(result, Err(TransportError::File { .. }));
 }
 
 #[test]
