@@ -228,11 +228,8 @@ fn the_port_for_players_needs_a_token_and_ends_an_endless_frame() -> Outcome {
         let connection = connect(&api.addresses[0], &api.credentials, CLUSTER_COMMAND_TIME);
         let connection = connection.await.unwrap();
         let (mut stream, _response) = connection.open_bi().await.unwrap();
-        // A HEADERS frame of a gigabyte.
-        stream
-            .write_all(&[0x01, 0xbf, 0xff, 0xff, 0xff])
-            .await
-            .unwrap();
+        // A HEADERS frame of 1 MiB, the largest that h3 itself accepts.
+        stream.write_all(&[0x01, 0x80, 0x10, 0, 0]).await.unwrap();
         let endless = vec![0; STREAM_WINDOW_BYTES as usize];
         assert!(stream.write_all(&endless).await.is_err());
         assert_eq!(

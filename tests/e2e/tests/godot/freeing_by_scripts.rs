@@ -8,6 +8,8 @@ use synced_harness::{Outcome, game_session::GameSession, player::Player};
 
 const TRAP: &str = "\"res://things/trap.tscn\"";
 const FREED: &str = "a script freed the instance";
+/// gdext prints this once per class, if a script frees the node whose method is running.
+const FREED_IN_CALL: &str = "Godot object destroyed during Godot->Rust call";
 const FREE_SYNCED_NODE: &str = "trap.synced.free()";
 const FREE_STAGE: &str = "stage.free()";
 const FREE_SPAWNER: &str = "stage.get_node(\"SyncedSpawner\").free()";
@@ -80,7 +82,7 @@ fn a_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
     assert!(players[0].get::<bool>("thing(\"Board\").value")?);
     check_board(&mut players)?;
     let [ann, ben] = players;
-    ann.quit_expecting(&[FREED])?;
+    ann.quit_expecting(&[FREED, FREED_IN_CALL])?;
     session.end([ben])
 }
 
@@ -139,6 +141,7 @@ fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
     check_board(&mut players)?;
     let [ann, ben] = players;
     let expected = [
+        FREED_IN_CALL,
         "the new parent was freed",
         "the node was reparented only locally",
         "The node keeps its current parent",
@@ -169,7 +172,9 @@ fn a_node_freed_during_reparenting_is_forgotten() -> Outcome {
     }
     players[1].until("thing(\"Board\").get_child_count() > 1")?;
     check_board(&mut players)?;
-    session.end(players)
+    let [ann, ben] = players;
+    ann.quit_expecting(&[FREED_IN_CALL])?;
+    session.end([ben])
 }
 
 #[test]
@@ -184,5 +189,5 @@ fn a_grab_can_be_freed_by_its_own_signals() -> Outcome {
          SyncedNode) -> void: trap.free()); grab.grab(hand.synced); await seconds(0.2)",
     )?;
     // Godot itself reports an error for freeing a node during its own signal.
-    ann.quit_expecting(&["signal is being emitted"])
+    ann.quit_expecting(&["signal is being emitted", FREED_IN_CALL])
 }
