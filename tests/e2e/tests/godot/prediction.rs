@@ -59,7 +59,8 @@ fn a_node_blends_into_the_hand_and_out_of_it() -> Outcome {
     let last_step = |list| format!("HandWatcher.last_step(act(\"HandWatcher\").{list})");
     let mut steps = Vec::new();
     // A stall of the machine can skip a blend. Without one, each step is about 75 mm.
-    while !steps.last().is_some_and(|step| *step < 0.015) {
+    // If the blend ends exactly with a frame, its last step is 2% of 0.9 m.
+    while !steps.last().is_some_and(|step| *step < 0.025) {
         if steps.len() == 30 {
             let message = format!("the node snaps by {steps:?} m");
             return Err(failure_of_timing([&mut ann, &mut ben], message)?);
