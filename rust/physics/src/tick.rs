@@ -18,6 +18,8 @@ use crate::{
 pub(crate) struct Tick {
     pub(crate) now: Micros,
     pub(crate) session_time: Micros,
+    /// The session time at which the tick really runs. The two times above are smoothed.
+    pub(crate) ran_at: Micros,
     pub(crate) length: Micros,
     /// The simulated time: less than `length` in slow motion, and zero while the game is paused.
     pub(crate) simulated: Micros,

@@ -221,14 +221,15 @@ impl SessionState {
 
     /// A node's playout time in this frame.
     pub(crate) fn shown_at(&self, id: NodeId, node: &SceneNode) -> Micros {
-        if let Some(lag) = node.body().and_then(|body| body.logic().lag()) {
-            return self.clock.now() - lag;
+        let now = self.clock.now();
+        if let Some(at) = node.body().and_then(|body| body.logic().shown_at(now)) {
+            return at;
         }
         let me = self.connection.me();
         let sender = node.sender();
         let followed = sender.filter(|sender| ![me, PlayerId::SERVER].contains(sender));
         let followed = followed.filter(|_| !node.is_claimed_by(me));
-        followed.map_or(self.clock.now(), |sender| {
+        followed.map_or(now, |sender| {
             self.playout_time(id, self.clock.shown_at(sender))
         })
     }

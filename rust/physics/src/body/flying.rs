@@ -160,6 +160,7 @@ impl Body {
     }
 
     fn observe(&self, mut flying: Box<Flying>, step: &Step<'_>) -> Box<Flying> {
+        flying.filter.mark_shown(step.tick.ran_at);
         flying.filter.set_prospect(self.prospect(step));
         flying.filter.observe(
             self.state(step.engine),

@@ -600,6 +600,13 @@ impl Body {
         Some(self.motion.flight()?.filter.lag())
     }
 
+    /// The session time that the body shows in a frame at the session time `now`, if it is in
+    /// flight. The result does not decrease until the body takes a new course.
+    #[must_use]
+    pub fn shown_at(&self, now: Micros) -> Option<Micros> {
+        Some(self.motion.flight()?.filter.shown_at(now))
+    }
+
     /// Whether another player already holds the body, which is still flying here.
     #[must_use]
     pub fn is_caught(&self) -> bool {

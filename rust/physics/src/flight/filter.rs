@@ -67,6 +67,8 @@ pub(crate) struct Flight {
     /// How far this copy and the sender's are behind the present.
     lag_s: f32,
     sender_lag_s: f32,
+    /// The session time that the copy has shown up to this tick, on its current course.
+    reached: Micros,
     /// The time of flight since the last stroke, and that of the last impact.
     flown_s: f32,
     impact_s: f32,
@@ -99,6 +101,17 @@ impl Flight {
     /// How far the copy is behind the present.
     pub(crate) const fn lag(&self) -> Micros {
         Micros((self.lag_s * 1e6) as u64)
+    }
+
+    /// The session time that the copy shows in a frame at the session time `now`. A tick can add
+    /// more lag than a frame lasts, and the time then waits instead of going back.
+    pub(crate) fn shown_at(&self, now: Micros) -> Micros {
+        (now - self.lag()).max(self.reached)
+    }
+
+    /// Records that the copy has been shown until the session time `now`.
+    pub(crate) fn mark_shown(&mut self, now: Micros) {
+        self.reached = self.shown_at(now);
     }
 
     /// The player whose stream the copy follows, or the local player.
@@ -236,7 +249,7 @@ impl Flight {
         self.state.linear_velocity = target.linear_velocity;
         self.state.angular_velocity = target.angular_velocity;
         (self.lag_s, self.impact_s) = (age_s - seconds, self.flown_s - seconds);
-        (self.fixed_gain_s, self.strays) = (None, 0);
+        (self.fixed_gain_s, self.strays, self.reached) = (None, 0, Micros::ZERO);
         self.path.clear();
         for tick in 0..=(seconds / self.tick_s) as u16 {
             let after_s = f32::from(tick) * self.tick_s;
@@ -558,6 +571,31 @@ mod tests {
         let mut flight = Flight::new(THROWER, start, GRAVITY, TICK_S);
         let step = flight.step(0.0, &seen_by(THROWER)).unwrap();
         assert_eq!(step.state.position, start.position);
+    }
+
+    #[test]
+    fn the_shown_time_of_a_slowed_copy_goes_back_only_on_a_new_course() {
+        const FRAMES_PER_TICK: u64 = 4;
+        let frame = Micros((TICK_S * 1e6) as u64 / FRAMES_PER_TICK);
+        let (space, start) = (seen_by(THROWER), thrown(20.0));
+        let mut flight = Flight::new(THROWER, start, GRAVITY, TICK_S);
+        let (mut now, mut shown) = (Micros::from_secs(9), Vec::new());
+        while flight.state.position[0] < DISTANCE_M - NEAR_M {
+            let step = flight.step(DELAY_S, &space).unwrap();
+            for _ in 0..FRAMES_PER_TICK {
+                shown.push(flight.shown_at(now));
+                now = now + frame;
+            }
+            assert_eq!(flight.shown_at(now), now - flight.lag());
+            flight.mark_shown(now);
+            observe(&mut flight, simulate(step.state));
+        }
+        assert!(shown.is_sorted(), "{shown:?}");
+        assert!(shown.array_windows().any(|[one, next]| one == next));
+
+        let (before, state) = (flight.shown_at(now), flight.state);
+        flight.join(CATCHER, &state, 0.3, &space);
+        assert!(flight.shown_at(now) < before);
     }
 
     #[test]

@@ -170,10 +170,12 @@ impl PhysicsPass {
             .due_at
             .replace(now + length)
             .is_some_and(|due_at| now.since(due_at) >= SILENCE_MAX);
+        let ran_at = scene.session_time(now);
         let now = self.clock.tick(now, length);
         let tick = Tick {
             now,
             session_time: scene.session_time(now),
+            ran_at,
             length,
             simulated,
             puts_to_sleep: now >= self.sleep_at,

@@ -37,7 +37,7 @@ impl SyncedNode {
     /// time of this frame.
     ///
     /// A flying body has a time of its own (see [member hide_latency]), which may step when the
-    /// body is touched or stops, and after a stall.
+    /// body is launched, is touched or stops, and after a stall.
     ///
     /// The time excludes prediction. Outside physics ticks, the root of another player's tracker is
     /// ahead of it by up to [member SyncedSession.max_prediction_msec].
