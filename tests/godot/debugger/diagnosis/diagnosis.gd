@@ -16,8 +16,11 @@ var _page: Control
 
 func _enter_tree() -> void:
 	if "--diagnose" in OS.get_cmdline_user_args():
-		# An earlier run has left its answers.
-		DirAccess.remove_absolute("res://.godot/editor/synced_node_answers.cfg")
+		# Replaces the answers of an earlier run with invalid ones, which must count as none.
+		var answers := ConfigFile.new()
+		answers.set_value("answers", "res://game.tscn:.:_is_ben", 7)
+		answers.set_value("answers", "res://door.tscn:.:is_locked", "shared")
+		answers.save("res://.godot/editor/synced_node_answers.cfg")
 		EditorInterface.get_editor_settings().set_setting("network/debug/remote_port", OS.get_environment("DEBUG_ADDRESS").get_slice(":", 2).to_int())
 		get_tree().create_timer(TIMEOUT_SEC).timeout.connect(_give_up)
 		_diagnose.call_deferred()

@@ -74,7 +74,8 @@ func describe_node() -> String:
 
 ## Returns the answer that was given in this or an earlier run.
 func get_answer() -> Answer:
-	return _answers().get_value("answers", get_lasting_key(), Answer.NONE)
+	var stored: Variant = _answers().get_value("answers", get_lasting_key(), Answer.NONE)
+	return stored if stored is int and stored in Answer.values() else Answer.NONE
 
 
 func set_answer(answer: Answer) -> void:
@@ -124,7 +125,10 @@ func _is_probably_local() -> bool:
 static func _answers() -> ConfigFile:
 	if _file == null:
 		_file = ConfigFile.new()
-		_file.load(_answers_path())
+		var path := _answers_path()
+		# The next answer would overwrite the lines that could not be read.
+		if _file.load(path) == ERR_PARSE_ERROR and DirAccess.copy_absolute(path, path + ".damaged") == OK:
+			push_warning("SyncedNode: %s is damaged, so the debugger may ask again. The old answers are in %s.damaged." % [path, path.get_file()])
 	return _file
 
 
