@@ -49,6 +49,8 @@ func _process(_delta: float) -> void:
 @rpc("any_peer")
 func ring_bell() -> void:
 	$Guard._on_bell()
+	if has_node(^"Wisp"):
+		$Wisp.queue_free()
 	$Tally.score += 1 if _is_ben else 10
 
 
@@ -68,6 +70,9 @@ func _play_alone() -> void:
 	synced.name = "SyncedNode"
 	sword.add_child(synced)
 	add_child(sword)
+	var wisp := Node3D.new()
+	wisp.name = "Wisp"
+	add_child(wisp)
 	# These are rightly local.
 	$Camera.position.x += 0.5
 	$Camera.add_child(Node3D.new())

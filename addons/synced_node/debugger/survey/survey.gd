@@ -79,9 +79,15 @@ func advance() -> Dictionary:
 	if is_done():
 		message.merge({
 			total = _sent, is_complete = _nodes.size() < NODES_MAX, process_id = OS.get_process_id(),
-			arguments = PackedStringArray(["--"]) + OS.get_cmdline_user_args(), is_host = SyncedSession.is_host(),
+			arguments = _arguments(), is_host = SyncedSession.is_host(),
 		})
 	return message
+
+
+## Returns the arguments for a late joiner. The engine hides those that it has used itself.
+func _arguments() -> PackedStringArray:
+	var drivers := ["--audio-driver", AudioServer.get_driver_name(), "--rendering-method", RenderingServer.get_current_rendering_method()]
+	return PackedStringArray(drivers + ["--"]) + OS.get_cmdline_user_args()
 
 
 func _is_present(node: Variant) -> bool:

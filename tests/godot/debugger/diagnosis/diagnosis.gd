@@ -72,7 +72,7 @@ func _share(tab: Control) -> void:
 	var expected := [
 		"Game _is_ben", "Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation",
 		"Game/Guard (scene change)", "Game/Guard target", "Game/Radio/Lamp light_energy", "Game/Statue (albedo color)",
-		"Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y",
+		"Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y", "Game/Wisp (the node)",
 	]
 	var listed := func() -> Array: return table.get_root().get_children().map(
 			func(row: TreeItem) -> String: return "%s %s" % [row.get_text(0), row.get_text(1)])
@@ -116,6 +116,8 @@ func _port(tab: Control) -> void:
 	await _until("the handler", func() -> bool: return "_on_bell() in guard.gd:10" in _advice())
 	_press("Add Late Joiner")
 	await _row(tab, "Not Shared", ["Game/Guard visible", "Wrong after a late join", "(3): true"])
+	# The bell has freed this node several comparisons ago.
+	await _row(tab, "Not Shared", ["Game/Wisp", "Made at run time"])
 
 
 func _press(title: String) -> void:

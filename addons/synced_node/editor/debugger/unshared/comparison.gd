@@ -26,6 +26,8 @@ var _paths := {}
 var _keys: Array[String] = []
 var _found: Dictionary[String, Finding] = {}
 var _findings: Dictionary[String, Finding] = {}
+## The findings whose nodes have left every game, such as a bullet's, by their lasting keys.
+var _departed: Dictionary[String, Finding] = {}
 var _double_changes := DoubleChanges.new()
 var _late_joiner := LateJoiner.new()
 var _rounds := 0
@@ -87,6 +89,7 @@ func count_late_joiners() -> int:
 
 func clear() -> void:
 	_findings = {}
+	_departed = {}
 	_earlier = {}
 	_paths = {}
 	_double_changes = DoubleChanges.new()
@@ -100,7 +103,10 @@ func get_findings() -> Array:
 		# A value that follows from others would hide the fact that it differs.
 		if finding.is_lasting and (key not in findings or findings[key].is_derived):
 			findings[key] = finding
-	return findings.values()
+	var departed := _departed.duplicate()
+	for finding: Finding in findings.values():
+		departed.erase(finding.get_lasting_key())
+	return findings.values() + departed.values()
 
 
 func has_result() -> bool:
@@ -139,6 +145,7 @@ func _compare_some() -> void:
 		_compare(_keys.pop_back())
 	if _keys.is_empty():
 		_is_complete = _found.size() < FINDINGS_MAX and _games.values().all(func(game: Dictionary) -> bool: return game.is_complete)
+		_keep_departed()
 		_findings = _found
 		_double_changes.end_round(_rounds)
 		for game: Dictionary in _games.values().filter(_is_late):
@@ -147,6 +154,14 @@ func _compare_some() -> void:
 		_games = {}
 		_rounds += 1
 		_due_msec = Time.get_ticks_msec() + PAUSE_MSEC
+
+
+## The author reads the list after playing, when enemies, bullets and earlier levels are gone.
+func _keep_departed() -> void:
+	for finding: Finding in _findings.values():
+		var has_node := func(game: Dictionary) -> bool: return finding.node.key in game.nodes
+		if finding.is_lasting and _departed.size() < FINDINGS_MAX and not _games.values().any(has_node):
+			_departed[finding.get_lasting_key()] = finding
 
 
 func _compare(key: String) -> void:
