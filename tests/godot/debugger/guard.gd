@@ -4,6 +4,8 @@ extends Node3D
 var ammunition := 10
 
 @onready var target := $"../Camera"
+@onready var watched: Array[Node3D] = [$"../Light", $"../Camera"]
+@onready var lights := {sun = $"../Light"}
 
 
 func _on_bell() -> void:

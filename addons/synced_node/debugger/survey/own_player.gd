@@ -27,13 +27,15 @@ func add(carrier: Node) -> void:
 
 
 ## Returns what each reference leads to, by the name of its variable or by a constant above.
-## [param objects] has the node's variables that hold nodes.
+## [param objects] has the result of [method Values.read_references].
 func find(node: Node, objects: Dictionary) -> Dictionary:
 	var found := {}
 	_carriers = _carriers.filter(is_instance_valid)
 	for variable: String in objects:
-		if _is_player(objects[variable], node):
-			found[variable] = str(objects[variable].name)
+		for target: Node in objects[variable]:
+			if _is_player(target, node):
+				found[variable] = str(target.name)
+				break
 	var script: Script = node.get_script()
 	if script not in _lookups:
 		_lookups[script] = _find_lookups(script)

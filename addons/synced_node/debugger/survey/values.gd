@@ -13,6 +13,7 @@ const SKIPPED: Array[String] = [
 const SKIPPED_CLASSES: Array[StringName] = [&"Control", &"Viewport", &"SubViewport"]
 ## The addons whose variables no game has to sync. Any other folder may hold a game's own scripts.
 const KNOWN_ADDONS: Array[String] = ["res://addons/synced_node/", "res://addons/godot-xr-tools/"]
+const COLLECTIONS: Array[int] = [TYPE_ARRAY, TYPE_DICTIONARY]
 const ELEMENTS_MAX := 64
 ## A value that is too large to copy is compared by a hash of this many times as many elements.
 const HASHED_PER_COPIED := 16
@@ -39,15 +40,22 @@ static func is_known_addon(path: String) -> bool:
 	return KNOWN_ADDONS.any(path.begins_with)
 
 
-## Returns the nodes that the script's variables refer to, by the names of those.
+## Returns an array of the nodes that each of the script's variables refers to, by its name. A
+## variable may hold one node, or an array or a dictionary of them, such as both controllers.
 func read_references(node: Node) -> Dictionary:
 	var nodes := {}
 	variables_of(node.get_script())
 	for property: String in _references.get(node.get_script(), []):
 		var value: Variant = node.get(property)
-		if is_instance_valid(value) and value is Node:
-			nodes[property] = value
+		var elements := [value]
+		if typeof(value) in COLLECTIONS and value.size() <= ELEMENTS_MAX:
+			elements = value.values() if value is Dictionary else value
+		nodes[property] = elements.filter(_is_node)
 	return nodes
+
+
+func _is_node(value: Variant) -> bool:
+	return is_instance_valid(value) and value is Node
 
 
 ## Returns the script's variables, and the engine's properties that differ from their defaults. Of a
@@ -127,7 +135,7 @@ func variables_of(script: Script) -> PackedStringArray:
 			if property.usage & PROPERTY_USAGE_SCRIPT_VARIABLE and is_own:
 				if _is_plain(property.type):
 					variables.append(property.name)
-				if property.type in [TYPE_OBJECT, TYPE_NIL]:
+				if property.type in [TYPE_OBJECT, TYPE_NIL] + COLLECTIONS:
 					references.append(property.name)
 		_variables[script] = variables
 		_references[script] = references

@@ -71,8 +71,9 @@ func _share(tab: Control) -> void:
 	var table := (await _row(tab, "Not Shared", ["Game/Door", "is_locked", "Ann (1): true", BEN + ": false"])).get_tree()
 	var expected := [
 		"Game _is_ben", "Game/Coin (the node)", "Game/Door is_locked", "Game/Door rotation",
-		"Game/Guard (scene change)", "Game/Guard target", "Game/Radio/Lamp light_energy", "Game/Statue (albedo color)",
-		"Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y", "Game/Wisp (the node)",
+		"Game/Guard (scene change)", "Game/Guard target", "Game/Guard watched", "Game/Radio/Lamp light_energy",
+		"Game/Statue (albedo color)", "Game/Sword (the node)", "Game/Tray enabled", "Game/Wagon position:y",
+		"Game/Wisp (the node)",
 	]
 	var listed := func() -> Array: return table.get_root().get_children().map(
 			func(row: TreeItem) -> String: return "%s %s" % [row.get_text(0), row.get_text(1)])
@@ -80,8 +81,8 @@ func _share(tab: Control) -> void:
 	var apply: Button = _page.get_child(0).get_child(-1)
 	for edit: Array in [
 		[1, "Game", "Coin/SyncedNode", "players_can_despawn", true],
-		[6, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
-		[10, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
+		[7, "Game", "Radio/SyncedNode", "confirmed_properties", PackedStringArray(["Lamp:light_energy"])],
+		[11, "Game", "Wagon/SyncedNode", "confirmed_properties", PackedStringArray([".:position:y"])],
 		[2, "Door", "SyncedNode", "confirmed_properties", PackedStringArray(["is_locked"])],
 		[3, "Door", "SyncedNode", "live_properties", PackedStringArray(["transform"])],
 	]:
@@ -113,7 +114,7 @@ func _port(tab: Control) -> void:
 	FileAccess.open("user://bell", FileAccess.WRITE)
 	await _row(tab, "Not Shared", ["Game/Tally score", "Changed in two games"])
 	(await _row(tab, "Not Shared", ["Game/Guard ammunition", "Changed in two games", "Ann (1): 9"])).select(0)
-	await _until("the handler", func() -> bool: return "_on_bell() in guard.gd:10" in _advice())
+	await _until("the handler", func() -> bool: return "_on_bell() in guard.gd:12" in _advice())
 	_press("Add Late Joiner")
 	await _row(tab, "Not Shared", ["Game/Guard visible", "Wrong after a late join", "(3): true"])
 	# The bell has freed this node several comparisons ago.
