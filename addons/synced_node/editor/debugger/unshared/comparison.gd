@@ -96,17 +96,22 @@ func clear() -> void:
 	_rounds = 0
 
 
-func get_findings() -> Array:
+## Returns the findings by their lasting keys. The instances of a scene need the same change, so one
+## stands for all.
+func get_findings() -> Dictionary[String, Finding]:
 	var findings := _double_changes.get_findings().duplicate()
 	for finding: Finding in _findings.values():
 		var key := finding.get_key()
 		# A value that follows from others would hide the fact that it differs.
 		if finding.is_lasting and (key not in findings or findings[key].is_derived):
 			findings[key] = finding
-	var departed := _departed.duplicate()
+	var grouped: Dictionary[String, Finding] = {}
 	for finding: Finding in findings.values():
-		departed.erase(finding.get_lasting_key())
-	return findings.values() + departed.values()
+		var key := finding.get_lasting_key()
+		if key not in grouped or finding.get_key() < grouped[key].get_key():
+			grouped[key] = finding
+	grouped.merge(_departed)
+	return grouped
 
 
 func has_result() -> bool:
@@ -159,9 +164,15 @@ func _compare_some() -> void:
 ## The author reads the list after playing, when enemies, bullets and earlier levels are gone.
 func _keep_departed() -> void:
 	for finding: Finding in _findings.values():
-		var has_node := func(game: Dictionary) -> bool: return finding.node.key in game.nodes
-		if finding.is_lasting and _departed.size() < FINDINGS_MAX and not _games.values().any(has_node):
+		if finding.is_lasting and _departed.size() < FINDINGS_MAX and not _is_in_any_game(finding.node.key):
 			_departed[finding.get_lasting_key()] = finding
+
+
+func _is_in_any_game(key: String) -> bool:
+	for session in _games:
+		if key in _games[session].nodes:
+			return true
+	return false
 
 
 func _compare(key: String) -> void:

@@ -78,12 +78,7 @@ func clear() -> void:
 
 
 func refresh() -> void:
-	# The instances of a scene need the same change, so one stands for all.
-	var findings := {}
-	for finding: Finding in _comparison.get_findings():
-		var other: Finding = findings.get(finding.get_lasting_key())
-		if other == null or finding.get_key() < other.get_key():
-			findings[finding.get_lasting_key()] = finding
+	var findings := _comparison.get_findings()
 	var shown := []
 	_count = 0
 	_late.disabled = not _comparison.has_result() or not _comparison.is_running()
