@@ -100,7 +100,10 @@ fn a_server_still_sleeps_and_serves_players_after_three_years() {
         };
         tokio::join!(endpoint.run(server, Waker::new(), stop.clone()), visits).0
     };
-    let server = in_virtual_time(without_spinning(running)).unwrap().unwrap();
+    // The future is large, and each move of it would take stack space in an unoptimized build.
+    let server = in_virtual_time(without_spinning(Box::pin(running)))
+        .unwrap()
+        .unwrap();
     assert_eq!(
         server.world().players().len(),
         0,
