@@ -24,13 +24,14 @@ SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 15 seconds to two minutes each. Shorter tests cover most of their code.
 LONG='binary_id(synced-e2e::cluster_godot)
-  or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)/))
+  or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)|^subcommands::five_hundred/))
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
-    or test(/^restarts::.*on_disk|^monitoring::a_cluster_forms|^operator::a_drained/)
-    or test(/^health::disks_|^drills::many_/)))
+    or test(/^restarts::(a_rolling|a_leader_that_restarts)|^monitoring::a_cluster_forms|^operator::a_drained/)
+    or test(/^health::disks_|^drills::many_|^partition::(a_flood|a_leader_that_receives|a_leader_whose)/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations|demo_portal)::/)
-    or test(/^recipes::every_recipe_outlasts|^carriers::a_guest_waits|^avatars::with_scene_rules/)
-    or test(/^levels::a_moving_body_stays|^attachments::.*joints_with_godot_physics|^away::.*clocks_stood_still/)
+    or test(/^recipes::every_recipe_(outlasts|works_in_a_room)|^carriers::a_guest_waits|^avatars::with_scene_rules/)
+    or test(/^levels::a_moving_body_stays|^attachments::.*joints_with_godot_physics/)
+    or test(/^away::(.*clocks_stood_still|a_crashed_guest|a_player_whose_place)/)
     or test(/^many_players::four_players|^carriers::the_demo|^manual::the_search/)
     or test(/^hostile::(fuzz::arbitrary|memory::(worlds|a_world_of_100_000)|attacks::the_nodes_of_a_player)/)
     or test(/^editor::(a_godot_that_is_too_old|the_first_headless_import|an_addon_without|an_export_has_the_scene)/)
@@ -146,7 +147,10 @@ suites_find_end_to_end() {
 
 suites_run_end_to_end() {
   suites_find_end_to_end
-  suites_run "$END_TO_END and not ($MEASUREMENTS) and not ($LONG)" "${PARALLEL[@]}"
+  # These tests start Godot about a thousand times, which takes a third less time with huge pages.
+  # The tests that measure memory are among the long ones, and run without them.
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 \
+    suites_run "$END_TO_END and not ($MEASUREMENTS) and not ($LONG)" "${PARALLEL[@]}"
   if [ -n "${GODOT_XR_TOOLS:-}" ]; then suites_run "$XR_TOOLS and not $XR_TOOLS_TOURS" --run-ignored only; fi
 }
 

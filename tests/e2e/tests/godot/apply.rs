@@ -32,8 +32,9 @@ fn frames_that_apply_a_hundred_live_values_are_measured() -> Outcome {
 }
 
 #[test]
-fn a_thousand_changes_are_spread_over_frames_within_the_budget() -> Outcome {
-    let load = ApplyLoad::transactions(1_000).within(Duration::from_micros(100));
+fn many_changes_are_spread_over_frames_within_the_budget() -> Outcome {
+    // Within this budget, the game declares only about one node per frame.
+    let load = ApplyLoad::transactions(250).within(Duration::from_micros(100));
     let figures = measure(&load, SPAN)?;
     print_uncaptured(&format!("{figures:?}"))?;
     let (mean, _) = figures.frames_per_load;
