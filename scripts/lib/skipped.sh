@@ -36,6 +36,30 @@ optional_step() {
   fi
 }
 
+# background_start FUNCTION: runs the steps of FUNCTION on the CPU time that others leave unused.
+# They must not depend on time. background_await shows their output, and records what they skipped.
+background_start() {
+  background=$TARGET/runs/background
+  mkdir -p "$background"
+  (
+    renice -n 19 -p "$BASHPID" >/dev/null
+    SKIPPED=() UNAVAILABLE=0
+    "$1"
+    printf '%s\n' "$UNAVAILABLE" "${SKIPPED[@]}" >"$background/skipped"
+  ) >"$background/output" 2>&1 &
+  background_job=$!
+}
+
+background_await() {
+  local code=0 lines
+  wait "$background_job" || code=$?
+  cat "$background/output" >&2
+  [ "$code" -eq 0 ] || fail "a check in the background failed (see above)"
+  mapfile -t lines <"$background/skipped"
+  UNAVAILABLE=$((UNAVAILABLE + lines[0]))
+  SKIPPED+=("${lines[@]:1}")
+}
+
 # skipped_report ALLOWED: prints the result of a run without failures. Fails if this machine could
 # not run a check, unless ALLOWED is true.
 skipped_report() {
