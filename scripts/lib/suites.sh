@@ -22,15 +22,17 @@ SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|
   or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter|^carriers::hands_/))
   or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
-# These take from 15 seconds to two minutes each. Shorter tests cover most of their code.
+# These take from 12 seconds to two minutes each. Shorter tests cover most of their code.
 LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-bench::program) and test(/^load_test::(an_idle_world|every_stage)|^subcommands::five_hundred/))
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
     or test(/^restarts::(a_rolling|a_leader_that_restarts)|^monitoring::a_cluster_forms|^operator::a_drained/)
-    or test(/^health::disks_|^drills::many_|^partition::(a_flood|a_leader_that_receives|a_leader_whose)/)))
+    or test(/^health::disks_|^drills::(many_|recoveries)|^partition::(a_flood|a_leader_that_receives|a_leader_whose)/)))
   or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations|demo_portal)::/)
     or test(/^recipes::every_recipe_(outlasts|works_in_a_room)|^carriers::a_guest_waits|^avatars::with_scene_rules/)
     or test(/^levels::a_moving_body_stays|^attachments::.*joints_with_godot_physics/)
+    or test(/^hosting::a_guest_gives_up|^shared_physics::(the_authority_moves|a_thrown_ball_falls_no)/)
+    or test(/^resting::(the_last_values_of_a_resting_node|a_small_level)|^avatars::the_guides_friends/)
     or test(/^away::(.*clocks_stood_still|a_crashed_guest|a_player_whose_place)/)
     or test(/^many_players::four_players|^carriers::the_demo|^manual::the_search/)
     or test(/^hostile::(fuzz::arbitrary|memory::(worlds|a_world_of_100_000)|attacks::the_nodes_of_a_player)/)
@@ -40,8 +42,9 @@ LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-e2e::xr) and (test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/)
     or test(/^faults::(each_other|a_thread_that_never|lesser)|^display::a_remote_hand|^headset_check::the_check_measures/)))
   or (binary_id(simulator::scenarios) and (test(/^injected_bugs::a_(spawn_below|game_that_ignores|disk_that_loses_votes)/)
-    or test(/^bank::the_bank_stays_intact_under_each|^levels::a_temporary_room_ends/)))
-  or (package(synced-consensus) and test(/^failover::a_killed_leader_is_replaced_within/))
+    or test(/^bank::(the_bank_stays_intact_under_each|an_upgrade)|^levels::a_temporary_room_ends/)
+    or test(/^physics::(two_connections_forge|a_rally_at_150)/)))
+  or (package(synced-consensus) and test(/^failover::(a_killed_leader_is_replaced_within|recovery_from_a_partition_takes)/))
   or (package(synced-server-core) and (test(/^load::five_servers|^client_failover::random_faults::the_same_holds/)
     or test(/^rooms::health::three_hundred/)))'
 
