@@ -30,6 +30,8 @@ func _turn(path: String, who: int, point: Vector3, angle: float, count: int) -> 
 		await until("the door follows " + path, func() -> bool: return absf(at("Door").rotation.y - angle) < 0.02)
 	await meet()
 	if player == who:
+		# A door that is released while it swings would keep moving.
+		await until("the door stands still", func() -> bool: return at("Door").angular_velocity.length() < 0.01)
 		at(path + "/SyncedGrab").release()
 	await expect_same_rest(["Door", "Knob"], count)
 	check("it stays where it was left", player > count or absf(at("Door").rotation.y - angle) < 0.05)
