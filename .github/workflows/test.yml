@@ -29,6 +29,9 @@ jobs:
           rustup default "$RUST"
           git clone --depth 1 --branch "$XR_TOOLS" https://github.com/GodotVR/godot-xr-tools /opt/godot-xr-tools
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny@0.20.2,cargo-nextest@0.9.143

@@ -24,3 +24,25 @@ pypi_unpack() {
   mv "$work/files" "$1"
   rm -rf "$work"
 }
+
+# pypi_environment NAME REQUIREMENTS: prints the folder of programs of a virtual environment that has
+# exactly the packages of a lock file. Exits with EXIT_UNAVAILABLE if they cannot be installed.
+pypi_environment() {
+  local folder
+  folder=$CACHE/$1-$(cksum <"$2" | cut -d ' ' -f 1)
+  with_lock "$CACHE/$1.lock" pypi_make_environment "$folder" "$2" >&2 || exit
+  printf '%s\n' "$folder/bin"
+}
+
+# A virtual environment cannot be renamed, so a file marks it as complete.
+pypi_make_environment() {
+  if [ -e "$1/complete" ] && [ -x "$1/bin/python" ]; then return; fi
+  say "fetching the packages of ${2#"$REPOSITORY"/} from PyPI, once"
+  if python3 -m venv --clear "$1" && "$1/bin/pip" --quiet --disable-pip-version-check \
+    install --no-deps --only-binary :all: --requirement "$2"; then
+    touch "$1/complete"
+  else
+    say "They could not be installed (see above). They need Python 3.11.5 or later with venv, and network access."
+    exit "$EXIT_UNAVAILABLE"
+  fi
+}

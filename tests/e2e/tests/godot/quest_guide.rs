@@ -29,7 +29,6 @@ fn a_stores_proof_becomes_a_token_and_a_forged_one_does_not() -> Outcome {
     let code = CodeBlock::in_language(SERVICE_PAGE, "js", "createServer")?.code + STORES;
     fs::write(folder.join("sign_in.mjs"), code).map_err(Failure::of("sign_in.mjs"))?;
     let start = CodeBlock::in_language(SERVICE_PAGE, "sh", "genpkey")?.code;
-    // Debian's Node.js can be older than the page requires, so it is only a fallback.
     let start = format!("PATH=$PATH:$TOOLS\n{start}PORT=0 exec node sign_in.mjs");
     let mut command = shell(&folder, &start)?;
     command.env("TOOLS", setup::path("node")?);
