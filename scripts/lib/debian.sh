@@ -35,6 +35,46 @@ EOF
   chmod +x "$1/$2"
 }
 
+# debian_write_binder SET: writes the script SET/bind, for programs that start themselves again
+# through /proc/self/exe, which is the loader if they are its argument. The set must contain patchelf.
+#
+# `SET/bind PROGRAM [FOLDERS]` prints the path of a copy of PROGRAM that has the set's loader as its
+# interpreter, and searches the set's libraries and then FOLDERS. Unlike LD_LIBRARY_PATH, its RPATH
+# does not reach the programs that it starts. The copy contains absolute paths, so it is made on first
+# use, and again if a set has moved or PROGRAM has changed.
+debian_write_binder() {
+  local library
+  debian_write_starter "$1" patchelf tree/usr/bin/patchelf
+  # The loader ignores a program's RPATH for the dependencies of a library that has a RUNPATH.
+  while read -r library; do
+    if [ -n "$("$1/patchelf" --print-rpath "$library" 2>/dev/null)" ]; then
+      "$1/patchelf" --remove-rpath "$library" || fail "patchelf cannot change $library" "$DEBIAN_INSTEAD"
+    fi
+  done < <(find "$1/libraries/" -maxdepth 1 -type f -name '*.so*')
+  cat >"$1/bind" <<'END'
+#!/bin/sh
+set -e
+set=$(cd -P "${0%/*}" && pwd)
+folders=$set/libraries${2:+:$2}
+key=$({ stat --dereference --format '%n %s %Y' "$1" && echo "$folders"; } | cksum)
+copy=$set/bound/${key%% *}/${1##*/}
+if [ ! -x "$copy" ]; then
+  mkdir -p "${copy%/*}"
+  # Replacing a copy would invalidate /proc/self/exe in the processes that run it.
+  exec 9>"$copy.lock"
+  flock 9
+  if [ ! -x "$copy" ]; then
+    own=$("$set/patchelf" --print-rpath "$1")
+    "$set/patchelf" --set-interpreter "$set/loader" --force-rpath --set-rpath "$folders${own:+:$own}" \
+      --output "$copy.making" "$1"
+    mv "$copy.making" "$copy"
+  fi
+fi
+printf '%s\n' "$copy"
+END
+  chmod +x "$1/bind"
+}
+
 # debian_write_chroot SET: writes the launcher SET/chroot, for programs that start their helpers from
 # fixed Debian paths. It runs a command with the set as its root directory, in the caller's working
 # directory. The machine's root is mounted at /machine. The set must contain bash.

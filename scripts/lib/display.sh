@@ -2,9 +2,9 @@
 # Installs a virtual display (Xvfb), input automation (xdotool), software rendering (Mesa's
 # llvmpipe) and an OpenXR runtime that needs no headset (Monado) into the cache.
 
-DISPLAY_RECIPE=3
-DISPLAY_MEGABYTES=1600
-DISPLAY_PACKAGES=(xvfb mesa-vulkan-drivers monado-service libopenxr1-monado xdotool)
+DISPLAY_RECIPE=4
+DISPLAY_MEGABYTES=1800
+DISPLAY_PACKAGES=(xvfb mesa-vulkan-drivers monado-service libopenxr1-monado xdotool patchelf)
 DISPLAY_SCREEN=1280x720x24
 DISPLAY_START_SECONDS=30
 
@@ -18,6 +18,7 @@ display_set() {
 
 display_finish_set() {
   display_gather_libraries "$1" || fail "Debian $DEBIAN_SUITE has Monado's libraries in an unexpected location"
+  debian_write_binder "$1"
   display_write_runtime "$1"
   display_relocate_xvfb "$1"
   (display_start "$1") || fail "the Xvfb of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
@@ -88,10 +89,13 @@ display_exec() {
   program=$(type -P "$2") || fail "$2 is not a program that can be run"
   shift 2
   display_export_drivers "$set"
-  if [ "$(head -c 4 "$program" | tail -c 3)" = ELF ]; then
-    exec "$set/loader" --library-path "$set/libraries" "$program" "$@"
+  if [ "$(head -c 4 "$program" | tail -c 3)" != ELF ]; then exec "$program" "$@"; fi
+  # Godot starts its own executable, which therefore must not be the loader.
+  if [[ ${program##*/} == [Gg]odot* || $program -ef ${GODOT4_BIN:-} ]]; then
+    program=$("$set/bind" "$program") || exit
+    exec "$program" "$@"
   fi
-  exec "$program" "$@"
+  exec "$set/loader" --library-path "$set/libraries" "$program" "$@"
 }
 
 # Makes child processes use the set's drivers instead of a real display.

@@ -3,10 +3,10 @@
 
 # The extension is built against this version of the engine's API.
 GODOT_VERSION_MIN=4.6
-GODOT_RECIPE=1
-GODOT_MEGABYTES=1000
-GODOT_TEMPLATE_RECIPE=1
-GODOT_TEMPLATE_MEGABYTES=700
+GODOT_RECIPE=2
+GODOT_MEGABYTES=1200
+GODOT_TEMPLATE_RECIPE=2
+GODOT_TEMPLATE_MEGABYTES=800
 
 # Prints the path of a Godot launcher: $GODOT4_BIN, or Godot from PATH, or Debian's Godot in the
 # cache.
@@ -78,14 +78,14 @@ godot_from_debian() {
   local set
   # shellcheck disable=SC2034
   DEBIAN_INSTEAD="install Godot $GODOT_VERSION_MIN or newer and set GODOT4_BIN to it"
-  set=$(debian_set godot "$GODOT_RECIPE" "$GODOT_MEGABYTES" godot_finish_set godot) || return 1
+  set=$(debian_set godot "$GODOT_RECIPE" "$GODOT_MEGABYTES" godot_finish_set godot patchelf) || return 1
   printf '%s\n' "$set/godot"
 }
 
 godot_finish_set() {
   local version
-  godot_write_launcher "$1/godot" godot
-  version=$(godot_version "$1/godot")
+  godot_write_launcher "$1" godot godot
+  version=$(godot_try_launcher "$1" godot)
   [ -n "$version" ] || fail "the Godot of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
   say "Godot $version is ready"
 }
@@ -95,26 +95,39 @@ godot_template_set() {
   # shellcheck disable=SC2034
   local DEBIAN_INSTEAD="continue without the check of exports"
   (debian_set godot-template "$GODOT_TEMPLATE_RECIPE" "$GODOT_TEMPLATE_MEGABYTES" \
-    godot_finish_template_set godot-template-release) || exit "$EXIT_UNAVAILABLE"
+    godot_finish_template_set godot-template-release patchelf) || exit "$EXIT_UNAVAILABLE"
 }
 
 godot_finish_template_set() {
-  godot_write_launcher "$1/template" godot-template-release
-  [ -n "$(godot_version "$1/template")" ] ||
+  godot_write_launcher "$1" template godot-template-release
+  [ -n "$(godot_try_launcher "$1" template)" ] ||
     fail "the export template of Debian $DEBIAN_SUITE does not start on this machine" "$DEBIAN_INSTEAD"
 }
 
-# godot_write_launcher FILE PROGRAM: the set's libc may be newer than the machine's, so PROGRAM is
-# started with the set's loader. If there is a display set, its libraries take precedence, because
-# it has the graphics drivers.
+# godot_write_launcher SET NAME PROGRAM: writes the launcher SET/NAME. The set's libc may be newer
+# than the machine's, and the editor runs a game by starting its own executable, so the launcher
+# starts a bound copy of PROGRAM. If there is a display set, its libraries take precedence, because
+# it has the graphics drivers. SET/executable prints the path of the copy.
 godot_write_launcher() {
-  sed "s/PROGRAM/$2/" >"$1" <<'EOF'
-#!/usr/bin/env bash
-set=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-first=${SYNCED_NODE_DISPLAY_SET:-$set}
-if [ ! -e /etc/fonts/fonts.conf ]; then export FONTCONFIG_PATH=$set/tree/etc/fonts; fi
-exec "$first/loader" --library-path "$first/libraries:$set/libraries:$set/libraries/pulseaudio" \
-  "$set/tree/usr/bin/PROGRAM" "$@"
+  debian_write_binder "$1"
+  sed "s/PROGRAM/$3/" >"$1/executable" <<'EOF'
+#!/bin/sh
+set=$(cd -P "${0%/*}" && pwd)
+exec "${SYNCED_NODE_DISPLAY_SET:-$set}/bind" "$set/tree/usr/bin/PROGRAM" "$set/libraries:$set/libraries/pulseaudio"
 EOF
-  chmod +x "$1"
+  cat >"$1/$2" <<'EOF'
+#!/bin/sh
+set=$(cd -P "$(dirname "$0")" && pwd)
+if [ ! -e /etc/fonts/fonts.conf ]; then export FONTCONFIG_PATH="$set/tree/etc/fonts"; fi
+program=$("$set/executable") || exit
+exec "$program" "$@"
+EOF
+  chmod +x "$1/executable" "$1/$2"
+}
+
+# godot_try_launcher SET NAME: prints the version of an unfinished set. The bound copy is removed,
+# because the set is about to move.
+godot_try_launcher() {
+  SYNCED_NODE_DISPLAY_SET='' godot_version "$1/$2"
+  rm -rf "$1/bound"
 }
