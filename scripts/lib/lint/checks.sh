@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The checks of scripts/lint. Each takes the path of its tools, followed by the files. They are
-# called from a condition, where `set -e` has no effect.
+# called from a condition, where `set -e` has no effect. $work is a temporary folder.
 
 check_gdlint() {
   "$1/gdlint" "${@:2}"
@@ -57,9 +57,12 @@ check_godot() {
   done
   GODOT4_BIN=$1 scripts/lib/import-project godot_project ||
     { say "if the extension is missing, run scripts/build-extension"; return 1; }
+  # The checker is among the files, and a script must not be compiled again while it runs.
+  cp scripts/lib/lint/check_types.gd "${work:?}" || return
   if output=$("$1" --headless --no-header --quit --path godot_project \
-    --script "$PWD/scripts/lib/lint/check_types.gd" -- "${paths[@]}" </dev/null 2>&1) &&
+    --script "$work/check_types.gd" -- "${paths[@]}" </dev/null 2>&1) &&
     [[ $output != *"SCRIPT ERROR"* ]]; then return; fi
-  say "$output"
+  # The backtraces only show the checker.
+  grep -v -E 'GDScript backtrace|\[0\] _initialize' <<<"$output" >&2
   return 1
 }
