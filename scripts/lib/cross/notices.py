@@ -5,10 +5,9 @@ import json, pathlib, re, subprocess, sys
 LICENSE_FILE = re.compile(r"(un)?licen[cs]e|copying|copyright|notice", re.IGNORECASE)
 # The folders of bundled code that has its own license file.
 BUNDLED = {"opusic-sys": ("libopus", "opus")}
-# Code that a crate of this repository embeds: its name, license, source and folder.
-VENDORED = {
-    "synced-api": ("uPlot 1.6.32", "MIT", "https://github.com/leeoniya/uPlot", "src/dashboard/uplot"),
-    "synced-voice": ("RNNoise", "BSD-3-Clause", "https://gitlab.xiph.org/xiph/rnnoise", "../../addons/synced_node/voice"),
+# Data that is distributed with a crate of this repository: its name, license, source and folder.
+DATA = {
+    "synced-voice": ("The model of RNNoise", "BSD-3-Clause", "https://gitlab.xiph.org/xiph/rnnoise", "../../addons/synced_node/voice"),
 }
 
 def cargo(*arguments):
@@ -30,8 +29,8 @@ for crate in sorted(crates, key=lambda crate: (crate["name"], crate["version"]))
     if (crate["name"], "v" + crate["version"]) not in linked:
         continue
     name, folder = f"{crate['name']} {crate['version']}", pathlib.Path(crate["manifest_path"]).parent
-    if crate["name"] in VENDORED:
-        library, license, source, path = VENDORED[crate["name"]]
+    if crate["name"] in DATA:
+        library, license, source, path = DATA[crate["name"]]
         print(f"{library}: {license}, source code at {source}")
         for text in license_texts(folder / path):
             users.setdefault(text, []).append(library)

@@ -1,5 +1,6 @@
 //! The sending side: resampling, echo and noise removal, gain control, activation and encoding.
 
+mod denoiser;
 mod echo;
 mod encoder;
 mod gain;
@@ -7,11 +8,10 @@ mod gate;
 mod input;
 mod level;
 mod noise;
-mod rnnoise;
 mod settings;
 mod suppressor;
 
-pub use rnnoise::NoiseModel;
+pub use denoiser::NoiseModel;
 pub use settings::{Activation, BITRATES, DEFAULT_BITRATE, SenderSettings};
 use synced_protocol::{
     live::Loss,
@@ -71,7 +71,7 @@ impl Sender {
             microphone: Input::new(sample_rate)?,
             reference: Input::new(SAMPLE_RATE)?,
             canceller: None,
-            suppressor: model.map(Suppressor::new).transpose()?,
+            suppressor: model.map(Suppressor::new),
             speech_level: SpeechLevel::new(),
             gain: GainControl::new(),
             gate: Gate::default(),

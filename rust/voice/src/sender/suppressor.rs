@@ -1,11 +1,10 @@
 //! Mixes RNNoise's output into the microphone's signal, as far as there is noise.
 
 use super::{
+    denoiser::{self, Denoiser, NoiseModel, PREVIEW_SAMPLES},
     noise::NoiseLevel,
-    rnnoise::{self, Denoiser, NoiseModel, PREVIEW_SAMPLES},
 };
 use crate::{
-    error::VoiceError,
     loudness,
     units::{BLOCK_SAMPLES, FRAME_SAMPLES, FrameSamples, duration_us},
 };
@@ -14,7 +13,7 @@ use crate::{
 const SEAM_SAMPLES: usize = 48;
 /// The end of each frame is taken from the preview, which shortens the delay by as much.
 const EARLY_SAMPLES: usize = PREVIEW_SAMPLES - SEAM_SAMPLES;
-const DELAY_SAMPLES: usize = rnnoise::DELAY_SAMPLES - EARLY_SAMPLES;
+const DELAY_SAMPLES: usize = denoiser::DELAY_SAMPLES - EARLY_SAMPLES;
 pub(super) const DELAY_US: i64 = duration_us(DELAY_SAMPLES);
 
 /// The probabilities from which speech is likely, and certain.
@@ -53,14 +52,14 @@ pub(super) struct Suppressor {
 }
 
 impl Suppressor {
-    pub(super) fn new(model: &NoiseModel) -> Result<Self, VoiceError> {
-        Ok(Self {
-            denoiser: Denoiser::new(model)?,
+    pub(super) fn new(model: &NoiseModel) -> Self {
+        Self {
+            denoiser: Denoiser::new(model),
             delayed: [0.0; DELAY_SAMPLES],
             seam: [0.0; SEAM_SAMPLES],
             noise: NoiseLevel::new(),
             strength: 0.0,
-        })
+        }
     }
 
     /// Suppresses the noise that would disturb speech of this level. Without a level, the frame is

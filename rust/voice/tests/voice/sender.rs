@@ -469,6 +469,48 @@ fn a_damaged_model_is_refused_and_speech_is_sent_without_one() {
     assert!(microphone.hear(&speech(400, SAMPLE_RATE)).len() >= 19);
 }
 
+/// Returns the model with a number written over the start of an array.
+fn overwritten(array: &str, number: [u8; 4]) -> Vec<u8> {
+    let is_name = |bytes: &[u8]| bytes == array.as_bytes();
+    let name = WEIGHTS.windows(array.len()).position(is_name).unwrap();
+    let mut weights = WEIGHTS.to_vec();
+    weights[name + 44..][..8].copy_from_slice([number; 2].as_flattened());
+    weights
+}
+
+#[test]
+fn a_model_that_points_outside_its_layers_or_has_no_numbers_is_refused() {
+    for (array, number) in [
+        ("gru1_input_weights_idx", 384_u32.to_le_bytes()),
+        ("gru1_input_weights_idx", 3_u32.to_le_bytes()),
+        ("gru3_recurrent_weights_idx", u32::MAX.to_le_bytes()),
+        ("conv1_weights_float", f32::NAN.to_le_bytes()),
+        ("conv2_scale", f32::INFINITY.to_le_bytes()),
+    ] {
+        let model = NoiseModel::from_bytes(&overwritten(array, number));
+        assert!(matches!(model, Err(VoiceError::Data)), "{array}");
+    }
+}
+
+#[test]
+fn a_model_with_extreme_weights_or_further_arrays_still_passes_clean_speech() {
+    // RNNoise's tool can add the weights of the quantized layers as floats.
+    let mut further = b"DNNw".to_vec();
+    further.extend([0_u32, 0, 60, 64].into_iter().flat_map(u32::to_le_bytes));
+    further.extend(b"conv2_weights_float");
+    further.resize(128, 0);
+    let extreme = overwritten("conv2_scale", f32::MAX.to_le_bytes());
+    for weights in [[WEIGHTS, &further].concat(), extreme] {
+        let model = NoiseModel::from_bytes(&weights).unwrap();
+        let mut microphone = Microphone::new(always());
+        microphone.sender = Sender::new(SAMPLE_RATE, Some(&model)).unwrap();
+        microphone.sender.set_settings(always());
+        let words = [silence(200), speech(400, SAMPLE_RATE)].concat();
+        let heard = decoded(&microphone.hear(&words), 600);
+        assert!((dbfs(&heard) - dbfs(&words)).abs() < 1.5);
+    }
+}
+
 #[test]
 fn a_faulty_device_does_no_lasting_harm() {
     for rate in [0, 7_999, 384_001] {
