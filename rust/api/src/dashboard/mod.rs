@@ -15,8 +15,6 @@ macro_rules! files {
     ($($name:literal),+) => {
         [
             ("/", include_str!("assets/index.html")),
-            ("/assets/uplot.js", include_str!("uplot/uPlot.iife.min.js")),
-            ("/assets/uplot.css", include_str!("uplot/uPlot.min.css")),
             $((concat!("/assets/", $name), include_str!(concat!("assets/", $name)))),+
         ]
     };
@@ -36,6 +34,7 @@ const FILES: &[(&str, &str)] = &files![
     "main.js",
     "overview.js",
     "players.js",
+    "plot.js",
     "reports.js",
     "room.js",
     "rooms.js",

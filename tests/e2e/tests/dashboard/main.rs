@@ -4,6 +4,7 @@ mod access;
 mod actions;
 mod cluster;
 mod pages;
+mod plots;
 
 use std::{path::PathBuf, time::Duration};
 

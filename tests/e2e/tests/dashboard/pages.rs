@@ -31,13 +31,14 @@ fn players_are_measured_until_the_server_is_gone() -> Outcome {
     ))?;
     browser.until(&format!("{loss} > 0"))?;
     browser.click("#players .link")?;
-    browser.until_text(".plot", " ms")?;
+    browser.until_text(".plot .legend", " ms")?;
     go_to(&mut browser, "")?;
     browser.until_text(".tiles", "Players\n1")?;
-    browser.until_text(".plot", " ms")?;
+    browser.until_text(".plot .legend", " ms")?;
     site.server.stop()?;
     browser.until_text("#offline", "Trying again")?;
     browser.until_text("#connection", "Disconnected")?;
+    browser.until_text(".plot .legend", "–")?;
     assert_no_errors(&browser);
     Ok(())
 }
