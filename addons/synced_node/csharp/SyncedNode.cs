@@ -55,8 +55,8 @@ public record SyncedAvatarBody(Node3D Native)
 
 public record SyncedAvatarHitShape(AnimatableBody3D Native)
 {
-    public static Dictionary Part => GD.Load<GDScript>("res://addons/synced_node/avatar/hit_shape.gd").GetScriptConstantMap()["Part"].As<Dictionary>();
-    public res://addons/synced_node/avatar/hit_shape.gd Part { get => Native.Get("part").As<res://addons/synced_node/avatar/hit_shape.gd>(); set => Native.Set("part", (long)value); }
+    public enum PartEnum : long { Head = 0, Torso = 1, LeftHand = 2, RightHand = 3 }
+    public SyncedAvatarHitShape.PartEnum Part { get => Native.Get("part").As<SyncedAvatarHitShape.PartEnum>(); set => Native.Set("part", (long)value); }
     public long PlayerId { get => Native.Get("player_id").As<long>(); set => Native.Set("player_id", value); }
 }
 
@@ -85,7 +85,7 @@ public record SyncedGrab(Node Native)
 {
     public SyncedGrab() : this(ClassDB.Instantiate("SyncedGrab").As<Node>()) { }
     public NodePath RootPath { get => Native.Get("root_path").As<NodePath>(); set => Native.Set("root_path", value); }
-    public Array<> GripPoints { get => Native.Get("grip_points").As<Array<>>(); set => Native.Set("grip_points", value); }
+    public Array<NodePath> GripPoints { get => Native.Get("grip_points").As<Array<NodePath>>(); set => Native.Set("grip_points", value); }
     public double VelocityWindowMsec { get => Native.Get("velocity_window_msec").As<double>(); set => Native.Set("velocity_window_msec", value); }
     public double ThrowScale { get => Native.Get("throw_scale").As<double>(); set => Native.Set("throw_scale", value); }
     public bool KeepOwnership { get => Native.Get("keep_ownership").As<bool>(); set => Native.Set("keep_ownership", value); }

@@ -24,6 +24,49 @@ fn the_csharp_classes_match_the_addon() -> Outcome {
 }
 
 #[test]
+fn enums_and_typed_arrays_of_any_kind_get_a_csharp_type() -> Outcome {
+    const HEAD: &str = "extends Node\nenum Own { A }\n\
+        const Shape := preload('res://addons/synced_node/avatar/hit_shape.gd')\n\
+        const Lobby := preload('res://addons/synced_node/lobby/lobby.gd')\n";
+    let kinds = [
+        ("var a: Shape.Part", "SyncedAvatarHitShape.PartEnum"),
+        ("var a: Lobby._Notice", "long"),
+        ("var a: Own", "long"),
+        ("var a: Node.ProcessMode", "Node.ProcessModeEnum"),
+        ("var a: Object.ConnectFlags", "GodotObject.ConnectFlags"),
+        ("var a: Variant.Type", "Variant.Type"),
+        ("var a: Array[int]", "Array<long>"),
+        ("var a: Array[Vector2i]", "Array<Vector2I>"),
+        ("var a: Array[PackedFloat32Array]", "Array<float[]>"),
+        ("var a: Array[Object]", "Array<GodotObject>"),
+        ("var a: Array[SyncedVoice]", "Array<Node3D>"),
+        ("var a: Array[Key]", "Array<Key>"),
+        (
+            "var a: Array[Shape.Part]",
+            "Array<SyncedAvatarHitShape.PartEnum>",
+        ),
+        ("@export var a: Array[NodePath]", "Array<NodePath>"),
+        ("@export var a: Array[Texture2D]", "Array<Texture2D>"),
+        ("@export var a: Array[Shape.Part]", "Array<long>"),
+        ("@export_range(0, 5) var a: Array[float]", "Array<double>"),
+        (
+            "@export_file('*.png') var a: Array[String]",
+            "Array<string>",
+        ),
+    ];
+    let folder = folder::fresh("csharp-kinds")?;
+    let mut reader = open_players(&Godot::find()?, &folder, &["reader"], "nothing")?.remove(0);
+    for (declaration, wanted) in kinds {
+        let script = format!("{HEAD}{declaration}");
+        let property = format!("compiled({script:?}).get_script_property_list().back()");
+        let found: String =
+            reader.get(&format!("load(\"res://docs/csharp.gd\")._type({property})"))?;
+        assert_eq!(found, wanted, "{declaration}");
+    }
+    reader.quit()
+}
+
+#[test]
 fn the_api_matches_its_listing() -> Outcome {
     let folder = folder::fresh("api")?;
     let mut reader = open_players(&Godot::find()?, &folder, &["reader"], "nothing")?.remove(0);

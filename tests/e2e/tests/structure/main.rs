@@ -2,6 +2,7 @@
 
 mod comments;
 mod computed_names;
+mod csharp;
 mod cycles;
 mod dependencies;
 mod layers;

@@ -31,7 +31,10 @@ const SCRIPT_TYPES := {"get_avatar": "SyncedAvatarBody", "get_avatars": "SyncedA
 const TYPES := {
 	TYPE_NIL: "Variant", TYPE_BOOL: "bool", TYPE_INT: "long", TYPE_FLOAT: "double", TYPE_STRING: "string",
 	TYPE_PACKED_STRING_ARRAY: "string[]", TYPE_PACKED_INT64_ARRAY: "long[]", TYPE_PACKED_VECTOR3_ARRAY: "Vector3[]",
-	TYPE_PACKED_VECTOR4_ARRAY: "Vector4[]", TYPE_PACKED_BYTE_ARRAY: "byte[]",
+	TYPE_PACKED_VECTOR4_ARRAY: "Vector4[]", TYPE_PACKED_BYTE_ARRAY: "byte[]", TYPE_PACKED_INT32_ARRAY: "int[]",
+	TYPE_PACKED_FLOAT32_ARRAY: "float[]", TYPE_PACKED_FLOAT64_ARRAY: "double[]", TYPE_PACKED_VECTOR2_ARRAY: "Vector2[]",
+	TYPE_PACKED_COLOR_ARRAY: "Color[]", TYPE_VECTOR2I: "Vector2I", TYPE_VECTOR3I: "Vector3I", TYPE_VECTOR4I: "Vector4I",
+	TYPE_RECT2I: "Rect2I", TYPE_AABB: "Aabb", TYPE_RID: "Rid",
 }
 
 
@@ -86,7 +89,7 @@ static func _extension_class(name: String) -> String:
 
 
 static func _script_class(name: String) -> String:
-	var script: GDScript = load(ADDON + SCRIPTS[name])
+	var script := _script(name)
 	var loaded := "GD.Load<GDScript>(\"%s\")" % script.resource_path
 	var head := "record %s(%s Native)" % [name, _native_class(name)]
 	if is_wrapped(script.get_instance_base_type()):
@@ -96,8 +99,10 @@ static func _script_class(name: String) -> String:
 		members.append("%s() : this(%s.New().As<%s>()) { }" % [name, loaded, _native_class(name)])
 	var constants := script.get_script_constant_map()
 	for constant: String in constants:
-		if not constant.begins_with("_") and constants[constant] is not Script:
-			var type := _type({"type": typeof(constants[constant]), "class_name": "", "hint": PROPERTY_HINT_NONE})
+		if _is_public_enum(script, constant):
+			members.append(_enum(name, constant, constants[constant]))
+		elif not constant.begins_with("_") and constants[constant] is not Script:
+			var type := _type(_value(typeof(constants[constant])))
 			members.append("static %s %s => %s.GetScriptConstantMap()[\"%s\"].As<%s>();" % [
 				type, constant.to_pascal_case(), loaded, constant, type])
 	for property in script.get_script_property_list().filter(is_public):
@@ -107,6 +112,15 @@ static func _script_class(name: String) -> String:
 	return _class(head, members + script.get_script_signal_list().filter(is_public).map(_event))
 
 
+static func _script(name: String) -> GDScript:
+	return load(ADDON + SCRIPTS[name])
+
+
+## Only the source tells an enum from a constant dictionary.
+static func _is_public_enum(script: GDScript, name: String) -> bool:
+	return not name.begins_with("_") and RegEx.create_from_string("(?m)^enum +%s\\b" % name).search(script.source_code) != null
+
+
 static func _class(head: String, members: Array) -> String:
 	return "\npublic %s\n{\n    public %s\n}\n" % [head, "\n    public ".join(members)]
 
@@ -114,19 +128,28 @@ static func _class(head: String, members: Array) -> String:
 static func _constants(name: String) -> Array:
 	var members := []
 	for enum_name in ClassDB.class_get_enum_list(name, true):
-		var values := Array(ClassDB.class_get_enum_constants(name, enum_name, true)).map(func(constant: String) -> String:
-			var short := constant.trim_prefix(enum_name.to_snake_case().to_upper() + "_")
-			return "%s = %d" % [short.to_pascal_case(), ClassDB.class_get_integer_constant(name, constant)])
-		members.append("enum %s : long { %s }" % [_enum_name(name, enum_name), ", ".join(values)])
+		var values := {}
+		for constant in ClassDB.class_get_enum_constants(name, enum_name, true):
+			values[constant] = ClassDB.class_get_integer_constant(name, constant)
+		members.append(_enum(name, enum_name, values))
 	for constant in ClassDB.class_get_integer_constant_list(name, true):
 		if ClassDB.class_get_integer_constant_enum(name, constant, true).is_empty():
 			members.append("const long %s = %d;" % [constant.to_pascal_case(), ClassDB.class_get_integer_constant(name, constant)])
 	return members
 
 
+static func _enum(owner: String, name: String, values: Dictionary) -> String:
+	var prefix := name.to_snake_case().to_upper() + "_"
+	var members := values.keys().map(func(constant: String) -> String:
+		return "%s = %d" % [constant.trim_prefix(prefix).to_pascal_case(), values[constant]])
+	return "enum %s : long { %s }" % [_enum_name(owner, name), ", ".join(members)]
+
+
 ## As in Godot's own bindings, an enum that is named like a property gets a suffix.
 static func _enum_name(owner: String, name: String) -> String:
-	return name if ClassDB.class_get_property_getter(owner, name.to_snake_case()).is_empty() else name + "Enum"
+	var properties := _script(owner).get_script_property_list() if owner in SCRIPTS else ClassDB.class_get_property_list(owner)
+	var is_taken := properties.any(func(property: Dictionary) -> bool: return property.name == name.to_snake_case())
+	return name + "Enum" if is_taken else name
 
 
 static func _property(property: Dictionary, has_setter: bool) -> String:
@@ -212,19 +235,50 @@ static func _wrapper_type(value: Dictionary) -> String:
 static func _type(value: Dictionary) -> String:
 	var name: String = value.class_name
 	if "." in name:
-		var owner := name.get_slice(".", 0)
-		return "%s.%s" % [owner, _enum_name(owner, name.get_slice(".", 1))]
+		return _enum_type(name)
 	if not name.is_empty() or value.type == TYPE_OBJECT:
 		return _native_class(name)
 	if value.type == TYPE_ARRAY and value.hint in [PROPERTY_HINT_ARRAY_TYPE, PROPERTY_HINT_TYPE_STRING]:
-		# An exported array has its element type after a colon.
-		return "Array<%s>" % value.hint_string.rsplit(":", true, 1)[-1]
+		return "Array<%s>" % _type(_element(value.hint_string))
 	return TYPES.get(value.type, type_string(value.type))
+
+
+## [param name] is "Owner.Enum", in which a script without a class name appears as its path. An enum
+## that has no C# declaration is a plain integer.
+static func _enum_type(name: String) -> String:
+	var owner := name.get_basename()
+	var own_name := name.get_extension()
+	if owner.trim_prefix(ADDON) in SCRIPTS.values():
+		owner = SCRIPTS.find_key(owner.trim_prefix(ADDON))
+	if owner == "Variant":
+		return name
+	var is_declared := _is_public_enum(_script(owner), own_name) if owner in SCRIPTS \
+			else ClassDB.class_exists(owner) and owner not in INTERNAL
+	if not is_declared:
+		return "long"
+	return "%s.%s" % ["GodotObject" if owner == "Object" else owner, _enum_name(owner, own_name)]
+
+
+## Returns the element of a typed array. Its hint is the name of a type, a class or an enum, or
+## "type/hint:hint_string" with a number as the type if the array is exported.
+static func _element(hint: String) -> Dictionary:
+	var exported := RegEx.create_from_string("^(\\d+)(?:/\\d+)?:(.*)").search(hint)
+	if exported:
+		var type := exported.get_string(1).to_int()
+		return _value(type, exported.get_string(2) if type == TYPE_OBJECT else "")
+	for type in TYPE_MAX:
+		if type_string(type) == hint:
+			return _value(type)
+	return _value(TYPE_OBJECT, hint)
+
+
+static func _value(type: int, type_name := "") -> Dictionary:
+	return {"type": type, "class_name": type_name, "hint": PROPERTY_HINT_NONE}
 
 
 static func _native_class(name: String) -> String:
 	if name in SCRIPTS:
-		name = (load(ADDON + SCRIPTS[name]) as GDScript).get_instance_base_type()
+		name = _script(name).get_instance_base_type()
 	while is_wrapped(name):
 		name = ClassDB.get_parent_class(name)
 	return "GodotObject" if name in ["", "Object"] else name
