@@ -9,7 +9,8 @@ uniform float plank_length = 1.7;
 varying vec2 floor_meters;
 
 float random(vec2 cell) {
-	return fract(sin(dot(cell, vec2(127.1, 311.7))) * 43758.5453);
+	vec2 spread = fract(cell * vec2(0.618, 0.414)) + vec2(1.3, 2.9);
+	return fract(spread.x * spread.y * 61.0);
 }
 
 void vertex() {
