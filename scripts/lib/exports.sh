@@ -80,8 +80,7 @@ exports_prepare() {
   mkdir -p "$templates"
   cp -R "$REPOSITORY/godot_project" "$EXPORTS/demo"
   rm -rf "$EXPORTS"/demo/{.godot,addons}
-  ln -s "$set" "$EXPORTS/set"
-  ln -s "$set/tree/usr/bin/godot-template-release" "$templates/linux_release.x86_64"
+  ln -s "$("$set/executable")" "$templates/linux_release.x86_64"
   touch "$templates/linux_release.arm64"
 }
 
@@ -92,8 +91,6 @@ exports_templates() {
 exports_make_linux() {
   exports_run Linux --export-release demo.x86_64
   exports_has Linux/libsynced_node.so "$EXPORTS/demo/addons/synced_node/bin/linux.x86_64/libsynced_node.so"
-  # The template needs its set's loader, and looks for the pack and the library beside the loader.
-  cp -L "$EXPORTS/set/loader" "$EXPORTS/Linux/demo"
 }
 
 exports_try_linux() {
@@ -142,9 +139,9 @@ exports_has() {
 
 # exports_start Linux|Windows NAME [ARGUMENT...]: runs an export, and writes its output to NAME.log.
 exports_start() {
-  local libraries=$EXPORTS/set/libraries game
+  local game
   case "$1" in
-    Linux) game=("$EXPORTS/Linux/demo" --library-path "$libraries:$libraries/pulseaudio" "$EXPORTS/Linux/demo.x86_64") ;;
+    Linux) game=("$EXPORTS/Linux/demo.x86_64") ;;
     Windows) game=("$EXPORTS_WINE" "$EXPORTS/Windows/demo.exe") ;;
   esac
   exports_godot timeout "$EXPORTS_SECONDS_MAX" "${game[@]}" --headless "${@:3}" >"$EXPORTS/$2.log" 2>&1

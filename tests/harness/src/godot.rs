@@ -63,7 +63,7 @@ impl Godot {
         command
             .args(["--headless", "--audio-driver", "Dummy", "--path"])
             .arg(project);
-        self.keep_below(&mut command, home)?;
+        Self::keep_below(&mut command, home)?;
         Ok(command)
     }
 
@@ -113,19 +113,16 @@ impl Godot {
                 "--path",
             ])
             .arg(project);
-        self.keep_below(&mut command, home)?;
+        Self::keep_below(&mut command, home)?;
         Ok(command)
     }
 
     /// The cache folder is not redirected, because a wrapper finds its display there.
-    fn keep_below(&self, command: &mut Command, home: &Path) -> Outcome {
+    fn keep_below(command: &mut Command, home: &Path) -> Outcome {
         folder::make(home)?;
         command
             .env("XDG_DATA_HOME", home.join("data"))
-            .env("XDG_CONFIG_HOME", home.join("config"));
-        command
-            .env(LAUNCHER_VARIABLE, &self.launcher)
-            .env("GODOT", &self.launcher)
+            .env("XDG_CONFIG_HOME", home.join("config"))
             .env("RUST_BACKTRACE", "1");
         Ok(())
     }

@@ -22,7 +22,7 @@ pub fn shell(folder: &Path, text: &str) -> Outcome<Command> {
         let godot = programs.join("godot");
         // Use a script instead of a symbolic link, because the launcher may look for files next to
         // itself.
-        let script = format!("#!/bin/sh\nGODOT='{launcher}' exec '{launcher}' \"$@\"\n");
+        let script = format!("#!/bin/sh\nexec '{launcher}' \"$@\"\n");
         fs::write(&godot, script)
             .and_then(|()| fs::set_permissions(&godot, Permissions::from_mode(0o755)))
             .map_err(Failure::of(godot.display()))?;

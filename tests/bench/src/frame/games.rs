@@ -72,7 +72,7 @@ pub(super) struct Game {
 impl Exports {
     pub(super) fn create(section: &str) -> Outcome<Self> {
         let folder = folder::fresh(&format!("measure-{section}"))?;
-        let template = setup::path("template")?;
+        let template = template_executable(&folder)?;
         let exports = Self { folder, template };
         let project = folder::repository().join(PROJECT);
         exports.export(Networking::None, &exports.link_without_addon(&project)?)?;
@@ -113,8 +113,7 @@ impl Exports {
         if !export.wait(EXPORT_TIME_MAX)?.success() {
             return Err(export.failure("failed"));
         }
-        // The template needs its set's loader, and looks for the pack beside the loader.
-        fs::copy(self.template.join("loader"), folder.join("game"))
+        fs::copy(&self.template, folder.join("game"))
             .map_err(Failure::of(self.template.display()))?;
         Ok(folder)
     }
@@ -149,12 +148,8 @@ impl Exports {
     }
 
     fn command(&self, networking: Networking, name: &str) -> Command {
-        let libraries = self.template.join("libraries");
         let mut command = Command::new(self.folder.join(networking.export()).join("game"));
         command
-            .arg("--library-path")
-            .arg(format!("{0}:{0}/pulseaudio", libraries.display()))
-            .arg(self.template.join("tree/usr/bin/godot-template-release"))
             .arg("--headless")
             .env("XDG_DATA_HOME", self.folder.join(name));
         command
@@ -242,4 +237,15 @@ impl Game {
         };
         self.players.into_iter().rev().try_for_each(end)
     }
+}
+
+/// Returns the path of a release template that starts from any folder.
+fn template_executable(folder: &Path) -> Outcome<PathBuf> {
+    let mut command = Command::new(setup::path("template")?.join("executable"));
+    let mut script =
+        Process::spawn_apart("the template", &mut command, &folder.join("template.log"))?;
+    if !script.wait(EXPORT_TIME_MAX)?.success() {
+        return Err(script.failure("failed"));
+    }
+    Ok(script.stdout().trim_end().into())
 }

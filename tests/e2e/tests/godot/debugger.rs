@@ -1,10 +1,10 @@
 //! The SyncedNode tab of the editor's debugger, with real games attached.
 
-use std::{env, io, net::TcpListener, thread, time::Duration};
+use std::{io, net::TcpListener, thread, time::Duration};
 
 use synced_harness::{
     Failure, Outcome, folder,
-    godot::{Godot, LAUNCHER_VARIABLE},
+    godot::Godot,
     godot_log,
     ports::{free_tcp_port, free_udp_port},
     print_uncaptured,
@@ -25,7 +25,6 @@ fn the_tab_shows_a_flood_a_refused_write_a_lossy_player_and_what_is_not_shared()
     command
         .args(["--editor", "--debug-server", &address, "--", "--diagnose"])
         .env("DEBUG_ADDRESS", &address)
-        .env("GODOT", env::var_os(LAUNCHER_VARIABLE).unwrap_or_default())
         .env("GAME_PORT", free_udp_port()?.to_string());
     let mut editor = Process::spawn("the editor", &mut command, &folder.join("editor.log"))?;
     let status = editor.wait(TIME_MAX)?;

@@ -39,6 +39,7 @@ mod humanoids;
 mod invitations;
 mod joining;
 mod jumps;
+mod launcher;
 mod leaving;
 mod levels;
 mod live;

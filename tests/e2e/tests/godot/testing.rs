@@ -254,7 +254,7 @@ pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str)
         .iter()
         .filter_map(|argument| argument.strip_prefix("--timeout=")?.parse().ok());
     let time_max = TIME_MAX + Duration::from_secs(timeout_s.max().unwrap_or(0));
-    let mut command = Command::new(&launcher);
+    let mut command = Command::new(launcher);
     command
         .args([
             "--headless",
@@ -264,7 +264,7 @@ pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str)
         ])
         .args(arguments)
         .current_dir(project)
-        .env("GODOT", own_launcher.map_or(launcher, Into::into))
+        .envs(own_launcher.map(|path| ("GODOT", path)))
         .env("XDG_DATA_HOME", project.join("../data"));
     let log = project.join(format!("../exit-{code}.log"));
     let mut runner = Process::spawn("the runner", &mut command, &log)?;

@@ -140,7 +140,7 @@ func _is_age_of_ben(row: TreeItem) -> bool:
 ## Returns the game's tab.
 func _run_game(session: int, role: String) -> Control:
 	var address := OS.get_environment("DEBUG_ADDRESS")
-	_games.append(OS.create_process(OS.get_environment("GODOT4_BIN"),
+	_games.append(OS.create_instance(
 			["--headless", "--quit-after", FRAMES_MAX, "--path", ProjectSettings.globalize_path("res://"), "--remote-debug", address, "--", role]))
 	var tabs := func() -> Array: return EditorInterface.get_base_control().find_children("SyncedNode", "VBoxContainer", true, false)
 	await _until("the tab", func() -> bool: return tabs.call().size() > session)

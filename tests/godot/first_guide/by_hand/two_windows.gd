@@ -34,7 +34,7 @@ func _play() -> void:
 
 
 func _start_second_window() -> int:
-	return OS.create_process(OS.get_environment("GODOT4_BIN"), ["--xr-mode", "off", "--audio-driver", "Dummy", "--position", "640,0",
+	return OS.create_instance(["--xr-mode", "off", "--audio-driver", "Dummy", "--position", "640,0",
 			"--path", ProjectSettings.globalize_path("res://"), "--", "--play", SECOND])
 
 
