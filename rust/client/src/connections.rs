@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{FirstFrame, Negotiation, decode, translate},
+    control::{FirstFrame, Prefaces, decode},
     edit::WrittenValues,
     error::DecodeError,
     id::ServerId,
     link::ConnectionId,
-    message::{ClientMessage, ServerMessage},
+    message::ServerMessage,
     time::Micros,
-    versions::Features,
 };
 
 use crate::limits::STRAY_HELLO_TIME_MAX;
@@ -54,7 +53,7 @@ pub(crate) struct ServerConnection {
     pub(crate) serves: bool,
     /// The deadline for the server's response, or `None` to rely on the driver's timeout.
     pub(crate) deadline: Option<Micros>,
-    negotiation: Negotiation,
+    prefaces: Prefaces,
     written: WrittenValues,
 }
 
@@ -153,33 +152,16 @@ impl Connections {
         connections.find(|(_, entry)| late(entry)).map(|(id, _)| id)
     }
 
-    /// Returns a frame as its connection carries it: with the server's features, and behind the
-    /// preface if it is the first.
+    /// Returns a frame as its connection carries it: behind the preface if it is the first.
     pub(crate) fn outgoing(
         &mut self,
         connection: ConnectionId,
         frame: Bytes,
     ) -> Result<Bytes, DecodeError> {
-        let Some(ServerConnection { negotiation, .. }) = self.open.get_mut(&connection) else {
-            return Ok(frame);
-        };
-        negotiation.with_preface(translate::<ClientMessage>(
-            frame,
-            Features::ALL,
-            negotiation.features(),
-        )?)
-    }
-
-    /// Returns a frame that has arrived after the first, with this client's features.
-    pub(crate) fn incoming(
-        &self,
-        connection: ConnectionId,
-        frame: Bytes,
-    ) -> Result<Bytes, DecodeError> {
-        let features = self
-            .get(connection)
-            .map_or(Features::ALL, |entry| entry.negotiation.features());
-        translate::<ServerMessage>(frame, features, Features::ALL)
+        match self.open.get_mut(&connection) {
+            Some(entry) => entry.prefaces.put(frame),
+            None => Ok(frame),
+        }
     }
 
     /// Returns the frame to send for a proposal. Edits refer only to earlier frames on the same
@@ -198,7 +180,7 @@ impl Connections {
         bytes: &[u8],
     ) -> Result<FirstFrame<ServerMessage>, DecodeError> {
         match self.open.get_mut(&connection) {
-            Some(entry) => entry.negotiation.decode(bytes),
+            Some(entry) => entry.prefaces.decode(bytes),
             None => decode(bytes).map(FirstFrame::Compatible),
         }
     }
@@ -206,7 +188,10 @@ impl Connections {
 
 #[cfg(test)]
 mod tests {
-    use synced_protocol::control::{encode, encode_first};
+    use synced_protocol::{
+        control::{encode, encode_first},
+        message::ClientMessage,
+    };
 
     use super::*;
 

@@ -42,8 +42,8 @@ pub enum SessionEvent {
         server: ServerId,
         /// The cluster's current Raft term.
         term: Term,
-        /// The server's release, unless the server is too old to name it.
-        release: Option<Release>,
+        /// The server's release.
+        release: Release,
     },
     /// The server list has changed. The most likely next leader is first. Not sent for a standalone
     /// server.

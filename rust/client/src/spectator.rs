@@ -248,7 +248,7 @@ mod tests {
 
     fn commit(world: &mut World, change: Change) {
         let hlc = HlcTimestamp::ZERO;
-        let (index, entry) = (world.log_index().next(), LogEntry { hlc, change });
+        let (index, entry) = (world.log_index().next(), LogEntry::new(hlc, change));
         _ = world.apply(index, &entry, &mut Vec::new()).unwrap();
     }
 

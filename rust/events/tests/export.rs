@@ -51,10 +51,10 @@ fn log(start_s: u64, transactions: Vec<Vec<Mutation>>) -> Vec<FeedItem> {
             seq: ClientSeq(0),
             transaction: steps(mutations),
         };
-        let entry = LogEntry {
-            hlc: HlcTimestamp::from_physical(Micros::from_secs(start_s + index)),
+        let entry = LogEntry::new(
+            HlcTimestamp::from_physical(Micros::from_secs(start_s + index)),
             change,
-        };
+        );
         FeedItem::Entry(
             LogIndex(index),
             replica::encode(Format::NEWEST, &entry).unwrap(),

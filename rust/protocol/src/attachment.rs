@@ -12,6 +12,7 @@ use crate::{
     parent_ref::ParentRef,
     time::Micros,
     value::Value,
+    versions::Since,
 };
 
 /// The largest distance between a hand or a socket and the origin of its node, in meters.
@@ -50,6 +51,7 @@ pub struct Mount {
     /// Whether other games cannot follow the hand, so that the node keeps its ordinary stream.
     pub is_streamed: bool,
     /// The player's other hand, if that holds the node too.
+    #[serde(with = "Since::<22>")]
     pub second_hand: Option<Box<SecondHand>>,
 }
 

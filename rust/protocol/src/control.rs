@@ -13,18 +13,21 @@ use crate::{
     message::{ClientMessage, ServerMessage},
     scratch,
     update::{Update, ViewChanges},
-    versions::{Dialect, Features, Offer},
+    versions::{self, Format},
 };
 
 /// The magic bytes that start a connection in both directions. They are the same in every version.
 pub const MAGIC: [u8; 4] = *b"SYND";
+/// The end of the preface. Releases up to protocol 37 read it as a range of versions that excludes
+/// their own, so their games too learn that they need an update.
+const FILLER: [u8; 10] = [u8::MAX; 10];
 
 /// The first frame that a peer sends.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FirstFrame<M> {
-    /// The peer has a protocol version in common with this end.
+    /// The peer has the protocol version of this end.
     Compatible(M),
-    /// The peer has none, and this is its newest. The rest of the frame cannot be decoded.
+    /// The peer has this other version. The rest of the frame cannot be decoded.
     Incompatible(u16),
 }
 
@@ -39,31 +42,7 @@ impl Message for ServerMessage {}
 /// # Errors
 /// Returns [`DecodeError::TooLong`] if the frame would exceed [`MAX_FRAME_BYTES`].
 pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
-    encode_with(Features::ALL, message)
-}
-
-/// Encodes a frame for a reader that has only these features.
-///
-/// # Errors
-/// Returns [`DecodeError::Unsupported`] if the message has a kind that the reader lacks. Otherwise
-/// returns the same errors as [`encode`].
-pub fn encode_with(features: Features, message: &impl Message) -> Result<Bytes, DecodeError> {
-    encode_behind(&[], features, message)
-}
-
-/// Converts a frame from one set of features to another. Equal sets cost nothing.
-///
-/// # Errors
-/// Returns the errors of [`decode`] and of [`encode_with`].
-pub fn translate<M: Message>(
-    frame: Bytes,
-    from: Features,
-    to: Features,
-) -> Result<Bytes, DecodeError> {
-    if from == to {
-        return Ok(frame);
-    }
-    encode_with(to, &decode_with::<M>(from, &frame)?)
+    encode_behind(&[], Format::NEWEST, message)
 }
 
 /// Encodes an update as one frame, or as several if it is large.
@@ -97,7 +76,7 @@ pub fn encode_update(mut update: Update, mut each: impl FnMut(Bytes)) -> Result<
 /// # Errors
 /// Returns the same errors as [`encode`].
 pub fn encode_first(message: &impl Message) -> Result<Bytes, DecodeError> {
-    Negotiation::default().with_preface(encode(message)?)
+    Prefaces::default().put(encode(message)?)
 }
 
 /// Decodes a frame.
@@ -109,19 +88,19 @@ pub fn encode_first(message: &impl Message) -> Result<Bytes, DecodeError> {
 /// bytes follow the message, or [`DecodeError::TooLong`] if it exceeds [`MAX_FRAME_BYTES`] or
 /// [`MAX_MESSAGE_MEMORY_BYTES`](crate::limits::MAX_MESSAGE_MEMORY_BYTES).
 pub fn decode<M: Message>(frame: &[u8]) -> Result<M, DecodeError> {
-    decode_with(Features::ALL, frame)
+    decode_in(Format::NEWEST, frame)
 }
 
-/// Decodes a frame of a writer that has only these features.
+/// Decodes a frame that was stored in this format.
 ///
 /// # Errors
 /// Returns the same errors as [`decode`].
-pub fn decode_with<M: Message>(features: Features, frame: &[u8]) -> Result<M, DecodeError> {
+pub fn decode_in<M: Message>(format: Format, frame: &[u8]) -> Result<M, DecodeError> {
     if frame.len() > MAX_FRAME_BYTES {
         return Err(TOO_LONG);
     }
     let decode = || bincode::serde::borrow_decode_from_slice(frame, CONFIG);
-    let _scope = features.enter();
+    let _scope = versions::enter(format);
     let decoded = memory::with_message_budget(decode)?;
     let (message, read) = decoded.map_err(|_| DecodeError::BadMessage)?;
     if read == frame.len() {
@@ -137,84 +116,34 @@ pub fn decode_with<M: Message>(features: Features, frame: &[u8]) -> Result<M, De
 /// Returns [`DecodeError::Truncated`] or [`DecodeError::BadMessage`] if the preface is missing or
 /// invalid. Otherwise returns the same errors as [`decode`].
 pub fn decode_first<M: Message>(frame: &[u8]) -> Result<FirstFrame<M>, DecodeError> {
-    Negotiation::default().decode(frame)
+    Prefaces::default().decode(frame)
 }
 
-/// One end's exchange of prefaces, and its result. A preface has the same layout in every version:
-/// `MAGIC [newest u16] [oldest u16] [features u64]`, little-endian.
-#[derive(Debug, Clone, Copy)]
-pub struct Negotiation {
-    own: Offer,
+/// One end's exchange of prefaces. A preface starts with [`MAGIC`] and the protocol version as a
+/// little-endian `u16`, in every version.
+#[derive(Debug, Default, Clone, Copy)]
+pub struct Prefaces {
     has_sent: bool,
-    dialect: Option<Dialect>,
+    has_received: bool,
 }
 
-impl Default for Negotiation {
-    fn default() -> Self {
-        Self::new(Offer::OURS)
-    }
-}
-
-impl Negotiation {
-    /// Begins a connection at an end that speaks `own`.
+impl Prefaces {
+    /// Whether the preface of a compatible end has arrived.
     #[must_use]
-    pub const fn new(own: Offer) -> Self {
-        Self {
-            own,
-            has_sent: false,
-            dialect: None,
-        }
+    pub const fn has_received(&self) -> bool {
+        self.has_received
     }
 
-    /// Returns `None` until a compatible preface has arrived.
-    #[must_use]
-    pub const fn dialect(&self) -> Option<Dialect> {
-        self.dialect
-    }
-
-    /// The features that the other end is known to have.
-    #[must_use]
-    pub fn features(&self) -> Features {
-        self.dialect
-            .map_or(Features::NONE, |dialect| dialect.features)
-    }
-
-    /// Whether the next frame is sent as it is, without a preface or a translation.
-    #[must_use]
-    #[inline]
-    pub const fn is_plain(&self) -> bool {
-        self.has_sent
-            && matches!(
-                self.dialect,
-                Some(Dialect {
-                    features: Features::ALL,
-                    ..
-                })
-            )
-    }
-
-    /// Returns the next frame to send, behind the preface if it is the first. The frame must have
-    /// the connection's [features](Self::features).
+    /// Returns the next frame to send, behind the preface if it is the first.
     ///
     /// # Errors
     /// Returns [`DecodeError::TooLong`] if the result would exceed [`MAX_FRAME_BYTES`].
-    pub fn with_preface(&mut self, frame: Bytes) -> Result<Bytes, DecodeError> {
+    #[inline]
+    pub fn put(&mut self, frame: Bytes) -> Result<Bytes, DecodeError> {
         if self.has_sent {
             return Ok(frame);
         }
-        let Offer {
-            newest,
-            oldest,
-            features,
-        } = self.own;
-        let first = [
-            &MAGIC[..],
-            &newest.to_le_bytes(),
-            &oldest.to_le_bytes(),
-            &features.0.to_le_bytes(),
-            &frame,
-        ]
-        .concat();
+        let first = [&MAGIC[..], &PROTOCOL_VERSION.to_le_bytes(), &FILLER, &frame].concat();
         if first.len() > MAX_FRAME_BYTES {
             return Err(TOO_LONG);
         }
@@ -231,26 +160,20 @@ impl Negotiation {
             return Err(TOO_LONG);
         }
         let mut reader = Reader::new(frame);
-        if self.dialect.is_none() {
-            let (magic, newest) = (reader.array()?, u16::from_le_bytes(reader.array()?));
+        if !self.has_received {
+            let (magic, version) = (reader.array()?, u16::from_le_bytes(reader.array()?));
             if magic != MAGIC {
                 return Err(DecodeError::BadMessage);
             }
-            // The preface of a version before the baseline ends here.
-            if newest >= self.own.oldest {
-                let oldest = u16::from_le_bytes(reader.array()?);
-                let features = Features(reader.u64()?);
-                self.dialect = self.own.common(Offer {
-                    newest,
-                    oldest,
-                    features,
-                });
+            if version != PROTOCOL_VERSION {
+                return Ok(FirstFrame::Incompatible(version));
             }
-            if self.dialect.is_none() {
-                return Ok(FirstFrame::Incompatible(newest));
+            if reader.array()? != FILLER {
+                return Err(DecodeError::BadMessage);
             }
+            self.has_received = true;
         }
-        decode_with(self.features(), reader.rest()).map(FirstFrame::Compatible)
+        decode(reader.rest()).map(FirstFrame::Compatible)
     }
 }
 
@@ -269,14 +192,14 @@ const TOO_LONG: DecodeError = DecodeError::TooLong {
 /// capacity, because servers keep frames in buffers whose limits count only their length.
 pub(crate) fn encode_behind(
     prefix: &[u8],
-    features: Features,
+    format: Format,
     message: &impl Message,
 ) -> Result<Bytes, DecodeError> {
     scratch::with_buffer(|bytes| {
         bytes.extend_from_slice(prefix);
-        let _scope = features.enter();
+        let _scope = versions::enter(format);
         bincode::serde::encode_into_std_write(message, bytes, CONFIG)
-            .map_err(|_| DecodeError::Unsupported)?;
+            .map_err(|_| DecodeError::BadMessage)?;
         if bytes.len() > MAX_FRAME_BYTES {
             return Err(TOO_LONG);
         }

@@ -11,6 +11,7 @@ use crate::{
     presence::Presence,
     short_text::Role,
     simulation::Simulator,
+    versions::Since,
     view::{Audience, Location, Team},
     whereabouts::{Round, SceneKey, Whereabouts},
 };
@@ -41,6 +42,7 @@ pub struct PlayerEntry {
     /// Whether a moderator has muted the player's voice.
     pub is_muted: bool,
     /// Whether the player is at the game.
+    #[serde(with = "Since::<22>")]
     pub presence: Presence,
     /// The player's level, or `None` until its game has reported it.
     pub whereabouts: Option<Box<Whereabouts>>,
@@ -77,6 +79,7 @@ pub struct NodeEntry {
     /// What holds the node.
     pub attachment: Option<Box<Attachment>>,
     /// The player of the body's last confirmed touch, who may have left, or [`PlayerId::SERVER`].
+    #[serde(with = "Since::<22>")]
     pub last_toucher: PlayerId,
 }
 

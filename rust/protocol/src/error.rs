@@ -37,9 +37,6 @@ pub enum DecodeError {
         /// The name of the number.
         what: &'static str,
     },
-    /// The message has a [kind](crate::versions::NewKind) that its reader lacks.
-    #[error("the reader lacks a feature of the message")]
-    Unsupported,
     /// bincode cannot decode the frame.
     #[error("malformed message")]
     BadMessage,

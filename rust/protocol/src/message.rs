@@ -21,7 +21,7 @@ use crate::{
     time::Micros,
     update::Update,
     value::Value,
-    versions::{Features, NewField, NewKind, Release, frozen},
+    versions::{self, Format, Release},
     view::Observers,
     voice::VoiceSettings,
     whereabouts::{LevelEntry, SceneKey},
@@ -39,7 +39,7 @@ pub use crate::{
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ClientMessage {
     /// Joins or resumes a session.
-    Hello(#[serde(with = "frozen")] Hello),
+    Hello(Hello),
     /// Proposes a transaction for the log.
     Propose {
         /// The sequence number, which is one more than that of the previous proposal.
@@ -64,7 +64,7 @@ pub enum ClientMessage {
     },
     /// Asks for the public rooms of a game. The server responds with [`ServerMessage::Rooms`] or
     /// [`ServerMessage::Refused`], and closes the connection.
-    ListRooms(#[serde(with = "frozen")] RoomQuery),
+    ListRooms(RoomQuery),
     /// Reports whether the player is away from the game. An away player hands over the host role.
     /// A client that has sent this once resends it on each new connection.
     Away(AwayReport),
@@ -94,7 +94,7 @@ pub enum ClientMessage {
     },
     /// Reports a player after the reporter's session has ended. The server responds with
     /// [`ServerMessage::Reported`], [`ServerMessage::Refused`] or [`ServerMessage::Leader`].
-    LateReport(#[serde(with = "frozen")] Box<LateReport>),
+    LateReport(Box<LateReport>),
     /// Tells whom the player wants to hear. The client resends this on each new connection.
     Voice(VoiceSettings),
     /// Reports another player to the operator. The client resends this on each new connection until
@@ -103,8 +103,6 @@ pub enum ClientMessage {
     /// Announces that the game is being suspended. The player is absent from then on, and the
     /// server closes the connection.
     Suspend,
-    /// Names the addon's release for the operator. The client sends this on each new connection.
-    Release(#[serde(with = "NewKind::<{ Features::RELEASES.0 }>")] Release),
 }
 
 /// A report by a player who has [recently](crate::moderation::DEPARTURE_TIME) left a room.
@@ -155,6 +153,8 @@ pub struct Hello {
     pub observers: Observers,
     /// Whether the client has a world that a [patch](ServerMessage::Patch) can start from.
     pub has_world: bool,
+    /// The addon's release, for the operator.
+    pub release: Release,
 }
 
 /// A secret that a client keeps on its device. The player's identity is derived from it.
@@ -356,9 +356,8 @@ pub struct Welcome {
     pub epsilon: Epsilon,
     /// Whether the player is still absent in the log. An update will then end that.
     pub is_absent: bool,
-    /// The server's release, unless the server is too old to name it.
-    #[serde(with = "NewField::<{ Features::RELEASES.0 }>")]
-    pub release: Option<Release>,
+    /// The server's release.
+    pub release: Release,
 }
 
 /// A part of a world snapshot. Parents come before their children.
@@ -468,6 +467,22 @@ pub struct LogEntry {
     pub hlc: HlcTimestamp,
     /// What the entry does to the world.
     pub change: Change,
+    /// The format that the entry is stored in. Its change follows the rules of that format.
+    #[serde(skip, default = "versions::own_format")]
+    pub format: Format,
+}
+
+impl LogEntry {
+    /// An entry in the newest format.
+    #[must_use]
+    pub const fn new(hlc: HlcTimestamp, change: Change) -> Self {
+        let format = Format::NEWEST;
+        Self {
+            hlc,
+            change,
+            format,
+        }
+    }
 }
 
 /// The change that a log entry makes.

@@ -21,7 +21,7 @@ use crate::{
     short_text::Role,
     sketch::{Correction, SketchCells, SketchRequest},
     time::Micros,
-    versions::{Features, Format, NewField, Release, UnknownFormat},
+    versions::{Format, Release, Since, UnknownFormat},
 };
 
 /// A part of a replica's snapshot. The world comes first, then the player records, and `End` comes
@@ -44,8 +44,8 @@ pub enum ReplicaPart {
         touched_until: Micros,
         /// The digest of the whole replica, to detect errors.
         digest: u64,
-        /// The release that has written the snapshot, unless the format is too old to name it.
-        #[serde(with = "NewField::<{ Features::RELEASES.0 }>")]
+        /// The release that has written the snapshot, if the format names it.
+        #[serde(with = "Since::<23, 9>")]
         release: Option<Release>,
     },
     /// The network that spawned each node and tombstone, excluding nodes spawned by the host.
@@ -318,6 +318,9 @@ pub enum ReplicaError {
     /// The format is unknown. The message may come from a newer server.
     #[error(transparent)]
     OtherVersion(#[from] UnknownFormat),
+    /// The sender's release has a format that is no longer written.
+    #[error("its release is too old to share a cluster with this one; update all servers")]
+    Outdated,
     /// The content is invalid.
     #[error(transparent)]
     Broken(DecodeError),
@@ -326,9 +329,9 @@ pub enum ReplicaError {
 /// Encodes a message behind the number of its format.
 ///
 /// # Errors
-/// Returns the same errors as [`control::encode_with`].
+/// Returns the same errors as [`control::encode`].
 pub fn encode(format: Format, message: &impl control::Message) -> Result<Bytes, DecodeError> {
-    control::encode_behind(&[format.number()], format.features(), message)
+    control::encode_behind(&[format.number()], format, message)
 }
 
 /// Decodes a message of any known format. Allocation is bounded as in [`control::decode`].
@@ -340,6 +343,5 @@ pub fn decode<M: control::Message>(bytes: &[u8]) -> Result<M, ReplicaError> {
     let (&number, message) = bytes
         .split_first()
         .ok_or(ReplicaError::Broken(DecodeError::Truncated))?;
-    control::decode_with(Format::try_from(number)?.features(), message)
-        .map_err(ReplicaError::Broken)
+    control::decode_in(Format::try_from(number)?, message).map_err(ReplicaError::Broken)
 }

@@ -11,7 +11,7 @@ use crate::{
     limits::{MAX_CALL_ARGUMENTS, MAX_MUTATION_MEMORY_BYTES, MAX_NAME_BYTES},
     time::Micros,
     value::Value,
-    versions::Features,
+    versions::Format,
 };
 
 /// Announces that the sender has touched a flying body. The claim itself is reliable, so a lost
@@ -124,7 +124,7 @@ impl PeerControl {
     #[must_use]
     pub fn to_bytes(self) -> Bytes {
         // Encoding fails only for a message that is too long.
-        let bytes = control::encode_behind(&[Self::MARK], Features::NONE, &self);
+        let bytes = control::encode_behind(&[Self::MARK], Format::NEWEST, &self);
         bytes.unwrap_or_default()
     }
 }

@@ -6,6 +6,7 @@ use crate::{
     bounded,
     id::{NodeId, PlayerId},
     short_text::ShortText,
+    versions::Since,
 };
 
 /// The maximum length of a [`LevelText`], in bytes.
@@ -86,9 +87,14 @@ pub struct LevelEntry {
     /// The player who decides contacts there, unless the room has a game server. It is the
     /// authority, or the player who would be that with host rights. It is [`PlayerId::SERVER`] for
     /// a nested scene and an empty level.
+    #[serde(with = "Since::<22>")]
     pub referee: PlayerId,
     /// Whether a game has set the round up. Until then, the host does not displace the authority,
     /// whose changes would be rejected.
+    #[serde(
+        serialize_with = "Since::<22>::serialize",
+        deserialize_with = "Since::<22>::or_true"
+    )]
     pub is_started: bool,
 }
 
@@ -103,6 +109,7 @@ pub struct OpenScene {
     /// Tells the player's visits apart, and wraps around. A reload is no new visit.
     pub visit: u8,
     /// Whether the player has set that round up. Only the report of the level's referee counts.
+    #[serde(with = "Since::<22>")]
     pub has_started: bool,
 }
 

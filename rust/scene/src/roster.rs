@@ -260,12 +260,12 @@ impl SessionRoster {
     }
 
     /// Returns the previous server.
-    pub const fn set_server(&mut self, server: ServerId, release: Option<Release>) -> ServerId {
-        self.server_release = release;
+    pub const fn set_server(&mut self, server: ServerId, release: Release) -> ServerId {
+        self.server_release = Some(release);
         std::mem::replace(&mut self.server, server)
     }
 
-    /// That server's release, unless it is too old to name it.
+    /// That server's release, or `None` before the first welcome.
     pub const fn server_release(&self) -> Option<Release> {
         self.server_release
     }

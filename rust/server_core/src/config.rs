@@ -14,7 +14,7 @@ use synced_protocol::{
     rate_limit::RateLimit,
     sketch::Epsilon,
     time::Micros,
-    versions::{Format, Offer},
+    versions::Format,
 };
 
 /// How long a client may take from connecting to its first frame.
@@ -290,8 +290,6 @@ pub struct ServerConfig {
     pub format: Format,
     /// The newest format that the server reads. A simulation lowers it to act as an older release.
     pub newest_format: Format,
-    /// What the server speaks with clients. A simulation lowers it in the same way.
-    pub offer: Offer,
 }
 
 impl ServerConfig {
@@ -320,7 +318,6 @@ impl ServerConfig {
             limits: Limits::DEFAULT,
             format: Format::NEWEST,
             newest_format: Format::NEWEST,
-            offer: Offer::OURS,
         }
     }
 

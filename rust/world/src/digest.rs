@@ -20,11 +20,12 @@ use synced_protocol::{
     replica::PlayerRecord,
     short_text::Role,
     simulation::Simulator,
+    versions::Format,
     view::{Audience, Location, Visibility},
     whereabouts::{LevelEntry, Round, SceneKey},
 };
 
-use crate::shares::Shares;
+use crate::shares::Amount;
 
 /// A node without the values of its properties.
 pub(crate) struct NodeHeader<'a> {
@@ -105,7 +106,7 @@ pub(crate) fn hash_value(
     hasher.0
 }
 
-pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
+pub(crate) fn hash_player(entry: &PlayerEntry, format: Format) -> u64 {
     let mut hasher = Hasher::new(Domain::Player);
     hasher.number(entry.player.0.into());
     hasher.bytes(entry.name.as_bytes());
@@ -115,8 +116,10 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         entry.team.0.into(),
         entry.returns.into(),
         entry.is_muted.into(),
-        entry.presence as u64,
     ]);
+    if format.includes(22) {
+        hasher.number(entry.presence as u64);
+    }
     hasher.bytes(entry.identity.as_ref().map_or(&[], |identity| &identity.0));
     if let Some(whereabouts) = &entry.whereabouts {
         hasher.numbers([
@@ -128,11 +131,10 @@ pub(crate) fn hash_player(entry: &PlayerEntry) -> u64 {
         hasher.number(whereabouts.keeps_levels.into());
         for scene in &whereabouts.scenes {
             hasher.round(scene.round);
-            hasher.numbers([
-                scene.is_level.into(),
-                scene.visit.into(),
-                scene.has_started.into(),
-            ]);
+            hasher.numbers([scene.is_level.into(), scene.visit.into()]);
+            if format.includes(22) {
+                hasher.number(scene.has_started.into());
+            }
         }
         for text in [
             &whereabouts.level_file,
@@ -158,15 +160,12 @@ pub(crate) fn hash_host(host: PlayerId) -> u64 {
     hasher.0
 }
 
-pub(crate) fn hash_level(level: SceneKey, entry: LevelEntry) -> u64 {
+pub(crate) fn hash_level(level: SceneKey, entry: LevelEntry, format: Format) -> u64 {
     let mut hasher = Hasher::new(Domain::Level);
-    hasher.numbers([
-        level.0,
-        entry.round,
-        entry.authority.0.into(),
-        entry.referee.0.into(),
-        entry.is_started.into(),
-    ]);
+    hasher.numbers([level.0, entry.round, entry.authority.0.into()]);
+    if format.includes(22) {
+        hasher.numbers([entry.referee.0.into(), entry.is_started.into()]);
+    }
     hasher.0
 }
 
@@ -194,9 +193,9 @@ pub(crate) fn hash_records(totals: [u64; 3], players: impl Iterator<Item = Playe
     hasher.0
 }
 
-pub(crate) fn hash_shares(shares: &Shares) -> u64 {
+pub(crate) fn hash_shares(shares: impl Iterator<Item = (NetworkHash, Amount)>) -> u64 {
     let mut hasher = Hasher::new(Domain::Shares);
-    for (NetworkHash(network), own) in shares.iter() {
+    for (NetworkHash(network), own) in shares {
         hasher.numbers([
             network,
             own.nodes as u64,

@@ -13,7 +13,7 @@ use synced_protocol::{
         Access, Lane, Limit, Origin, ParentRef, Policy, PropertySpec, Rejection, Reshape, Spawn,
         Transfer,
     },
-    player_data::RECORD_USED_UNTIL,
+    player_data::{RECORD_USED_UNTIL, record_id},
     short_text::Role,
     simulation::Simulator,
     sketch::{Item, Slot},
@@ -507,6 +507,12 @@ impl Node {
     #[must_use]
     pub const fn creator(&self) -> NetworkHash {
         self.creator
+    }
+
+    /// Whether this node of a data room is a player's record.
+    #[must_use]
+    pub fn is_record(&self) -> bool {
+        self.id == record_id(&self.name)
     }
 
     /// For a [record](synced_protocol::player_data), the session time after which its player has

@@ -7,6 +7,7 @@ use synced_protocol::{
     moderation::{ClientMarks, KnownPlayer, Rank},
     presence::Presence,
     short_text::Role,
+    versions::Format,
     view::Team,
     whereabouts::{Round, Whereabouts},
 };
@@ -71,7 +72,7 @@ impl Player {
     }
 
     pub(crate) fn hash(&self, id: PlayerId) -> u64 {
-        digest::hash_player(&self.entry(id))
+        digest::hash_player(&self.entry(id), Format::NEWEST)
     }
 
     pub(crate) fn known_as(&self, id: PlayerId) -> KnownPlayer {

@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     mutation::ParentRef,
     mutation::{Origin, Policy, Rejection},
+    versions::Format,
     whereabouts::{Round, SceneKey},
 };
 
@@ -105,9 +106,10 @@ impl RoundEnd<'_> {
             .filter_map(|id| tree.node(*id))
             .filter(|node| node.id().is_part() && node.policy().saved != 0);
         let saved_scenes: BTreeSet<_> = saved_parts.map(Node::home).collect();
+        let format = tree.format();
         let fate = |node: &Node| match node.origin() {
             Origin::Part => Fate::GoesUnlessCarried,
-            _ if !self.covers(node)
+            _ if !self.covers(node, format)
                 || self.is_needed(node)
                 || saved_scenes.contains(&node.id()) =>
             {
@@ -131,7 +133,7 @@ impl RoundEnd<'_> {
     ) -> Result<(), Rejection> {
         let Some(node) = tree
             .node(id)
-            .filter(|node| node.origin() == Origin::Authored && self.covers(node))
+            .filter(|node| node.origin() == Origin::Authored && self.covers(node, tree.format()))
         else {
             return Ok(());
         };
@@ -154,9 +156,18 @@ impl RoundEnd<'_> {
         node.policy().saved != 0 || (level, number) == (self.last.level, self.last.number + 1)
     }
 
-    fn covers(self, node: &Node) -> bool {
+    fn covers(self, node: &Node, format: Format) -> bool {
         let policy = node.policy();
-        let is_litter = matches!(node.origin(), Origin::Scene { .. })
+        let is_disposable = match node.origin() {
+            Origin::Scene { .. } => true,
+            // In later formats, an authored node that leaves its level becomes a scene.
+            Origin::Authored if !format.includes(22) => node
+                .properties()
+                .iter()
+                .all(|property| property.lane().is_live()),
+            Origin::Authored | Origin::Part | Origin::PlayerData => false,
+        };
+        let is_litter = is_disposable
             && node.owner() == PlayerId::SERVER
             && policy.follows_level()
             && policy.saved == 0;

@@ -42,6 +42,13 @@ impl Amount {
         }
     }
 
+    /// Whether a network may use this much, given that `left` remains free in the world.
+    pub(crate) fn is_fair_share(self, left: Self) -> bool {
+        is_fair_share(self.nodes, left.nodes, NODES_MIN)
+            && is_fair_share(self.bytes, left.bytes, BYTES_MIN)
+            && is_fair_share(self.memory_bytes, left.memory_bytes, MEMORY_BYTES_MIN)
+    }
+
     /// Checks that this free space is enough for `needed`.
     pub(crate) const fn check_covers(self, needed: Self) -> Result<(), Rejection> {
         if self.nodes < needed.nodes {
@@ -81,16 +88,11 @@ impl Shares {
         }
     }
 
-    /// Whether a network is within its quota, given that `left` remains free in the world.
-    pub(crate) fn is_fair(&self, network: NetworkHash, left: Amount) -> bool {
-        let own = self
-            .by_network
+    pub(crate) fn of(&self, network: NetworkHash) -> Amount {
+        self.by_network
             .get(&network.site())
             .copied()
-            .unwrap_or_default();
-        is_fair_share(own.nodes, left.nodes, NODES_MIN)
-            && is_fair_share(own.bytes, left.bytes, BYTES_MIN)
-            && is_fair_share(own.memory_bytes, left.memory_bytes, MEMORY_BYTES_MIN)
+            .unwrap_or_default()
     }
 
     pub(crate) fn commit(&mut self) {

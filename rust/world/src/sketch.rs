@@ -6,6 +6,7 @@ use synced_protocol::{
     id::NodeId,
     limits::MAX_SKETCH_CELLS,
     sketch::{Epsilon, Item, Sketch, SketchKey, Slot},
+    versions::Format,
 };
 
 use crate::{digest, node::Node, world::World};
@@ -165,7 +166,7 @@ impl WorldSketch {
                     id: level.0,
                     slot: Slot::LEVEL,
                 },
-                digest::hash_level(level, entry),
+                digest::hash_level(level, entry, Format::NEWEST),
             )
         });
         let others: BTreeMap<_, _> = players.chain(tombstones).chain(levels).collect();

@@ -17,6 +17,7 @@ use synced_protocol::{
     mutation::{Limit, ParentRef, Rejection, Reshape},
     simulation::Simulator,
     value::Value,
+    versions::Format,
     view::{Audience, Location, Team},
     whereabouts::{Round, SceneKey},
 };
@@ -38,6 +39,9 @@ const BYTES_PER_TOUCHED_NODE: usize = 256;
 
 /// An upper bound on the size of a parent's path and an audience.
 const VIEW_EXCESS_BYTES: usize = 4 * 1024;
+
+/// Formats 8 and 9 have counted this many bytes less for each node.
+const NODE_BYTES_SINCE_22: usize = 5;
 
 const TOMBSTONE: Amount = Amount {
     nodes: 1,
@@ -76,6 +80,8 @@ pub(crate) struct Tree {
     touched: usize,
     touched_max: Option<usize>,
     waives_quotas: bool,
+    /// The format of the entry that is being applied.
+    format: Format,
     /// The nodes that are not public.
     private_nodes: BTreeSet<NodeId>,
     /// Whether this is a client's copy, which may exceed some limits in the middle of an update.
@@ -190,9 +196,22 @@ impl Tree {
     pub(crate) fn left(&self) -> Amount {
         Amount {
             nodes: MAX_NODES.saturating_sub(self.nodes.len() + self.tombstones.len()),
-            bytes: MAX_WORLD_BYTES.saturating_sub(self.bytes),
+            bytes: self.bytes_max().saturating_sub(self.bytes),
             memory_bytes: MAX_WORLD_MEMORY_BYTES.saturating_sub(self.memory_bytes),
         }
+    }
+
+    fn bytes_max(&self) -> usize {
+        MAX_WORLD_BYTES + uncounted_bytes(self.nodes.len(), self.format)
+    }
+
+    /// The format whose rules apply, so that an old entry keeps the effect that was confirmed.
+    pub(crate) const fn format(&self) -> Format {
+        self.format
+    }
+
+    pub(crate) const fn follow_rules_of(&mut self, format: Format) {
+        self.format = format;
     }
 
     /// Sets whether changes may exceed the quota of a network.
@@ -237,6 +256,12 @@ impl Tree {
 
     pub(crate) const fn shares(&self) -> &Shares {
         &self.shares
+    }
+
+    /// Returns each site's share as this format counts it.
+    pub(crate) fn shares_in(&self, format: Format) -> impl Iterator<Item = (NetworkHash, Amount)> {
+        let counted = move |(site, own)| (site, self.counted_in(format, site, own));
+        self.shares.iter().map(counted)
     }
 
     pub(crate) fn names(&self) -> &NameIndex {
@@ -673,7 +698,7 @@ impl Tree {
         let node = self.get(id)?;
         let growth = parent.path.len().saturating_sub(node.parent().path.len());
         if node.bytes() + growth > MAX_NODE_BYTES
-            || self.bytes + reserved.bytes + growth > MAX_WORLD_BYTES
+            || self.bytes + reserved.bytes + growth > self.bytes_max()
             || node.memory_bytes() + growth > MAX_NODE_MEMORY_BYTES
             || self.memory_bytes + reserved.memory_bytes + growth > MAX_WORLD_MEMORY_BYTES
         {
@@ -797,20 +822,37 @@ impl Tree {
         {
             return Err(Rejection::TooLarge(Limit::NodeBytes));
         }
-        let left = Amount {
-            nodes: MAX_NODES - self.nodes.len() - self.tombstones.len(),
-            bytes: MAX_WORLD_BYTES
-                .checked_sub(self.bytes)
-                .ok_or(Rejection::TooLarge(Limit::WorldBytes))?,
-            memory_bytes: MAX_WORLD_MEMORY_BYTES
-                .checked_sub(self.memory_bytes)
-                .ok_or(Rejection::TooLarge(Limit::WorldBytes))?,
-        };
-        let has_grown = now.bytes > before.bytes || now.memory_bytes > before.memory_bytes;
-        if has_grown && !self.waives_quotas && !self.shares.is_fair(creator, left) {
+        // A world that an earlier format has filled can be above the limit, and must still shrink.
+        if now.bytes <= before.bytes && now.memory_bytes <= before.memory_bytes {
+            return Ok(());
+        }
+        if self.bytes > self.bytes_max() || self.memory_bytes > MAX_WORLD_MEMORY_BYTES {
+            return Err(Rejection::TooLarge(Limit::WorldBytes));
+        }
+        if !self.waives_quotas && !self.is_fair(creator) {
             return Err(Rejection::TooLarge(Limit::Share));
         }
         Ok(())
+    }
+
+    fn is_fair(&self, network: NetworkHash) -> bool {
+        let (own, left) = (self.shares.of(network), self.left());
+        own.is_fair_share(left)
+            || self
+                .counted_in(self.format, network.site(), own)
+                .is_fair_share(left)
+    }
+
+    /// Returns a site's share as this format counts it.
+    fn counted_in(&self, format: Format, site: NetworkHash, mut own: Amount) -> Amount {
+        if !format.includes(22) {
+            let despawned = self
+                .tombstones
+                .values()
+                .filter(|(creator, _)| creator.site() == site);
+            own.bytes -= uncounted_bytes(own.nodes - despawned.count(), format);
+        }
+        own
     }
 
     fn account(&mut self, creator: NetworkHash, before: Amount, now: Amount) {
@@ -1001,4 +1043,12 @@ fn merge<T>(
         (None, _) => other.next(),
         _ => one.next(),
     })
+}
+
+const fn uncounted_bytes(nodes: usize, format: Format) -> usize {
+    if format.includes(22) {
+        0
+    } else {
+        nodes * NODE_BYTES_SINCE_22
+    }
 }

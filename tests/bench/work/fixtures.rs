@@ -92,14 +92,14 @@ pub(crate) fn entry(
     number: u64,
     transaction: impl Into<Transaction>,
 ) -> LogEntry {
-    LogEntry {
-        hlc: HlcTimestamp::from_physical(EPOCH + Micros(number)),
-        change: Change::Transaction {
+    LogEntry::new(
+        HlcTimestamp::from_physical(EPOCH + Micros(number)),
+        Change::Transaction {
             player,
             seq: ClientSeq(number),
             transaction: transaction.into(),
         },
-    }
+    )
 }
 
 /// The update for an entry that spawns or writes nodes.

@@ -11,6 +11,7 @@ use synced_protocol::{
     room::RoomRequest,
     time::Micros,
     value::Value,
+    versions::Release,
 };
 use synced_server_core::{Server, ServerConfig};
 use synced_world::World;
@@ -85,6 +86,7 @@ impl ServerFixture {
             room: RoomRequest::Default,
             observers: Default::default(),
             has_world: false,
+            release: Release::OURS,
         };
         let bytes = control::encode_first(&ClientMessage::Hello(hello)).unwrap();
         self.handle((self.now, Event::Frame { connection, bytes }));

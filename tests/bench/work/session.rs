@@ -15,6 +15,7 @@ use synced_protocol::{
     },
     sketch::Epsilon,
     time::Micros,
+    versions::Release,
 };
 
 use super::fixtures::{EPOCH, commit, cup, game};
@@ -155,7 +156,7 @@ impl SessionFixture {
 
 fn welcome() -> Welcome {
     Welcome {
-        release: None,
+        release: Release::OURS,
         last_between_rooms: None,
         has_all_in_range: false,
         player: ME,

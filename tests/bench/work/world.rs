@@ -119,13 +119,13 @@ fn join(player: PlayerId) -> LogEntry {
         presence: Default::default(),
         whereabouts: None,
     };
-    LogEntry {
-        hlc: HlcTimestamp::ZERO,
-        change: Change::PlayerJoined {
+    LogEntry::new(
+        HlcTimestamp::ZERO,
+        Change::PlayerJoined {
             player,
             key_hash: JoinKeyHash::default(),
             network: NetworkHash::UNKNOWN,
             admission: None,
         },
-    }
+    )
 }

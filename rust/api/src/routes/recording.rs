@@ -16,7 +16,7 @@ use synced_events::{
     LiveData,
     recording::{Content, Description, Entry, Writer},
 };
-use synced_protocol::{error::DecodeError, message::Game, time::Micros};
+use synced_protocol::{error::DecodeError, message::Game, time::Micros, versions::Format};
 use synced_server_core::requests::GetRoom;
 use tokio::time::{self, Instant};
 use utoipa::IntoParams;
@@ -120,7 +120,14 @@ impl Recorder {
         let (time, content) = match step? {
             Step::Update(update) => {
                 let digest = follower.world().digest();
-                (update.hlc.physical(), Content::Update { update, digest })
+                (
+                    update.hlc.physical(),
+                    Content::Update {
+                        update,
+                        digest,
+                        format: Format::NEWEST,
+                    },
+                )
             }
             Step::Live(time, LiveData::Value(value)) => (time, Content::Value(*value)),
             Step::Live(time, LiveData::Hands(datagram)) => (time, Content::Hands(datagram)),

@@ -76,7 +76,7 @@ impl DownstreamTest {
         let hlc = HlcTimestamp::from_physical(at);
         let mut effects = Vec::new();
         let index = LogIndex(self.world.log_index().0 + 1);
-        let entry = LogEntry { hlc, change };
+        let entry = LogEntry::new(hlc, change);
         let applied = self.world.apply(index, &entry, &mut effects);
         assert_eq!(applied, Ok(synced_world::ApplyOutcome::Applied));
         self.downstream.committed(hlc, &effects, &self.world);

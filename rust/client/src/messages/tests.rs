@@ -36,10 +36,7 @@ fn two_players() -> World {
             network: NetworkHash::UNKNOWN,
             admission: None,
         };
-        let entry = LogEntry {
-            hlc: Default::default(),
-            change,
-        };
+        let entry = LogEntry::new(Default::default(), change);
         _ = world
             .apply(LogIndex(id.0.into()), &entry, &mut Vec::new())
             .unwrap();

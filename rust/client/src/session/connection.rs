@@ -7,6 +7,7 @@ use synced_protocol::{
     link::{CloseCode, CloseReason, ConnectionId, Output},
     message::{ClientMessage, Hello, Refusal, Resume},
     room::RoomRefusal,
+    versions::Release,
 };
 use synced_world::World;
 
@@ -156,7 +157,6 @@ impl Session {
     }
 
     pub(super) fn send_frame(&mut self, connection: ConnectionId, bytes: Bytes) {
-        // An older server gets no kind of message that it lacks.
         let Ok(bytes) = self.connections.outgoing(connection, bytes) else {
             return;
         };
@@ -208,6 +208,7 @@ impl Session {
             key: self.key,
             observers: self.observers.current(),
             has_world,
+            release: Release::OURS,
             resume: self
                 .identity
                 .map(|identity| identity.token)

@@ -7,8 +7,7 @@ use synced_protocol::{
     id::LogIndex,
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
-    message::{ClientMessage, Refusal, ServerMessage, Welcome},
-    versions::Release,
+    message::{Refusal, ServerMessage, Welcome},
 };
 use synced_world::World;
 
@@ -27,12 +26,7 @@ impl Session {
     pub(super) fn handle_frame(&mut self, connection: ConnectionId, bytes: Bytes) {
         match self.phase {
             Phase::HelloSent { .. } => self.handle_first_frame(connection, &bytes),
-            Phase::Joining(_) | Phase::Up { .. } => {
-                match self.connections.incoming(connection, bytes) {
-                    Ok(bytes) => self.handle_later_frame(connection, &bytes),
-                    Err(_) => self.protocol_error(),
-                }
-            }
+            Phase::Joining(_) | Phase::Up { .. } => self.handle_later_frame(connection, &bytes),
             Phase::Waiting { .. } | Phase::Connecting { .. } | Phase::Asleep | Phase::Ended => {}
         }
     }
@@ -280,7 +274,6 @@ impl Session {
         self.observers.connected();
         self.update_parts = UpdateParts::default();
         self.backoff.connected(self.now);
-        self.send_message(connection, &ClientMessage::Release(Release::OURS));
         self.emit_server_changed(welcome);
         let resumed = self.has_joined();
         if resumed {

@@ -195,11 +195,11 @@ struct LossReport {
 }
 
 /// The content of the last [`SessionEvent::ServerChanged`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct ReportedServer {
     id: ServerId,
     term: Term,
-    release: Option<Release>,
+    release: Release,
 }
 
 #[derive(Debug, Clone, Copy)]

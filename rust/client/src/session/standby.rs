@@ -159,13 +159,13 @@ impl Session {
     }
 
     pub(super) fn server_stats(&self) -> KnownServersStats {
-        let server = self.reported_server.unwrap_or_default();
+        let server = self.reported_server;
         let watched = self
             .standby_connections()
             .filter(|connection| self.is_up(*connection));
         KnownServersStats {
-            server: server.id.0.into(),
-            term: server.term.0,
+            server: server.map_or(0, |server| server.id.0.into()),
+            term: server.map_or(0, |server| server.term.0),
             known: self.cluster.servers().len() as u64,
             watched: watched.count() as u64,
         }

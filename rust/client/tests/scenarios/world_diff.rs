@@ -124,7 +124,7 @@ impl RandomWorld {
         let index = self.world.log_index().next();
         let _ = self
             .world
-            .apply(index, &LogEntry { hlc, change }, &mut Vec::new());
+            .apply(index, &LogEntry::new(hlc, change), &mut Vec::new());
     }
 
     fn parts(&self) -> Vec<SnapshotPart> {

@@ -37,7 +37,7 @@ pub(crate) fn queue_write(
     *io.last_write = id;
     let mut write = StoreWrite {
         // Entries are opaque here, so the server sets their format.
-        format: Format::BASELINE,
+        format: Format::OLDEST_WRITTEN,
         id,
         group,
         durability: io.config.durability,

@@ -5,14 +5,14 @@ use std::mem;
 use bytes::{Buf, Bytes, BytesMut};
 use synced_protocol::{
     bytes_io::Reader,
-    control::decode_with,
+    control::decode_in,
     error::DecodeError,
     limits::MAX_WORLD_MEMORY_BYTES,
     live::Datagram,
     message::ServerMessage,
     time::Micros,
     update::{Update, ViewChange},
-    versions::{Features, Format},
+    versions::Format,
 };
 use synced_world::SnapshotReader;
 
@@ -37,8 +37,8 @@ pub struct Decoder {
     /// The position of `unread` in the recording.
     offset: u64,
     partial: Partial,
-    /// Those of the format that the preface names.
-    features: Features,
+    /// The format that the preface names.
+    format: Format,
 }
 
 /// An entry whose last record has not been read.
@@ -56,7 +56,7 @@ impl Decoder {
     pub(super) fn behind(&self, offset: u64) -> Self {
         Self {
             offset,
-            features: self.features,
+            format: self.format,
             ..Self::default()
         }
     }
@@ -85,7 +85,7 @@ impl Decoder {
             let Some(body) = record::body(&self.unread).map_err(damaged)? else {
                 return Ok(None);
             };
-            let entry = self.partial.add(body, self.features).map_err(damaged)?;
+            let entry = self.partial.add(body, self.format).map_err(damaged)?;
             self.advance(HEAD_BYTES + body.len());
             if entry.is_some() {
                 return Ok(entry);
@@ -101,7 +101,7 @@ impl Decoder {
         let Some(&[zero, number, ..]) = self.unread.get(MAGIC.len()..) else {
             return Ok(false);
         };
-        self.features = Format::try_from(number)?.features();
+        self.format = Format::try_from(number)?;
         if zero != 0 {
             return Err(RecordingError::NotARecording);
         }
@@ -117,7 +117,7 @@ impl Decoder {
 
 impl Partial {
     /// Adds the body of a record. Returns the entry that it completes.
-    fn add(&mut self, body: &[u8], features: Features) -> Result<Option<Entry>, Damage> {
+    fn add(&mut self, body: &[u8], format: Format) -> Result<Option<Entry>, Damage> {
         let mut reader = Reader::new(body);
         let (kind, time) = (reader.u8()?, Micros(reader.u64()?));
         if time > TIME_MAX {
@@ -126,12 +126,13 @@ impl Partial {
         let content = match kind {
             KIND_FRAME => {
                 let digest = reader.u64()?;
-                let content = self.add_frame(decode_with(features, reader.rest())?, digest)?;
+                let content =
+                    self.add_frame(decode_in(format, reader.rest())?, (digest, format))?;
                 return Ok(content.map(|content| Entry { time, content }));
             }
             _ if !matches!(self, Self::None) => return Err(Damage::OutOfOrder),
-            KIND_START => Content::Start(decode_with(features, reader.rest())?),
-            KIND_VALUE => Content::Value(decode_with::<ValueRecord>(features, reader.rest())?.0),
+            KIND_START => Content::Start(decode_in(format, reader.rest())?),
+            KIND_VALUE => Content::Value(decode_in::<ValueRecord>(format, reader.rest())?.0),
             KIND_HANDS => match Datagram::decode(reader.rest())? {
                 Datagram::Down { .. } => Content::Hands(Bytes::copy_from_slice(reader.rest())),
                 _ => return Err(DecodeError::BadMessage.into()),
@@ -146,7 +147,11 @@ impl Partial {
         Ok(Some(Entry { time, content }))
     }
 
-    fn add_frame(&mut self, frame: ServerMessage, digest: u64) -> Result<Option<Content>, Damage> {
+    fn add_frame(
+        &mut self,
+        frame: ServerMessage,
+        digest: (u64, Format),
+    ) -> Result<Option<Content>, Damage> {
         match (mem::take(self), frame) {
             (Self::None, frame @ ServerMessage::Snapshot(_)) => {
                 *self = Self::Snapshot(Box::default());
@@ -158,7 +163,7 @@ impl Partial {
                     return Ok(None);
                 }
                 let world = reader.finish()?;
-                if world.digest() != digest {
+                if world.digest_in(digest.1) != digest.0 {
                     return Err(Damage::Digest);
                 }
                 Ok(Some(Content::Snapshot(Box::new(world))))
@@ -178,7 +183,7 @@ impl Partial {
         mut changes: Vec<ViewChange>,
         mut bytes: usize,
         mut update: Update,
-        digest: u64,
+        digest: (u64, Format),
     ) -> Result<Option<Content>, Damage> {
         // A vector may have room for twice its items.
         let memory = |change: &ViewChange| 2 * size_of::<ViewChange>() + change.memory_bytes();
@@ -193,6 +198,11 @@ impl Partial {
             return Ok(None);
         }
         update.changes = changes.into();
-        Ok(Some(Content::Update { update, digest }))
+        let (digest, format) = digest;
+        Ok(Some(Content::Update {
+            update,
+            digest,
+            format,
+        }))
     }
 }

@@ -8,6 +8,7 @@ use synced_protocol::{
     room::RoomCode,
     time::Micros,
     update::Update,
+    versions::Format,
 };
 use synced_world::World;
 
@@ -33,6 +34,8 @@ pub enum Content {
         update: Update,
         /// The digest that the room had afterwards.
         digest: u64,
+        /// The format of that digest.
+        format: Format,
     },
     /// A live value has arrived at the server.
     Value(LiveEntry),

@@ -81,7 +81,11 @@ impl RoomState {
                     ..Self::default()
                 };
             }
-            Content::Update { update, digest } => {
+            Content::Update {
+                update,
+                digest,
+                format,
+            } => {
                 self.world.begin_update(update.log_index);
                 let mut effects = Vec::new();
                 for change in &update.changes {
@@ -91,7 +95,7 @@ impl RoomState {
                         self.drop_replaced(&effect, update.hlc.physical());
                     }
                 }
-                if self.world.digest() != *digest {
+                if self.world.digest_in(*format) != *digest {
                     return Err(Damage::Digest);
                 }
             }

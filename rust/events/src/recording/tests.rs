@@ -96,11 +96,15 @@ impl Room {
 
     fn commit(&mut self, change: Change) {
         let hlc = HlcTimestamp::from_physical(self.time + Micros::from_secs(1));
-        let (entry, mut effects) = (LogEntry { hlc, change }, Vec::new());
+        let (entry, mut effects) = (LogEntry::new(hlc, change), Vec::new());
         let index = self.world.log_index().next();
         _ = self.world.apply(index, &entry, &mut effects).unwrap();
         let (update, digest) = (self.world.results(entry, &effects), self.world.digest());
-        self.add(Content::Update { update, digest });
+        self.add(Content::Update {
+            update,
+            digest,
+            format: Default::default(),
+        });
     }
 
     fn join(&mut self, player: PlayerId) {

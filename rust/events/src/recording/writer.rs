@@ -50,7 +50,7 @@ impl Writer {
                     self.put_frame(digest, &encode(&ServerMessage::Snapshot(part))?);
                 }
             }
-            Content::Update { update, digest } => {
+            Content::Update { update, digest, .. } => {
                 encode_update(update, |frame| self.put_frame(digest, &frame))?;
             }
             Content::Value(value) => self.put(KIND_VALUE, &[&encode(&ValueRecord(value))?]),

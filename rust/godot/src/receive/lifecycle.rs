@@ -109,7 +109,7 @@ pub(crate) fn show_joined(session: &SessionHandle) {
 }
 
 /// Emits `server_changed`, except for the first server, which is part of joining.
-pub(super) fn server_changed(session: &SessionHandle, server: ServerId, release: Option<Release>) {
+pub(super) fn server_changed(session: &SessionHandle, server: ServerId, release: Release) {
     let is_change = session.with(|state| {
         let before = state.roster.set_server(server, release);
         state.connection.is_joined() && before != server

@@ -155,9 +155,6 @@ fn apply_if_valid(world: &mut World, step: Mutation) {
         seq: ClientSeq::default(),
         transaction: step.into(),
     };
-    let entry = LogEntry {
-        hlc: HlcTimestamp::default(),
-        change,
-    };
+    let entry = LogEntry::new(HlcTimestamp::default(), change);
     let _ = world.apply(world.log_index().next(), &entry, &mut Vec::new());
 }

@@ -60,7 +60,7 @@ pub(crate) fn world() -> World {
     let mut world = World::new();
     for (index, change) in (1..).map(LogIndex).zip(changes) {
         let hlc = HlcTimestamp::default();
-        let applied = world.apply(index, &LogEntry { hlc, change }, &mut Vec::new());
+        let applied = world.apply(index, &LogEntry::new(hlc, change), &mut Vec::new());
         assert_eq!(applied, Ok(ApplyOutcome::Applied));
     }
     world

@@ -4,11 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Features, IS_BASELINE};
-
-/// The features of each format, from [`Format::BASELINE`] on. A row is never changed or removed.
-const FORMATS: &[Features] = &[Features::NONE, Features::RELEASES];
-
 /// The number of an encoding of logs, snapshots, backups, saved worlds and recordings. It also
 /// fixes the digests in them, and the effect of each log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -16,14 +11,12 @@ const FORMATS: &[Features] = &[Features::NONE, Features::RELEASES];
 pub struct Format(u8);
 
 impl Format {
-    /// The first format that every later release reads and writes. `scripts/move-baseline` sets it.
-    pub const BASELINE: Self = Self(22);
+    /// The formats of all releases, in ascending order. None is ever removed.
+    pub const ALL: [Self; 5] = [Self(8), Self(9), Self(22), Self(23), Self(24)];
+    /// Earlier formats are only read. A service that has one continues in this format.
+    pub const OLDEST_WRITTEN: Self = Self(22);
     /// The format of a new service, and of the files that a game writes.
-    pub const NEWEST: Self = if IS_BASELINE {
-        Self::BASELINE
-    } else {
-        Self(Self::BASELINE.0 + FORMATS.len() as u8 - 1)
-    };
+    pub const NEWEST: Self = Self::ALL[Self::ALL.len() - 1];
 
     /// The byte that names the format in stored data.
     #[must_use]
@@ -31,14 +24,24 @@ impl Format {
         self.0
     }
 
-    /// The features of messages in this format.
+    /// Whether this format has what the format with this number has added or changed.
     #[must_use]
-    pub const fn features(self) -> Features {
-        FORMATS[(self.0 - Self::BASELINE.0) as usize]
+    pub const fn includes(self, number: u8) -> bool {
+        self.0 >= number
     }
 
-    /// Returns the newest format among [encoded](crate::replica::encode) messages, or the baseline
-    /// if there are none. Empty messages are skipped.
+    /// Returns the format in which a service with data of this format continues.
+    #[must_use]
+    pub const fn continued(self) -> Self {
+        if self.includes(Self::OLDEST_WRITTEN.0) {
+            self
+        } else {
+            Self::OLDEST_WRITTEN
+        }
+    }
+
+    /// Returns the newest format among [encoded](crate::replica::encode) messages, or the first
+    /// format if there are none. Empty messages are skipped.
     ///
     /// # Errors
     /// Returns the first format that this program does not know.
@@ -46,9 +49,15 @@ impl Format {
         messages
             .into_iter()
             .filter_map(|message| message.as_ref().first().copied())
-            .try_fold(Self::BASELINE, |newest, number| {
+            .try_fold(Self::ALL[0], |newest, number| {
                 Ok(newest.max(number.try_into()?))
             })
+    }
+}
+
+impl Default for Format {
+    fn default() -> Self {
+        Self::NEWEST
     }
 }
 
@@ -56,11 +65,8 @@ impl TryFrom<u8> for Format {
     type Error = UnknownFormat;
 
     fn try_from(number: u8) -> Result<Self, UnknownFormat> {
-        if (Self::BASELINE.0..=Self::NEWEST.0).contains(&number) {
-            Ok(Self(number))
-        } else {
-            Err(UnknownFormat(number))
-        }
+        let known = Self::ALL.into_iter().find(|format| format.0 == number);
+        known.ok_or(UnknownFormat(number))
     }
 }
 
@@ -76,10 +82,12 @@ pub struct UnknownFormat(pub u8);
 
 impl fmt::Display for UnknownFormat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0 < Format::BASELINE.0 {
-            return f.write_str(
-                "the data is from a development build before SyncedNode's first release, and only \
-                 that build can read it",
+        if self.0 < Format::NEWEST.0 {
+            return write!(
+                f,
+                "the data has format {}, which no release has written: it is damaged, or only the \
+                 development build that wrote it can read it",
+                self.0
             );
         }
         write!(

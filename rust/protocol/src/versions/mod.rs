@@ -1,26 +1,21 @@
-//! How programs of different releases understand each other, and each other's data.
+//! How releases tell each other apart, and read each other's data.
 //!
-//! Every addition to a message is one of the [`Features`]. Code works with the newest types only,
-//! and an encoder leaves out what its reader lacks:
-//!
-//! - A connection has the [`Dialect`] that follows from the [`Offer`]s of its two ends.
-//! - Stored data, and what servers send each other, starts with the number of its [`Format`].
+//! - A game and its server speak the same [`PROTOCOL_VERSION`].
+//! - Stored data, and what servers send each other, starts with the number of its [`Format`]. Code
+//!   works with the newest types only, whose later fields are marked with [`Since`].
 //!
 //! `CONTRIBUTING.md` lists the steps of a change.
 
-mod features;
 mod format;
-mod offer;
 mod release;
+mod since;
 
-pub(crate) use self::features::frozen;
+pub(crate) use self::since::{enter, own_format};
 pub use self::{
-    features::{Features, NewField, NewKind},
     format::{Format, UnknownFormat},
-    offer::{BASELINE_PROTOCOL, Dialect, Offer, PROTOCOL_VERSION},
     release::Release,
+    since::Since,
 };
 
-/// Whether this build stands in for the previous release. Until the first release, the baseline has
-/// no commit of its own, because one feature always follows it.
-const IS_BASELINE: bool = cfg!(feature = "baseline");
+/// The version of everything that a game and a server send each other.
+pub const PROTOCOL_VERSION: u16 = 38;

@@ -86,10 +86,7 @@ fn intent(role: RoomRole) -> Intent {
 }
 
 const fn commit(change: Change) -> LogEntry {
-    LogEntry {
-        hlc: HlcTimestamp(6),
-        change,
-    }
+    LogEntry::new(HlcTimestamp(6), change)
 }
 
 fn section() -> SectionRef {
@@ -292,10 +289,7 @@ fn each_record_matches_golden_bytes() {
         (Record::Seal(Micros(9)), &["06 09"]),
     ];
     for (record, golden) in records {
-        let entry = LogEntry {
-            hlc: HlcTimestamp(6),
-            change: Change::BetweenRooms(Box::new(record)),
-        };
+        let entry = LogEntry::new(HlcTimestamp(6), Change::BetweenRooms(Box::new(record)));
         assert_replica(&entry, &["06 08", &golden.concat()].concat());
     }
 }

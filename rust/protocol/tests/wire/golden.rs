@@ -9,7 +9,6 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex},
     message::{ClientMessage, ServerMessage},
     mutation::{Mutation, Rejection, Transaction},
-    versions::Features,
 };
 
 /// Parses bytes in hexadecimal; `#` starts a comment.
@@ -65,25 +64,18 @@ fn number_of(text: &str) -> u64 {
     }
 }
 
-/// Asserts that the message has the golden bytes on a connection without features, and that
-/// truncated or extended input fails to decode.
+/// Asserts that the message has the golden bytes, and that truncated or extended input fails to decode.
 pub(crate) fn assert_frame<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
     let golden = hex(golden);
-    let encoded = control::encode_with(Features::NONE, message).unwrap();
+    let encoded = control::encode(message).unwrap();
     assert_eq!(dump(&encoded), dump(&golden), "{message:?}");
-    assert_eq!(
-        control::decode_with::<M>(Features::NONE, &golden).as_ref(),
-        Ok(message)
-    );
+    assert_eq!(control::decode::<M>(&golden).as_ref(), Ok(message));
     for cut in 0..golden.len() {
-        let refused = control::decode_with::<M>(Features::NONE, &golden[..cut]);
+        let refused = control::decode::<M>(&golden[..cut]);
         assert_eq!(refused, Err(DecodeError::BadMessage), "cut at {cut}");
     }
     let longer = [&golden, [0].as_slice()].concat();
-    assert_eq!(
-        control::decode_with::<M>(Features::NONE, &longer),
-        Err(DecodeError::Trailing)
-    );
+    assert_eq!(control::decode::<M>(&longer), Err(DecodeError::Trailing));
 }
 
 /// Asserts that the last byte is an invalid tag, so the frame is refused whatever follows. The
@@ -91,10 +83,7 @@ pub(crate) fn assert_frame<M: Message + PartialEq + Debug>(message: &M, golden: 
 pub(crate) fn assert_no_tag<M: Message + PartialEq + Debug>(frame: &str) {
     let mut bytes = hex(frame);
     bytes.extend([0; 256]);
-    assert_eq!(
-        control::decode_with::<M>(Features::NONE, &bytes),
-        Err(DecodeError::BadMessage)
-    );
+    assert_eq!(control::decode::<M>(&bytes), Err(DecodeError::BadMessage));
 }
 
 pub(crate) fn propose(mutation: Mutation) -> ClientMessage {

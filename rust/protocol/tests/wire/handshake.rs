@@ -1,7 +1,7 @@
 //! Golden bytes of the handshake.
 
 use synced_protocol::{
-    control::{self, FirstFrame, Negotiation},
+    control::{self, FirstFrame, PROTOCOL_VERSION},
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, PlayerId, ServerId, Term},
@@ -13,7 +13,7 @@ use synced_protocol::{
     short_text::Reason,
     sketch::Epsilon,
     time::Micros,
-    versions::Offer,
+    versions::Release,
 };
 
 use crate::golden::{assert_frame, assert_no_tag, dump, hex};
@@ -29,12 +29,13 @@ const HELLO: &str = "
     00              # room: default
     00              # device key: none
     fb 0103 00 00   # seen, observers, has world
+    01 02 fb2c01    # release
 ";
 
-/// Puts `SYND`, the versions of the baseline and no features before a message.
+/// Puts `SYND`, the version and the filler before a message.
 fn behind_preface(golden: &str) -> Vec<u8> {
-    let version = Offer::BASELINE.newest.to_le_bytes();
-    [&b"SYND"[..], &version, &version, &[0; 8], &hex(golden)].concat()
+    let version = PROTOCOL_VERSION.to_le_bytes();
+    [&b"SYND"[..], &version, &[0xff; 10], &hex(golden)].concat()
 }
 
 fn game(version: &str) -> Game {
@@ -56,6 +57,7 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
         room: RoomRequest::Default,
         observers: Default::default(),
         has_world: false,
+        release: Release([1, 2, 300]),
     })
 }
 
@@ -63,11 +65,7 @@ fn hello(resume: Option<Resume>) -> ClientMessage {
 fn the_first_frame_is_a_preface_and_a_message() {
     let frame = behind_preface(HELLO);
     assert_eq!(
-        dump(
-            &Negotiation::new(Offer::BASELINE)
-                .with_preface(control::encode(&hello(None)).unwrap())
-                .unwrap()
-        ),
+        dump(&control::encode_first(&hello(None)).unwrap()),
         dump(&frame)
     );
     assert_eq!(
@@ -81,8 +79,8 @@ fn decoding_stops_after_the_preface_if_the_version_differs() {
     let frame = hex("53 59 4e 44  0201 0101 ffffffffffffffff  ff ff");
     let other = Ok(FirstFrame::<ClientMessage>::Incompatible(0x0102));
     assert_eq!(control::decode_first(&frame), other);
-    let before_the_baseline = control::decode_first::<ClientMessage>(&hex("53 59 4e 44  1500"));
-    assert_eq!(before_the_baseline, Ok(FirstFrame::Incompatible(21)));
+    let without_filler = control::decode_first::<ClientMessage>(&hex("53 59 4e 44  1500"));
+    assert_eq!(without_filler, Ok(FirstFrame::Incompatible(21)));
 }
 
 #[test]
@@ -111,14 +109,15 @@ fn new_and_resuming_hellos_match_golden_bytes() {
          fb 2c01                                 # cursor
          02 612e                                 # signed token
          00 00                                   # default room, no device key
-         fb 0103 00 00                           # seen, observers, no world",
+         fb 0103 00 00                           # seen, observers, no world
+         01 02 fb2c01                            # release",
     );
 }
 
 #[test]
 fn a_welcome_matches_golden_bytes() {
     let welcome = Welcome {
-        release: None,
+        release: Release([1, 2, 300]),
         player: PlayerId(7),
         incarnation: 0x0102,
         token: ResumeToken(*b"0123456789abcdefghijklmn"),
@@ -152,7 +151,8 @@ fn a_welcome_matches_golden_bytes() {
          01 09                                   # last between rooms
          01                                      # has all in range
          1e                                      # epsilon
-         01                                      # is absent",
+         01                                      # is absent
+         01 02 fb2c01                            # release",
     );
 }
 
@@ -200,10 +200,7 @@ fn a_cluster_status_matches_golden_bytes() {
 #[test]
 fn a_watch_may_be_the_first_message() {
     let frame = behind_preface("04 00 # Watch: the default room");
-    let watch = control::encode(&ClientMessage::Watch { room: None }).unwrap();
-    let first = Negotiation::new(Offer::BASELINE)
-        .with_preface(watch)
-        .unwrap();
+    let first = control::encode_first(&ClientMessage::Watch { room: None }).unwrap();
     assert_eq!(dump(&first), dump(&frame));
 }
 

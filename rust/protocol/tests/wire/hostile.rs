@@ -15,6 +15,7 @@ use synced_protocol::{
     mutation::{Guard, Mutation, ParentRef, Receivers, Transaction},
     room::RoomRequest,
     value::Value,
+    versions::Release,
 };
 use synced_protocol::{
     update::{Cause, Update, ViewChange},
@@ -79,6 +80,7 @@ fn frames() -> Vec<Vec<u8>> {
         room: RoomRequest::Default,
         observers: Default::default(),
         has_world: false,
+        release: Release::OURS,
     });
     let refused = ServerMessage::Refused(Refusal::Game {
         server: game(),

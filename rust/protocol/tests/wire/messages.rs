@@ -202,10 +202,7 @@ fn a_snapshot_with_every_field_matches_golden_bytes() {
 
 #[test]
 fn each_change_in_a_log_entry_matches_golden_bytes() {
-    let commit = |change| LogEntry {
-        hlc: HlcTimestamp(6),
-        change,
-    };
+    let commit = |change| LogEntry::new(HlcTimestamp(6), change);
     let transaction = Change::Transaction {
         player: PlayerId(1),
         seq: ClientSeq(2),

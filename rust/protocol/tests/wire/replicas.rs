@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use synced_protocol::{
-    control::Message,
+    control::{self, Message},
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, PropertyId},
@@ -30,10 +30,13 @@ fn in_format(format: Format, golden: &str) -> Vec<u8> {
 }
 
 pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
-    let golden = in_format(Format::BASELINE, golden);
-    let encoded = replica::encode(Format::BASELINE, message).unwrap();
+    let golden = in_format(Format::OLDEST_WRITTEN, golden);
+    let encoded = replica::encode(Format::OLDEST_WRITTEN, message).unwrap();
     assert_eq!(dump(&encoded), dump(&golden), "{message:?}");
-    assert_eq!(replica::decode::<M>(&golden).as_ref(), Ok(message));
+    // A log entry has the format that it is read from, which is compared as the newest.
+    let decoded = replica::decode::<M>(&golden).unwrap();
+    let decoded = control::decode::<M>(&control::encode(&decoded).unwrap());
+    assert_eq!(decoded.as_ref(), Ok(message));
     for cut in 0..golden.len() {
         assert!(
             replica::decode::<M>(&golden[..cut]).is_err(),
@@ -52,12 +55,12 @@ pub(crate) fn assert_replica<M: Message + PartialEq + Debug>(message: &M, golden
 
 #[test]
 fn a_log_entry_matches_golden_bytes() {
-    let entry = LogEntry {
-        hlc: HlcTimestamp(6),
-        change: Change::PlayerLeft {
+    let entry = LogEntry::new(
+        HlcTimestamp(6),
+        Change::PlayerLeft {
             player: PlayerId(7),
         },
-    };
+    );
     assert_replica(&entry, "06 02 07 # hlc, left: player");
 }
 
@@ -250,18 +253,14 @@ fn releases_match_golden_bytes() {
         digest: 6,
         release: Some(release),
     };
-    let next = Format::try_from(Format::BASELINE.number() + 1).unwrap();
-    assert_eq!(
-        replica::encode(next, &end).unwrap(),
-        in_format(next, "02 04 05 06  01 01 02 fb2c01")
-    );
-    assert_eq!(
-        replica::encode(Format::BASELINE, &end).unwrap(),
-        in_format(Format::BASELINE, "02 04 05 06")
-    );
-    let message = synced_protocol::message::ClientMessage::Release(release);
-    assert_eq!(
-        synced_protocol::control::encode(&message).unwrap(),
-        hex("0f 01 02 fb2c01")
-    );
+    for format in Format::ALL {
+        let golden = match format.number() {
+            8 | 22 => "02 04 05 06",
+            _ => "02 04 05 06  01 01 02 fb2c01",
+        };
+        assert_eq!(
+            replica::encode(format, &end).unwrap(),
+            in_format(format, golden)
+        );
+    }
 }

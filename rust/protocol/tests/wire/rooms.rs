@@ -16,6 +16,7 @@ use synced_protocol::{
         RoomRefusal, RoomRequest, RoomValue,
     },
     time::Micros,
+    versions::Release,
 };
 
 use crate::golden::{assert_frame, assert_no_tag};
@@ -120,6 +121,7 @@ fn hello(room: RoomRequest) -> ClientMessage {
         seen: Default::default(),
         observers: Default::default(),
         has_world: false,
+        release: Release([1, 2, 3]),
     })
 }
 

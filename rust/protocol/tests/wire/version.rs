@@ -1,4 +1,4 @@
-//! Golden bytes change only with the baseline, because installed games and stored data have them.
+//! Golden bytes change only on purpose, because installed games and stored data have them.
 
 use std::{fs, path::Path};
 

@@ -127,9 +127,9 @@ fn standalone(status: &ServerStatus) -> String {
     let rooms = rooms_line([status].into_iter()) + &room_health::lines(&[status]);
     format!(
         "standalone server, version {}; players: {served}; default room: synced nodes: {nodes}; \
-         {log_index} committed\nprotocols: {}; format: {}\n{rooms}{}{time}{away}{bans}",
+         {log_index} committed\nprotocol: {}; format: {}\n{rooms}{}{time}{away}{bans}",
         status.version,
-        versions::protocols(status.versions),
+        status.versions.newest_protocol,
         versions::formats(status.versions),
         versions::advice(&[status])
     )
@@ -339,7 +339,7 @@ fn table(status: &ClusterStatus) -> String {
         "connections",
         "durability",
         "version",
-        "protocols",
+        "protocol",
         "format",
     ]);
     let replies = &status.servers;
@@ -399,7 +399,7 @@ fn row(reply: &ServerReply, leader: Option<&ClusterStats>) -> Vec<String> {
         answer.connections.to_string(),
         answer.durability.clone(),
         answer.version.clone(),
-        versions::protocols(answer.versions),
+        answer.versions.newest_protocol.to_string(),
         versions::formats(answer.versions),
     ]
 }

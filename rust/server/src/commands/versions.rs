@@ -2,12 +2,7 @@
 
 use synced_server_core::requests::{ServerStatus, Versions};
 
-/// Returns the protocol versions of the games that can join, such as `22-23`.
-pub(super) fn protocols(versions: Versions) -> String {
-    format!("{}-{}", versions.oldest_protocol, versions.newest_protocol)
-}
-
-/// Returns the format that a server writes and the newest that it reads, such as `8/9`.
+/// Returns the format that a server writes and the newest that it reads, such as `23/24`.
 pub(super) fn formats(versions: Versions) -> String {
     format!("{}/{}", versions.format, versions.newest_format)
 }

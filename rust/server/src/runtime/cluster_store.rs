@@ -146,7 +146,7 @@ fn new_replica(config: &ClusterConfig, incarnation: u32) -> (StoreIdentity, Stor
         incarnation,
         durability: config.durability,
         // The other servers tell the format. A new disk must not finalize an upgrade.
-        format: Format::BASELINE,
+        format: Format::OLDEST_WRITTEN,
     };
     let members = Members {
         addresses: others.chain([config.me.clone()]).collect(),

@@ -139,10 +139,7 @@ fn populate(folder: &Path, players: u32) {
             seq: ClientSeq(0),
             transaction: Mutation::Spawn(record).into(),
         };
-        let entry = LogEntry {
-            hlc: HlcTimestamp::ZERO,
-            change,
-        };
+        let entry = LogEntry::new(HlcTimestamp::ZERO, change);
         _ = world
             .apply(world.log_index().next(), &entry, &mut Vec::new())
             .unwrap();

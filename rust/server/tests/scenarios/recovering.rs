@@ -68,14 +68,14 @@ fn change(index: u64, term: u64) -> LogEntry {
             }],
         },
     };
-    LogEntry {
-        hlc: HlcTimestamp::ZERO,
-        change: Change::Transaction {
+    LogEntry::new(
+        HlcTimestamp::ZERO,
+        Change::Transaction {
             player: PlayerId::SERVER,
             seq: ClientSeq(0),
             transaction,
         },
-    }
+    )
 }
 
 /// A log with a [`change`] for each of these terms.

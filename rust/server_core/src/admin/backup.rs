@@ -114,7 +114,8 @@ pub(super) fn restore(
     let part = part.ok_or("the file is not a valid backup")?;
     // The part enters the log as it is, where a server of the previous release may have to read it.
     let format = Format::of_all([&part]).map_err(|error| error.to_string())?;
-    if format > io.cluster.format() {
+    let is_for_all = format >= Format::OLDEST_WRITTEN || io.cluster.format().includes(24);
+    if format > io.cluster.format() || !is_for_all {
         return Err(format!(
             "the backup has {format}, but the service still uses {}: run `synced maintenance \
              finalize` first",

@@ -1,6 +1,7 @@
 //! Lists, kicks and bans players. Errors are messages for the operator.
 
 use synced_protocol::{
+    control::PROTOCOL_VERSION,
     id::{GroupId, PlayerId},
     message::{AccountHash, NetworkHash, Refusal},
     moderation::RoomBan,
@@ -46,7 +47,7 @@ pub(super) fn list(room: &Room, io: &RoomIo<'_>) -> Vec<requests::Player> {
             address: address.to_string(),
             roles: roles.map(str::to_owned).collect(),
             room: code.clone(),
-            protocol: io.gateway.dialect(id)?.version,
+            protocol: PROTOCOL_VERSION,
             release: io.gateway.release_of(id).map(|release| release.to_string()),
             connection: Some(PlayerConnection {
                 server: None,

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use synced_protocol::control::PROTOCOL_VERSION;
+
 use super::rooms::submit;
 use crate::{
     directory::change::DirectoryChange,
@@ -11,8 +13,8 @@ use crate::{
 
 pub(super) const fn versions(io: &ServerIo<'_>) -> Versions {
     Versions {
-        oldest_protocol: io.config.offer.oldest,
-        newest_protocol: io.config.offer.newest,
+        oldest_protocol: PROTOCOL_VERSION,
+        newest_protocol: PROTOCOL_VERSION,
         format: io.cluster.format().number(),
         newest_format: io.config.newest_format.number(),
     }

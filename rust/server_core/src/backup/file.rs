@@ -58,7 +58,8 @@ impl ServiceBackup {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let parts = self.groups.iter().flat_map(StoredGroup::messages);
-        let format = Format::of_all(parts).map_or_else(|unknown| unknown.0, Format::number);
+        let format = Format::of_all(parts)
+            .map_or_else(|unknown| unknown.0, |format| format.continued().number());
         let mut file = [MAGIC, &[format]].concat();
         // Texts and numbers always serialize.
         put_block(
@@ -100,7 +101,7 @@ impl ServiceBackup {
     }
 
     /// Returns the releases that have written the rooms' snapshots, in ascending order. A snapshot
-    /// in the baseline's format names none.
+    /// in format 8 or 22 names none.
     #[must_use]
     pub fn releases(&self) -> BTreeSet<Release> {
         let rooms = self
@@ -164,7 +165,7 @@ mod tests {
 
     #[test]
     fn every_truncation_and_every_changed_byte_is_refused() {
-        let format = Format::BASELINE.number();
+        let format = Format::OLDEST_WRITTEN.number();
         let backup = ServiceBackup {
             service: Service {
                 game: "A \"Bank\"".to_owned(),

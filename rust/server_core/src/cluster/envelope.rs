@@ -141,7 +141,13 @@ mod tests {
             EnvelopeKind::Load,
         ] {
             let hlc = HlcTimestamp(0x0807_0605_0403_0201);
-            let bytes = encode(&mut BytesMut::new(), kind, hlc, Format::BASELINE, b"word");
+            let bytes = encode(
+                &mut BytesMut::new(),
+                kind,
+                hlc,
+                Format::OLDEST_WRITTEN,
+                b"word",
+            );
             let head = [
                 1,
                 kind as u8,
@@ -153,7 +159,7 @@ mod tests {
                 6,
                 7,
                 8,
-                Format::BASELINE.number(),
+                Format::OLDEST_WRITTEN.number(),
             ];
             assert_eq!(bytes, [&head, b"word".as_slice()].concat());
             let body = Bytes::from_static(b"word");
@@ -162,7 +168,7 @@ mod tests {
                 Ok(Envelope {
                     kind,
                     hlc,
-                    format: Format::BASELINE.number(),
+                    format: Format::OLDEST_WRITTEN.number(),
                     body
                 })
             );
@@ -175,7 +181,7 @@ mod tests {
             &mut BytesMut::new(),
             EnvelopeKind::TimeSync,
             HlcTimestamp::ZERO,
-            Format::BASELINE,
+            Format::OLDEST_WRITTEN,
             b"",
         );
         for length in 0..ENVELOPE_BYTES {

@@ -14,6 +14,7 @@ pub(crate) struct Formats {
 
 impl Formats {
     pub(crate) const fn new(active: Format, newest: Format) -> Self {
+        let active = active.continued();
         Self { active, newest }
     }
 

@@ -738,6 +738,9 @@ impl Cluster {
             return self.read_relayed(now, from, bytes);
         }
         let envelope = envelope::decode(bytes).map_err(ReplicaError::Broken)?;
+        if envelope.format < Format::OLDEST_WRITTEN.number() {
+            return Err(ReplicaError::Outdated);
+        }
         self.formats.adopt(envelope.format)?;
         let body = envelope.body;
         let handled = match envelope.kind {

@@ -236,7 +236,7 @@ fn parts() -> [DirectoryPart; 4] {
 
 /// Returns the message's bytes as a line, once they have decoded to the same message.
 fn line<M: Message + Debug>(message: M) -> String {
-    let bytes = replica::encode(Format::BASELINE, &message).unwrap();
+    let bytes = replica::encode(Format::OLDEST_WRITTEN, &message).unwrap();
     assert_eq!(
         format!("{:?}", replica::decode::<M>(&bytes).unwrap()),
         format!("{message:?}")

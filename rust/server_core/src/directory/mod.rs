@@ -108,7 +108,7 @@ impl Directory {
         Self {
             state: DirectoryState::new(),
             applied: LogIndex::ZERO,
-            format: Format::BASELINE,
+            format: Format::OLDEST_WRITTEN,
             record_time_at: None,
             events: vec![DirectoryEvent::Everything],
             leader: None,

@@ -10,6 +10,7 @@ use synced_protocol::{
     room::RoomInfo,
     store::MemberAddress,
     time::Micros,
+    versions::Since,
 };
 use synced_world::World;
 
@@ -49,6 +50,7 @@ pub(crate) struct RoomSettings {
     pub(crate) password: Option<[u8; 32]>,
     pub(crate) replicas: u8,
     /// How long the place of an absent player is kept, if not for the server's default time.
+    #[serde(with = "Since::<22>")]
     pub(crate) resume_grace: Option<Micros>,
     /// Identifies the request that created the room.
     pub(crate) request: JoinKeyHash,
@@ -76,12 +78,14 @@ pub(crate) struct RoomUsage {
     /// The number of sites from which the players of a public room come.
     pub(crate) sites: u32,
     /// The number of absent players in a public room whose places a newcomer may take.
+    #[serde(with = "Since::<22>")]
     pub(crate) vacancies: u32,
     /// Who held how much of a persistent room when it was last empty.
     pub(crate) saved: Vec<(Payer, Holding)>,
     /// The [size](listed_bytes) of a persistent room when it was last empty.
     pub(crate) bytes: u64,
     /// In a data room, the earliest session time until which a record was used.
+    #[serde(with = "Since::<22>")]
     pub(crate) oldest_use: Option<Micros>,
 }
 

@@ -4,20 +4,19 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use synced_protocol::{
-    control,
+    control::{self, FirstFrame, Prefaces},
     edit::WrittenValues,
     id::PlayerId,
     link::{CloseCode, ConnectionId, PathStats},
     live::Loss,
     message::{ClientMessage, Hello, NetworkHash},
     time::Micros,
-    versions::{Offer, Release},
+    versions::Release,
     view::Observers,
 };
 
 use super::{
     backlog::Backlog,
-    codec::Codec,
     connection_limits::ConnectionLimits,
     event::{ClientEvent, ConnectionState},
     outbound::sender::Sender,
@@ -41,7 +40,7 @@ pub(crate) struct Connection {
     has_watched: bool,
     /// When the client lost its player to a redirect, unless it has sent a hello since.
     released_at: Option<Micros>,
-    pub(super) codec: Codec,
+    pub(super) prefaces: Prefaces,
     release: Option<Release>,
     /// `None` until the client has joined, so that a stranger cannot make the server keep values.
     written: Option<WrittenValues>,
@@ -66,7 +65,6 @@ impl Connection {
         network: NetworkHash,
         handshake_timeout: Micros,
         limits: &Limits,
-        offer: Offer,
     ) -> Self {
         Self {
             handshake_until: now + handshake_timeout,
@@ -76,7 +74,7 @@ impl Connection {
             state: ConnectionState::AwaitingHello,
             has_watched: false,
             released_at: None,
-            codec: Codec::new(offer),
+            prefaces: Prefaces::default(),
             release: None,
             written: None,
             limits: ConnectionLimits::new(limits, now),
@@ -154,6 +152,7 @@ impl Connection {
     pub(super) const fn on_hello(&mut self, now: Micros, hello: &Hello) {
         self.hello_at = now;
         (self.observers, self.has_world) = (hello.observers, hello.has_world);
+        self.release = Some(hello.release);
         self.released_at = None;
     }
 
@@ -167,6 +166,19 @@ impl Connection {
             .is_some_and(|at| now.since(at) > REDIRECT_DELAY_MAX)
     }
 
+    pub(super) fn decode_first(
+        &mut self,
+        frame: &[u8],
+    ) -> Result<FirstFrame<ClientMessage>, CloseCode> {
+        // A client whose hello is deferred has nothing more to say until it is answered.
+        if self.prefaces.has_received() {
+            return Err(CloseCode::Malformed);
+        }
+        self.prefaces
+            .decode(frame)
+            .map_err(|_| CloseCode::Malformed)
+    }
+
     /// Decodes a frame. A proposal with edits is returned with its whole values and their frame,
     /// so that it counts against every limit as if it had been sent whole.
     pub(super) fn decode(
@@ -174,7 +186,6 @@ impl Connection {
         now: Micros,
         frame: Bytes,
     ) -> Result<(ClientMessage, Bytes), CloseCode> {
-        let frame = self.codec.incoming(frame)?;
         let message = control::decode(&frame).map_err(|_| CloseCode::Malformed)?;
         let Some(written) = &mut self.written else {
             return Ok((message, frame));
@@ -204,11 +215,6 @@ impl Connection {
             ClientMessage::Away(report) => {
                 self.limits.charge_query(now)?;
                 Ok(Some(ClientEvent::Away(player, report)))
-            }
-            ClientMessage::Release(release) => {
-                self.limits.charge_subscription(now)?;
-                self.release = Some(release);
-                Ok(None)
             }
             ClientMessage::Observe(observers) => {
                 self.limits.charge_subscription(now)?;

@@ -13,7 +13,6 @@ pub(crate) mod admission;
 pub(crate) mod attempts;
 pub(crate) mod backlog;
 mod charges;
-mod codec;
 pub(crate) mod connection;
 mod connection_limits;
 mod connection_table;
@@ -38,7 +37,7 @@ use synced_protocol::{
     message::{Leader, NetworkHash, Refusal, ServerMessage},
     player_report::REPORT_TIMEOUT,
     time::Micros,
-    versions::{Dialect, Release},
+    versions::Release,
     view::Observers,
 };
 
@@ -180,11 +179,6 @@ impl<'a> Gateway<'a> {
 
     pub(crate) fn path(&self, id: ConnectionId) -> Option<PathStats> {
         self.clients.connections.get(&id)?.path()
-    }
-
-    /// Returns what a client speaks, once its first frame has arrived.
-    pub(crate) fn dialect(&self, id: ConnectionId) -> Option<Dialect> {
-        self.clients.connections.get(&id)?.codec.dialect()
     }
 
     /// Returns the release that a client claims to have.

@@ -4,11 +4,11 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use synced_protocol::{
+    control::Prefaces,
     link::{CloseCode, ConnectionId, Output},
     time::Micros,
 };
 
-use super::codec::{Codec, Translations};
 use crate::{config::BACKLOG_TURN_INTERVAL, stats::SentTraffic};
 
 /// The outputs that wait for the driver.
@@ -21,7 +21,6 @@ pub(super) struct Outbox {
     sent: SentTraffic,
     /// The time of the last turn that was reserved for a client with a backlog.
     last_turn: Micros,
-    translations: Translations,
 }
 
 impl Outbox {
@@ -33,16 +32,15 @@ impl Outbox {
         self.sent
     }
 
-    pub(super) fn frame(&mut self, connection: ConnectionId, codec: &mut Codec, frame: Bytes) {
-        if codec.is_plain() {
-            self.push_frame(connection, frame);
-        } else if let Some(bytes) = codec.outgoing(frame, &mut self.translations) {
-            self.push_frame(connection, bytes);
-        }
-    }
-
-    #[inline]
-    fn push_frame(&mut self, connection: ConnectionId, bytes: Bytes) {
+    pub(super) fn frame(
+        &mut self,
+        connection: ConnectionId,
+        prefaces: &mut Prefaces,
+        frame: Bytes,
+    ) {
+        let Ok(bytes) = prefaces.put(frame) else {
+            return;
+        };
         self.sent.frames += 1;
         self.sent.frame_bytes += bytes.len() as u64;
         self.urgent.push_back(Output::Frame { connection, bytes });

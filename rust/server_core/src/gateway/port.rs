@@ -13,7 +13,6 @@ use synced_protocol::{
     message::{JoinKeyHash, NetworkHash, Refusal},
     room::RoomCode,
     time::Micros,
-    versions::Offer,
 };
 
 use super::{
@@ -35,7 +34,6 @@ const UNTRUSTED_LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 #[derive(Debug)]
 pub(crate) struct PlayerPort {
     limits: Limits,
-    offer: Offer,
     handshake_timeout: Micros,
     trusts_localhost: bool,
     secret: Secret,
@@ -57,7 +55,6 @@ impl PlayerPort {
     pub(crate) fn new(config: &ServerConfig, secret: Secret, has_disk: bool) -> Self {
         Self {
             limits: config.limits,
-            offer: config.offer,
             handshake_timeout: config.handshake_timeout,
             trusts_localhost: config.trusts_localhost,
             secret: secret.inverted(),
@@ -75,22 +72,10 @@ impl PlayerPort {
         }
     }
 
-    /// The newest protocol version that this server offers.
-    pub(super) const fn newest_version(&self) -> u16 {
-        self.offer.newest
-    }
-
     /// Returns the state of a client that has just connected.
     pub(super) fn new_connection(&self, now: Micros, remote: SocketAddr) -> Connection {
         let network = self.network_hash(remote.ip());
-        Connection::new(
-            now,
-            remote,
-            network,
-            self.handshake_timeout,
-            &self.limits,
-            self.offer,
-        )
+        Connection::new(now, remote, network, self.handshake_timeout, &self.limits)
     }
 
     /// Returns the hash of an address's network. Only servers with the same secret can compute it.

@@ -151,7 +151,7 @@ impl Recovery {
         let format = logs
             .filter_map(|log| Format::of_all(log.messages()).ok())
             .max()
-            .unwrap_or(Format::BASELINE);
+            .map_or(Format::OLDEST_WRITTEN, Format::continued);
         let copies = copies_by_group(remains);
         let copies_of = |group| copies.get(&group).map_or(&[][..], Vec::as_slice);
         let directory = match copies_of(GroupId::DIRECTORY) {

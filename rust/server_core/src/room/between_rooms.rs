@@ -69,7 +69,7 @@ impl Room {
                 self.publish(
                     Commit {
                         log_index,
-                        entry: LogEntry { hlc, change },
+                        entry: LogEntry::new(hlc, change),
                     },
                     CommitEdits::default(),
                     io,

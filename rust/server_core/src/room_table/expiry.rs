@@ -1,7 +1,7 @@
 //! The visits of rooms, and the expiry of persistent rooms and records that have had none.
 
 use synced_protocol::time::Micros;
-use synced_world::{Node, World};
+use synced_world::World;
 
 use super::io::ServerIo;
 use crate::{
@@ -85,7 +85,11 @@ pub(super) fn oldest_use(world: &World, io: &RoomIo<'_>) -> Option<Micros> {
     if !io.holds_player_data() {
         return None;
     }
-    world.nodes().filter_map(Node::used_until).min()
+    // A record of format 8 or 9 has no time, and the first expiry gives it one.
+    let records = world.nodes().filter(|node| node.is_record());
+    records
+        .map(|record| record.used_until().unwrap_or(Micros::ZERO))
+        .min()
 }
 
 /// Deletes expired records of a data room. The patrol repeats this while the directory lists any.

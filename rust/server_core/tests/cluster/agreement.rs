@@ -320,7 +320,7 @@ fn a_diverged_follower_of_a_quiet_room_is_repaired_in_memory_and_on_disk() {
 fn state_that_no_sketch_covers_is_repaired_by_a_whole_copy_while_the_room_is_busy() {
     let (mut net, wrong) = (with_cups(3), server(3));
     tamper(&mut net, wrong, |mut world| {
-        _ = world.finish_restore(PlayerId(99), world.touched_until(), 0);
+        _ = world.finish_restore(PlayerId(99), world.touched_until(), (0, Format::NEWEST));
         world
     });
     net.start(wrong);

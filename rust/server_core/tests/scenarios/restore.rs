@@ -165,7 +165,7 @@ fn rejections_for_skipped_sequence_numbers_are_limited() {
         let hlc = HlcTimestamp::default();
         add_entry(
             &mut stored,
-            replica::encode(Format::NEWEST, &LogEntry { hlc, change }).unwrap(),
+            replica::encode(Format::NEWEST, &LogEntry::new(hlc, change)).unwrap(),
         );
     }
     let mut session = restarted(stored);

@@ -8,7 +8,6 @@ use synced_protocol::{
     short_text::Role,
     time::Micros,
     value::Value,
-    versions::Offer,
 };
 use synced_server_core::ServerConfig;
 
@@ -144,29 +143,4 @@ fn a_new_player_waits_for_the_keys_without_blocking_other_players() {
     assert!(session.client(anna).welcome.is_none() && session.closed(anna).is_none());
     session.advance(Micros::from_secs(1));
     session.assert_same_world(&[ben, anna]);
-}
-
-#[test]
-fn the_oldest_protocol_evades_neither_a_token_nor_a_right() {
-    let join = |session: &mut TestSession| {
-        let id = session.connect();
-        let hello = ClientMessage::Hello(session.client(id).hello("Eve"));
-        let frame = control::encode_with(Offer::BASELINE.features, &hello).unwrap();
-        session.send_frame(
-            id,
-            Negotiation::new(Offer::BASELINE)
-                .with_preface(frame)
-                .unwrap(),
-        );
-        id
-    };
-    let mut guarded = session(letters());
-    let eve = join(&mut guarded);
-    assert_eq!(refusal(&guarded, eve), Some(TokenFault::Missing));
-
-    let mut open = TestSession::new();
-    let ann = open.join("Ann");
-    let (cup, eve) = (open.spawn(ann, 1), join(&mut open));
-    open.propose(eve, despawn(cup));
-    assert_eq!(open.client(eve).rejected[0].2.code(), "not_owner");
 }

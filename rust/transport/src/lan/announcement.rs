@@ -4,9 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
 use if_addrs::IfAddr;
 use mdns_sd::ResolvedService;
-use synced_protocol::{
-    control::PROTOCOL_VERSION, limits::MAX_ROOM_NAME_BYTES, message::Game, versions::Offer,
-};
+use synced_protocol::{control::PROTOCOL_VERSION, limits::MAX_ROOM_NAME_BYTES, message::Game};
 
 use crate::tls::fingerprint::Fingerprint;
 
@@ -26,13 +24,12 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    pub(super) fn properties(&self) -> [(&'static str, String); 6] {
+    pub(super) fn properties(&self) -> [(&'static str, String); 5] {
         [
             ("name", displayable(&self.name)),
             ("game", self.game.name.clone()),
             ("version", self.game.version.clone()),
             ("protocol", PROTOCOL_VERSION.to_string()),
-            ("oldest", Offer::OURS.oldest.to_string()),
             ("sha256", self.fingerprint.to_string()),
         ]
     }
@@ -45,7 +42,7 @@ pub struct LanGame {
     pub name: String,
     /// The version of the game: one line of at most 64 bytes.
     pub version: String,
-    /// Whether the game has the same version as here, and a protocol version in common.
+    /// Whether the game has the same version and protocol version as here.
     pub is_joinable: bool,
     /// An address in one of this machine's subnets.
     pub address: SocketAddrV4,
@@ -72,12 +69,7 @@ impl LanGame {
             .filter(|ip| subnets.iter().any(|subnet| subnet.has_host(*ip)))
             .min()?;
         let (name, version) = (displayable(text("name")?), text("version")?);
-        let newest = text("protocol")?.parse().ok()?;
-        let offer = Offer {
-            newest,
-            oldest: text("oldest").map_or(Ok(newest), str::parse).ok()?,
-            ..Offer::BASELINE
-        };
+        let protocol: u16 = text("protocol")?.parse().ok()?;
         Some(Self {
             name: if name.is_empty() {
                 ip.to_string()
@@ -85,7 +77,7 @@ impl LanGame {
                 name
             },
             version: displayable(version),
-            is_joinable: version == game.version && offer.common(Offer::OURS).is_some(),
+            is_joinable: version == game.version && protocol == PROTOCOL_VERSION,
             address: SocketAddrV4::new(ip, service.get_port()),
             fingerprint: text("sha256")?.parse().ok()?,
         })

@@ -124,7 +124,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Reparent { parent, .. } => parent.left_level().is_some(),
             _ => false,
         };
-        if steps.iter().any(enters_transit) {
+        if self.tree.format().includes(22) && steps.iter().any(enters_transit) {
             self.take_authored()?;
         }
         for guard in guards {

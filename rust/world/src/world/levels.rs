@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     limits::MAX_PLAYERS,
     mutation::{Limit, Mutation, Origin, Policy, Rejection},
+    versions::Format,
     whereabouts::{LevelEntry, MAX_NESTED_SCENES, MAX_OPEN_SCENES, Round, SceneKey, Whereabouts},
 };
 
@@ -328,7 +329,9 @@ impl World {
             self.set_level(level, None, effects);
         }
         for (level, first) in occupied {
-            let mut entry = self.appoint(level, first, self.is_started(level));
+            // Formats 8 and 9 have no set-up of a round.
+            let is_started = !self.tree.format().includes(22) || self.is_started(level);
+            let mut entry = self.appoint(level, first, is_started);
             let report = self.whereabouts(entry.referee);
             let scene = report.and_then(|report| report.scene(level));
             if scene.is_some_and(|scene| scene.has_started && scene.round.number == entry.round) {
@@ -364,8 +367,17 @@ impl World {
         LevelEntry {
             round: self.current_round(level),
             authority: authority.unwrap_or(PlayerId::SERVER),
-            referee: referee.unwrap_or(PlayerId::SERVER),
+            referee: self.as_referee(referee.unwrap_or(PlayerId::SERVER)),
             is_started,
+        }
+    }
+
+    /// Formats 8 and 9 have no referees, and their entries must lead to what their snapshots hold.
+    const fn as_referee(&self, player: PlayerId) -> PlayerId {
+        if self.tree.format().includes(22) {
+            player
+        } else {
+            PlayerId::SERVER
         }
     }
 
@@ -405,7 +417,7 @@ impl World {
                 level,
                 Some(LevelEntry {
                     authority,
-                    referee: authority,
+                    referee: self.as_referee(authority),
                     ..entry
                 }),
                 effects,
@@ -441,7 +453,9 @@ impl World {
             None => self.levels.remove(&level),
         };
         if before != entry {
-            let hash = |entry: Option<_>| entry.map_or(0, |entry| digest::hash_level(level, entry));
+            let hash = |entry: Option<_>| {
+                entry.map_or(0, |entry| digest::hash_level(level, entry, Format::NEWEST))
+            };
             self.players_digest = self
                 .players_digest
                 .wrapping_sub(hash(before))

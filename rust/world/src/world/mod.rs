@@ -2,6 +2,7 @@
 
 mod bans;
 mod between_rooms;
+mod former_digest;
 mod host_role;
 mod levels;
 mod moderation;
@@ -344,6 +345,7 @@ impl World {
             return Ok(ApplyOutcome::Duplicate);
         }
         self.log_index = log_index;
+        self.tree.follow_rules_of(entry.format);
         let now = entry.hlc.physical();
         self.moderation.expire(now);
         match &entry.change {

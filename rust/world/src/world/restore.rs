@@ -8,10 +8,11 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     limits::MAX_FRAME_BYTES,
     message::NetworkHash,
-    player_data::{RECORD_USED_UNTIL, record_id},
+    player_data::RECORD_USED_UNTIL,
     replica::PlayerRecord,
     time::Micros,
     value::Value,
+    versions::Format,
     whereabouts::Round,
 };
 
@@ -108,7 +109,8 @@ impl World {
         self.shared_touched.empty_at()
     }
 
-    /// Restores the state that is not part of the player records, and verifies the whole replica.
+    /// Restores the state that is not part of the player records, and verifies the whole replica
+    /// against a digest of this format.
     ///
     /// # Errors
     /// Returns [`ReplicaMismatch::Digest`] if the restored replica differs from the original.
@@ -116,11 +118,11 @@ impl World {
         &mut self,
         last_player: PlayerId,
         touched_until: Micros,
-        digest: u64,
+        (digest, format): (u64, Format),
     ) -> Result<(), ReplicaMismatch> {
         self.shared_touched = TouchBucket::new(touched_until);
         self.last_player = self.last_player.max(last_player);
-        let found = self.replica_digest();
+        let found = self.replica_digest_in(format);
         if found == digest {
             Ok(())
         } else {
@@ -189,9 +191,7 @@ impl World {
     }
 
     fn shift_records(&mut self, by_us: i64) {
-        let records = self
-            .nodes()
-            .filter(|node| node.id() == record_id(node.name()));
+        let records = self.nodes().filter(|node| node.is_record());
         let times: Vec<_> = records
             .filter_map(|record| Some((record.id(), record.used_until()?)))
             .collect();
@@ -236,14 +236,18 @@ impl World {
     /// [`World::digest`] omits. It is recomputed on each call.
     #[must_use]
     pub fn replica_digest(&self) -> u64 {
+        self.replica_digest_in(Format::NEWEST)
+    }
+
+    fn replica_digest_in(&self, format: Format) -> u64 {
         let totals = [
             self.log_index.0,
             self.last_player.0.into(),
             self.touched_until().0,
         ];
         let records = digest::hash_records(totals, self.player_records());
-        let shares = digest::hash_shares(self.tree.shares());
-        let digest = self.digest().wrapping_add(records);
+        let shares = digest::hash_shares(self.tree.shares_in(format));
+        let digest = self.digest_in(format).wrapping_add(records);
         digest
             .wrapping_add(shares)
             .wrapping_add(digest::hash_bans(&self.bans))

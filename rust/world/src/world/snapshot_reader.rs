@@ -4,6 +4,7 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     message::{JoinKeyHash, NetworkHash, NodeEntry, PlayerEntry, SnapshotPart, Tombstone},
     mutation::Rejection,
+    versions::Format,
 };
 
 use crate::{effect::ApplyOutcome, world::World};
@@ -57,6 +58,8 @@ impl SnapshotReader {
         if self.complete || part.log_index != log_index {
             return Err(SnapshotError::OutOfOrder);
         }
+        // The first format has the loosest limits, and later snapshots can hold its worlds.
+        self.world.tree.follow_rules_of(Format::ALL[0]);
         for player in &part.players {
             self.add_player(player)?;
         }
@@ -101,6 +104,7 @@ impl SnapshotReader {
     pub fn finish(mut self) -> Result<World, SnapshotError> {
         let log_index = self.log_index.filter(|_| self.complete);
         self.world.log_index = log_index.ok_or(SnapshotError::Incomplete)?;
+        self.world.tree.follow_rules_of(Format::NEWEST);
         Ok(self.world)
     }
 

@@ -33,7 +33,7 @@ fn replica_of(world: &World) -> World {
     let restored = replica.finish_restore(
         world.last_player(),
         world.touched_until(),
-        world.replica_digest(),
+        (world.replica_digest(), Default::default()),
     );
     restored.unwrap();
     replica

@@ -122,10 +122,7 @@ impl Replicas {
 }
 
 const fn entry(change: Change) -> LogEntry {
-    LogEntry {
-        hlc: HlcTimestamp::ZERO,
-        change,
-    }
+    LogEntry::new(HlcTimestamp::ZERO, change)
 }
 
 fn can_be_intent(transaction: &Transaction) -> bool {

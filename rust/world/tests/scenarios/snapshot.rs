@@ -277,9 +277,15 @@ fn player_records_of_another_world_are_refused() {
     let found = world.replica_digest();
     let expected = before;
     let refused = Err(ReplicaMismatch::Digest { expected, found });
-    assert_eq!(world.finish_restore(A, Micros::ZERO, expected), refused);
-    assert_eq!(world.finish_restore(A, Micros::ZERO, found), Ok(()));
-    let later = world.finish_restore(B, Micros::ZERO, found);
+    assert_eq!(
+        world.finish_restore(A, Micros::ZERO, (expected, Default::default())),
+        refused
+    );
+    assert_eq!(
+        world.finish_restore(A, Micros::ZERO, (found, Default::default())),
+        Ok(())
+    );
+    let later = world.finish_restore(B, Micros::ZERO, (found, Default::default()));
     assert!(
         matches!(later, Err(ReplicaMismatch::Digest { .. })),
         "{later:?}"

@@ -173,7 +173,7 @@ fn log_indexes_may_be_skipped() {
         seq: ClientSeq(7),
         transaction: set(cup, 0, Value::Int(7)).into(),
     };
-    let entry = LogEntry { hlc, change };
+    let entry = LogEntry::new(hlc, change);
     let index = LogIndex(1000);
     let outcome = session.world.apply(index, &entry, &mut session.effects);
     assert_eq!(outcome, Ok(Applied));

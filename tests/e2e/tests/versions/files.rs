@@ -130,7 +130,7 @@ fn golden_copy(test: &str, format: u8) -> Outcome<PathBuf> {
 }
 
 fn formats() -> impl Iterator<Item = u8> {
-    Format::BASELINE.number()..=NEWEST
+    Format::ALL.into_iter().map(Format::number)
 }
 
 /// The first play ends up in snapshots, and the second one in the log after them.

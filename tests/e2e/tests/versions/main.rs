@@ -1,6 +1,4 @@
-//! The games, servers and files of earlier releases, against the current ones.
+//! The files of earlier releases, opened by the current one.
 
-mod baseline;
 mod files;
 mod scene;
-mod transcripts;

@@ -14,6 +14,7 @@ use synced_protocol::{
     message::{Game, Hello, JoinKey, Refusal, ServerMessage, SignedToken, Welcome},
     mutation::{OnOwnerLeft, Spawn},
     room::RoomRequest,
+    versions::Release,
     view::Observers,
 };
 use tokio::{runtime::Runtime, task::yield_now, time::timeout};
@@ -158,6 +159,7 @@ impl Attacker {
             room: RoomRequest::Default,
             observers: Observers::default(),
             has_world: false,
+            release: Release::OURS,
         }
     }
 

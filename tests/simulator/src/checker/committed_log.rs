@@ -222,7 +222,7 @@ mod tests {
             index: LogIndex(number + 1),
             term: Term(1),
             kind: EntryKind::Normal,
-            data: replica::encode(Format::NEWEST, &LogEntry { hlc, change }).unwrap(),
+            data: replica::encode(Format::NEWEST, &LogEntry::new(hlc, change)).unwrap(),
         }
     }
 

@@ -288,8 +288,8 @@ impl SimulatedServer {
     /// Replaces the disk with one that holds these groups, and the replica with a new incarnation.
     pub(super) fn recreate(&mut self, groups: Vec<StoredGroup>, incarnation: u32) {
         self.replica = ReplicaId::new(ServerId(self.host.0), incarnation);
-        self.format =
-            Format::of_all(groups.iter().flat_map(StoredGroup::messages)).unwrap_or(Format::NEWEST);
+        self.format = Format::of_all(groups.iter().flat_map(StoredGroup::messages))
+            .map_or(Format::NEWEST, Format::continued);
         self.disk = SimulatedDisk::new(groups);
     }
 

@@ -7,7 +7,7 @@ use synced_protocol::{
     message::{Game, JoinKey},
     store::StoredGroup,
     time::Micros,
-    versions::{Format, Offer},
+    versions::Format,
 };
 use synced_server_core::{ClusterConfig, CommitProtocol, RoomsConfig, Server, ServerConfig};
 
@@ -47,9 +47,9 @@ pub struct System {
 /// A release of the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Program {
-    /// The current code, limited to the protocol and the format of the baseline.
+    /// The current code, limited to the oldest format that is written.
     Baseline,
-    /// The current code with all of its features.
+    /// The current code with the newest format.
     Current,
 }
 
@@ -58,7 +58,7 @@ impl Program {
     #[must_use]
     pub const fn newest_format(self) -> Format {
         match self {
-            Self::Baseline => Format::BASELINE,
+            Self::Baseline => Format::OLDEST_WRITTEN,
             Self::Current => Format::NEWEST,
         }
     }
@@ -102,10 +102,6 @@ impl System {
             epoch_offset: boot.wall_offset,
             format: boot.format,
             newest_format: boot.program.newest_format(),
-            offer: match boot.program {
-                Program::Baseline => Offer::BASELINE,
-                Program::Current => Offer::OURS,
-            },
             resume_grace: RESUME_GRACE,
             // The simulated worlds are small, and would otherwise always be downloaded.
             reconciled_bytes_min: 0,

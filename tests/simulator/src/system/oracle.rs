@@ -90,7 +90,12 @@ impl WorldOracle {
     /// # Errors
     /// Returns the violated invariant of levels.
     pub fn apply(&mut self, entry: &RaftEntry) -> Result<EntryEffect, Violation> {
-        let Ok(LogEntry { hlc, change }) = replica::decode::<LogEntry>(&entry.data) else {
+        let Ok(LogEntry {
+            hlc,
+            change,
+            format,
+        }) = replica::decode::<LogEntry>(&entry.data)
+        else {
             return Ok(self.state());
         };
         self.effects.clear();
@@ -106,7 +111,11 @@ impl WorldOracle {
             }
             _ => (None, false),
         };
-        let entry_of_log = LogEntry { hlc, change };
+        let entry_of_log = LogEntry {
+            hlc,
+            change,
+            format,
+        };
         let outcome = self
             .world
             .apply(entry.index, &entry_of_log, &mut self.effects);

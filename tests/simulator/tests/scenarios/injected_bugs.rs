@@ -174,10 +174,7 @@ fn unsound_attachments_are_found() {
             seq: ClientSeq(1),
             transaction,
         };
-        let entry = LogEntry {
-            hlc: HlcTimestamp::ZERO,
-            change,
-        };
+        let entry = LogEntry::new(HlcTimestamp::ZERO, change);
         assert!(world.apply(LogIndex(1), &entry, &mut effects).is_ok());
         for change in &changes {
             world.apply_change(change, &mut effects).unwrap();

@@ -14,6 +14,7 @@ use synced_protocol::{
     mutation::{Mutation, Transaction},
     sketch::Epsilon,
     time::Micros,
+    versions::Release,
 };
 
 use super::{authored_cup, connected, game, mirror::Mirror, ms};
@@ -203,7 +204,7 @@ impl ScriptedServer {
 
 pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
     Welcome {
-        release: None,
+        release: Release::OURS,
         player,
         incarnation: 3,
         token: TOKEN,
@@ -253,10 +254,10 @@ pub fn snapshot(log_index: u64) -> SnapshotPart {
 }
 
 fn entry(log_index: u64, change: Change) -> LogEntry {
-    LogEntry {
-        hlc: HlcTimestamp::from_physical(Micros::from_secs(1_700_000_000) + Micros(log_index)),
+    LogEntry::new(
+        HlcTimestamp::from_physical(Micros::from_secs(1_700_000_000) + Micros(log_index)),
         change,
-    }
+    )
 }
 
 /// The update that states a change literally.

@@ -10,6 +10,7 @@ use synced_protocol::{
     message::Game,
     store::Members,
     time::Micros,
+    versions::Format,
 };
 use synced_server_core::{
     BackupFile,
@@ -111,8 +112,19 @@ impl<'a> Saved<'a> {
     /// Returns the file's only room, or the `wanted` room of a service.
     pub(crate) fn into_room(self, wanted: Option<RoomName>) -> Result<Backup, Failure> {
         let (path, restored) = (self.path, self.restore(&NewReplicas::standalone())?);
+        let parts = self
+            .backup
+            .groups
+            .iter()
+            .flat_map(|group| &group.snapshot.parts);
+        let is_outdated = Format::of_all(parts).is_ok_and(|format| format < Format::OLDEST_WRITTEN);
         match (self.single_room, wanted) {
-            (Some(room), _) => Ok(room),
+            // Until an upgrade is finalized, some servers may not read a format that is not written.
+            (Some(room), _) => {
+                let continued = room_backup(&restored, &room.game, None).filter(|_| is_outdated);
+                let parts = continued.map_or(room.parts, |continued| continued.parts);
+                Ok(Backup { parts, ..room })
+            }
             (None, None) => Err(unusable(
                 path,
                 &"holds the whole service; select a room with --room, or restore all rooms with \

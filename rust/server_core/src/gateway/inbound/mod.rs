@@ -4,7 +4,7 @@ mod datagrams;
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::FirstFrame,
+    control::{FirstFrame, PROTOCOL_VERSION},
     id::{ClientSeq, PlayerId},
     link::{CloseCode, ConnectionId},
     message::{ClientMessage, Hello, Refusal},
@@ -57,16 +57,13 @@ impl Gateway<'_> {
         };
         self.port.counters.count_frame(frame.len());
         client.limits.charge_bytes(now, frame.len())?;
-        let mut work = price::frame(frame.len());
-        if client.codec.dialect().is_some() && client.codec.translates() {
-            work += price::translation(frame.len());
-        }
+        let work = price::frame(frame.len());
         if !self.port.ledger.charge_input(now, client.network(), work) {
             self.log_exhausted(now, id, Resource::AddressWork);
             return Err(CloseCode::Flooding);
         }
         if client.state() == AwaitingHello {
-            let first = client.codec.decode_first(&frame)?;
+            let first = client.decode_first(&frame)?;
             return self.read_first_frame(now, id, first);
         }
         let received_bytes = frame.len();
@@ -155,7 +152,7 @@ impl Gateway<'_> {
             }
             FirstFrame::Compatible(_) => Err(CloseCode::Malformed),
             FirstFrame::Incompatible(client) => {
-                let server = self.port.newest_version();
+                let server = PROTOCOL_VERSION;
                 self.refuse(now, id, Refusal::ProtocolVersion { server, client }, "");
                 Ok(None)
             }
@@ -270,7 +267,6 @@ const fn is_resent(message: &ClientMessage) -> bool {
         ClientMessage::Propose { .. }
             | ClientMessage::Interest { .. }
             | ClientMessage::Away(_)
-            | ClientMessage::Release(_)
             | ClientMessage::Observe(_)
             | ClientMessage::Voice(_)
             | ClientMessage::Report(_)

@@ -19,6 +19,7 @@ use synced_protocol::{
     network::Resource,
     rate_limit::{Buckets, Idle, RateLimit, TokenBucket},
     time::Micros,
+    versions::Since,
 };
 
 use self::work::{TaskMeter, WorkBudget};
@@ -68,6 +69,7 @@ pub(crate) struct Holding {
     /// The number of rooms with players.
     pub(crate) rooms: u64,
     /// The memory that players' records take whenever they are loaded, in bytes.
+    #[serde(with = "Since::<22>")]
     pub(crate) records: u64,
 }
 

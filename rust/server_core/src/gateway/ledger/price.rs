@@ -54,11 +54,6 @@ pub(crate) const fn copy(memory_bytes: u64) -> usize {
     (memory_bytes / 512) as usize
 }
 
-/// Decoding frames, and encoding them for an older client.
-pub(crate) const fn translation(bytes: usize) -> usize {
-    2 * frame(bytes)
-}
-
 /// Encoding a part of a snapshot.
 pub(crate) const fn part(nodes: usize, bytes: usize) -> usize {
     frame(bytes) + nodes / 2

@@ -20,7 +20,6 @@ use super::{
     connection::Connection,
     event::ConnectionState,
 };
-use crate::gateway::ledger::price;
 
 impl Gateway<'_> {
     /// Sends a frame to one client, behind its backlog.
@@ -31,7 +30,7 @@ impl Gateway<'_> {
         client.backlog.count_own(&frame);
         if client.backlog.is_empty() {
             client.sender.budget_mut().charge_frame(frame.len());
-            self.port.outbox.frame(id, &mut client.codec, frame);
+            self.port.outbox.frame(id, &mut client.prefaces, frame);
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
         }
@@ -65,7 +64,9 @@ impl Gateway<'_> {
             }
             if client.backlog.is_empty() {
                 client.sender.budget_mut().charge_frame(frame.len());
-                self.port.outbox.frame(id, &mut client.codec, frame.clone());
+                self.port
+                    .outbox
+                    .frame(id, &mut client.prefaces, frame.clone());
             } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
             }
@@ -144,26 +145,21 @@ impl Gateway<'_> {
         let Some(Connection {
             backlog,
             sender,
-            codec,
+            prefaces,
             ..
         }) = self.clients.connections.get_mut(&id)
         else {
             return;
         };
         let (port, mut work) = (&mut *self.port, 0);
-        let mut sent_bytes = 0;
         let sent = backlog
             .take_due(now, |part| port.parts.encode(part, &mut work))
             .try_for_each(|frame| {
                 frame.map(|frame| {
                     sender.budget_mut().charge_frame(frame.len());
-                    sent_bytes += frame.len();
-                    port.outbox.frame(id, codec, frame);
+                    port.outbox.frame(id, prefaces, frame);
                 })
             });
-        if sent_bytes > 0 && codec.translates() {
-            work += price::translation(sent_bytes);
-        }
         let mut rests_until = now;
         if work > 0 {
             port.ledger.charge(now, network, work);

@@ -158,10 +158,7 @@ mod tests {
             player: PlayerId::MAX,
             values,
         };
-        let message = LogEntry {
-            hlc: HlcTimestamp(u64::MAX),
-            change,
-        };
+        let message = LogEntry::new(HlcTimestamp(u64::MAX), change);
         control::encode(&message).unwrap().len()
     }
 

@@ -175,6 +175,7 @@ impl RoomLog {
     ) -> Result<LogIndex, AppendError> {
         let entry = LogEntry {
             hlc: io.cluster.stamp(io.now),
+            format: io.cluster.format(),
             change: Change::BetweenRooms(Box::new(Record::Prepare(intent))),
         };
         let data = replica::encode(io.cluster.format(), &entry)
@@ -203,6 +204,7 @@ impl RoomLog {
     ) -> Result<(), Change> {
         let entry = LogEntry {
             hlc: io.cluster.stamp(io.now),
+            format: io.cluster.format(),
             change,
         };
         let data = replica::encode(io.cluster.format(), &entry).map_err(|_| ProposeError::Size);

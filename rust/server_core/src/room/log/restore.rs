@@ -41,10 +41,7 @@ pub fn without_players(parts: &[Bytes]) -> Result<World, RestoreError> {
     world.abandon_intents();
     let players: Vec<_> = world.players().map(|(id, _)| id).collect();
     for player in players {
-        let entry = LogEntry {
-            hlc: HlcTimestamp::default(),
-            change: Change::PlayerLeft { player },
-        };
+        let entry = LogEntry::new(HlcTimestamp::default(), Change::PlayerLeft { player });
         // The departure of a present player is never rejected.
         let _ = world.apply(world.log_index().next(), &entry, &mut Vec::new());
     }
@@ -67,7 +64,7 @@ pub fn read_snapshot(parts: &[Bytes]) -> Result<World, RestoreError> {
 pub(crate) fn decode_snapshot(parts: &[Bytes]) -> Result<(World, HlcTimestamp), RestoreError> {
     let mut content = SnapshotContent::default();
     for part in parts {
-        content.take(replica::decode(part)?)?;
+        content.take_stored(part)?;
     }
     content.finish()
 }
@@ -126,6 +123,8 @@ pub(crate) struct SnapshotContent {
     /// No entry in the snapshot is later than this.
     hlc: HlcTimestamp,
     is_whole: bool,
+    /// The format of the digest.
+    format: Format,
 }
 
 impl SnapshotContent {
@@ -146,6 +145,12 @@ impl SnapshotContent {
     pub(crate) fn finish(self) -> Result<(World, HlcTimestamp), RestoreError> {
         let world = self.world.filter(|_| self.is_whole);
         Ok((world.ok_or(RestoreError::Incomplete)?, self.hlc))
+    }
+
+    /// Decodes a part of any format, and takes it.
+    pub(crate) fn take_stored(&mut self, part: &[u8]) -> Result<(), RestoreError> {
+        self.format = Format::of_all([part]).map_err(ReplicaError::from)?;
+        self.take(replica::decode(part)?)
     }
 
     pub(crate) fn take(&mut self, part: ReplicaPart) -> Result<(), RestoreError> {
@@ -191,7 +196,7 @@ impl SnapshotContent {
                 ..
             } => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
-                world.finish_restore(last_player, touched_until, digest)?;
+                world.finish_restore(last_player, touched_until, (digest, self.format))?;
                 self.is_whole = true;
             }
         }
@@ -251,15 +256,15 @@ mod tests {
                 presence: Default::default(),
                 whereabouts: None,
             };
-            let entry = LogEntry {
-                hlc: HlcTimestamp::default(),
-                change: Change::PlayerJoined {
+            let entry = LogEntry::new(
+                HlcTimestamp::default(),
+                Change::PlayerJoined {
                     player,
                     key_hash: JoinKeyHash([number as u8; 16]),
                     network: NetworkHash(7),
                     admission: None,
                 },
-            };
+            );
             let log_index = LogIndex(u64::from(number) * 5);
             let applied = world.apply(log_index, &entry, &mut Vec::new());
             assert_eq!(applied, Ok(ApplyOutcome::Applied));
@@ -283,14 +288,14 @@ mod tests {
             },
             ..authored_node(NodeId::derived(NodeId::ROOT, "Cup"))
         };
-        let entry = LogEntry {
-            hlc: HlcTimestamp::default(),
-            change: Change::Transaction {
+        let entry = LogEntry::new(
+            HlcTimestamp::default(),
+            Change::Transaction {
                 player: PlayerId(2),
                 seq: ClientSeq(78),
                 transaction: Mutation::Spawn(spawn).into(),
             },
-        };
+        );
         let applied = world.apply(LogIndex(20), &entry, &mut Vec::new());
         assert_eq!(applied, Ok(ApplyOutcome::Applied));
         world

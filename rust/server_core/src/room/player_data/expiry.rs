@@ -8,13 +8,14 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, mix},
     limits::MAX_TRANSACTION_STEPS,
     message::Change,
-    mutation::Mutation,
+    mutation::{Lane, Mutation, PropertyShape, Reshape, Transaction},
     player_data::RECORD_USED_UNTIL,
     time::Micros,
     value::Value,
 };
-use synced_world::Node;
+use synced_world::{Node, World};
 
+use super::record::{DATA_PATH, USED_UNTIL_PATH};
 use crate::room::{
     context::{LeaderContext, append},
     io::RoomIo,
@@ -41,7 +42,7 @@ pub(super) fn renew(node: NodeId, context: &mut LeaderContext<'_, '_>) {
     {
         let time = Value::Int(used_until(context.io).0.cast_signed());
         let properties = vec![(RECORD_USED_UNTIL, time)];
-        append_step(Mutation::SetProperties { node, properties }, context);
+        append_transaction(Mutation::SetProperties { node, properties }.into(), context);
     }
 }
 
@@ -53,6 +54,9 @@ pub(in crate::room) fn delete_unused(
 ) {
     if !can_append(context) {
         return;
+    }
+    if let Some(transaction) = date_undated(context.latest(), used_until(context.io)) {
+        return append_transaction(transaction, context);
     }
     let world = context.latest();
     let nodes: Vec<_> = world
@@ -69,8 +73,34 @@ pub(in crate::room) fn delete_unused(
             "deleting players' data after rooms.expire_records_after"
         );
         // A despawn would leave a tombstone, and the player could never store anything again.
-        append_step(Mutation::EndScene { nodes }, context);
+        append_transaction(Mutation::EndScene { nodes }.into(), context);
     }
+}
+
+/// Formats 8 and 9 have stored no time of use, so their records count as used now.
+fn date_undated(world: &World, until: Micros) -> Option<Transaction> {
+    let shape = |path: &str, value| PropertyShape {
+        path: path.to_owned(),
+        lane: Lane::Confirmed,
+        value,
+    };
+    let date = |record: &Node| {
+        let time = Value::Int(until.0.cast_signed());
+        Mutation::Reshape(Reshape {
+            node: record.id(),
+            policy: record.policy(),
+            properties: vec![shape(DATA_PATH, None), shape(USED_UNTIL_PATH, Some(time))],
+        })
+    };
+    let steps: Vec<_> = world
+        .nodes()
+        .filter(|node| node.used_until().is_none() && node.is_record())
+        .filter(|record| !world.intents().locks_properties(record.id()))
+        .take(MAX_TRANSACTION_STEPS)
+        .map(date)
+        .collect();
+    let guards = Vec::new();
+    (!steps.is_empty()).then_some(Transaction { guards, steps })
 }
 
 /// Whether session time is valid, and the next entry would directly follow the latest world.
@@ -78,11 +108,11 @@ fn can_append(context: &mut LeaderContext<'_, '_>) -> bool {
     context.io.cluster.is_synced() && context.log.speculate(context.world, context.io)
 }
 
-fn append_step(step: Mutation, context: &mut LeaderContext<'_, '_>) {
+fn append_transaction(transaction: Transaction, context: &mut LeaderContext<'_, '_>) {
     let change = Change::Transaction {
         player: PlayerId::SERVER,
         seq: ClientSeq::default(),
-        transaction: step.into(),
+        transaction,
     };
     append(change, context);
 }

@@ -23,6 +23,9 @@ use synced_world::World;
 
 use super::{digest::digest_of, mirror::TOO_LARGE};
 
+pub(super) const DATA_PATH: &str = "data";
+pub(super) const USED_UNTIL_PATH: &str = "used_until";
+
 pub(super) fn id_of(identity: PlayerIdentity) -> NodeId {
     record_id(&identity.to_string())
 }
@@ -138,8 +141,8 @@ fn store(world: &World, identity: PlayerIdentity, value: Value, used_until: Micr
         policy: Policy::PRIVATE,
         owner: PlayerId::SERVER,
         properties: vec![
-            property("data", value),
-            property("used_until", Value::Int(used_until.0.cast_signed())),
+            property(DATA_PATH, value),
+            property(USED_UNTIL_PATH, Value::Int(used_until.0.cast_signed())),
         ],
     })
 }

@@ -606,7 +606,7 @@ impl Players {
             return false;
         };
         let welcome = Welcome {
-            release: Some(Release::OURS),
+            release: Release::OURS,
             player,
             incarnation: self.sessions.incarnation(player),
             token,

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use synced_protocol::{
-    control::{self, FirstFrame, Negotiation},
+    control::{self, FirstFrame},
     id::{ClientSeq, LogIndex, NodeId, PlayerId},
     intent::Outcome,
     link::{CloseCode, ConnectionId},
@@ -14,7 +14,6 @@ use synced_protocol::{
     mutation::{Rejection, Transaction},
     push::{Ack, ValueName, ValueReceiver},
     update::{Cause, Update},
-    versions::{Features, Offer},
 };
 use synced_world::{Effect, SnapshotReader, World};
 
@@ -43,8 +42,6 @@ pub struct Client {
     parts: Vec<synced_protocol::message::SnapshotPart>,
     world: Option<World>,
     received_first_frame: bool,
-    /// The result of the preface that this client has sent, which a test may have changed.
-    negotiation: Negotiation,
     pub last_seq: ClientSeq,
 }
 
@@ -139,34 +136,18 @@ impl Client {
     pub fn on_same_connection(self) -> Self {
         Self {
             received_first_frame: self.received_first_frame,
-            negotiation: self.negotiation,
             ..self.reconnected()
         }
     }
 
-    pub fn on_sent(&mut self, frame: &[u8]) {
-        if self.negotiation.dialect().is_none() {
-            // Only the preface matters, and tests send invalid frames on purpose.
-            let _ = self.negotiation.decode::<ClientMessage>(frame);
-        }
-    }
-
     pub fn on_frame(&mut self, frame: &[u8]) {
-        let dialect = self.negotiation.dialect();
-        let features = dialect.map_or(Features::ALL, |dialect| dialect.features);
         let message = if !std::mem::replace(&mut self.received_first_frame, true) {
-            match Negotiation::new(Offer {
-                features,
-                ..Offer::OURS
-            })
-            .decode(frame)
-            .unwrap()
-            {
+            match control::decode_first(frame).unwrap() {
                 FirstFrame::Compatible(message) => message,
                 FirstFrame::Incompatible(version) => panic!("version {version}"),
             }
         } else {
-            control::decode_with(features, frame).unwrap()
+            control::decode(frame).unwrap()
         };
         self.on_message(message);
     }

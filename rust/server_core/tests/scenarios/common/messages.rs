@@ -9,6 +9,7 @@ use synced_protocol::{
     simulation::{SimulationClaim, TouchTime},
     time::Micros,
     value::Value,
+    versions::Release,
 };
 #[allow(unused_imports, reason = "each test binary uses only some helpers")]
 pub use synced_testbed::builders::{despawn, give, position_report, samples, set, steps};
@@ -31,6 +32,7 @@ pub fn hello(name: &str) -> Hello {
         room: RoomRequest::Default,
         observers: Default::default(),
         has_world: false,
+        release: Release::OURS,
     }
 }
 

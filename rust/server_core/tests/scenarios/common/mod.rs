@@ -156,9 +156,6 @@ impl TestSession {
 
     pub fn send_frame(&mut self, connection: ConnectionId, bytes: impl Into<Bytes>) {
         let bytes = bytes.into();
-        if let Some(client) = self.clients.get_mut(&connection) {
-            client.on_sent(&bytes);
-        }
         self.handle(Event::Frame { connection, bytes });
     }
 

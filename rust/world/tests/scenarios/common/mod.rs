@@ -173,7 +173,7 @@ impl Session {
     pub fn commit(&mut self, change: Change) -> Result<ApplyOutcome, Rejection> {
         self.last = self.last.next();
         let hlc = HlcTimestamp(HlcTimestamp::from_physical(self.now).0 + self.last.0);
-        let entry = LogEntry { hlc, change };
+        let entry = LogEntry::new(hlc, change);
         self.effects.clear();
         let result = self.world.apply(self.last, &entry, &mut self.effects);
         self.log.push((self.last, entry));

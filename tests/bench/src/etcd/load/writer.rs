@@ -15,6 +15,7 @@ use synced_protocol::{
     time::Micros,
     update::Cause,
     value::Value,
+    versions::Release,
 };
 use synced_transport::{ClientEndpoint, ClientEndpointConfig, TransportError, Waker, clock};
 
@@ -145,6 +146,7 @@ impl Writer {
             room: RoomRequest::Default,
             observers: Default::default(),
             has_world: false,
+            release: Release::OURS,
         };
         self.send(control::encode_first(&ClientMessage::Hello(hello)));
     }

@@ -21,6 +21,7 @@ use synced_protocol::{
     mutation::{Rejection, Transaction},
     sketch::{Epsilon, Occasion},
     time::Micros,
+    versions::Release,
 };
 use synced_transport::{DriverHandle, ServerEndpoint, ServerEndpointConfig, ServerIdentity, Waker};
 use synced_world::{ApplyOutcome, World};
@@ -87,7 +88,7 @@ impl HostileServer {
         (self.connection, _) = self.frames.recv_timeout(HELLO_TIME_MAX).map_err(failure)?;
         _ = self.apply(joined(VICTIM, false));
         let welcome = ServerMessage::Welcome(Welcome {
-            release: None,
+            release: Release::OURS,
             last_between_rooms: None,
             has_all_in_range: false,
             player: VICTIM,
@@ -214,7 +215,7 @@ impl HostileServer {
     fn apply(&mut self, change: Change) -> (Update, Result<ApplyOutcome, Rejection>) {
         self.log_index = self.log_index.next();
         let hlc = HlcTimestamp::from_physical(now());
-        let (log_index, entry) = (self.log_index, LogEntry { hlc, change });
+        let (log_index, entry) = (self.log_index, LogEntry::new(hlc, change));
         let mut effects = Vec::new();
         let outcome = self.world.apply(log_index, &entry, &mut effects);
         match outcome {

@@ -147,10 +147,10 @@ impl Audit {
         let outcomes = report.completed.iter().map(|id| (*id, commit.clone()));
         let outcomes = outcomes.chain(report.aborted.iter().map(|id| (*id, abort.clone())));
         for (step, (id, outcome)) in (1..).zip(outcomes) {
-            let entry = LogEntry {
-                hlc: HlcTimestamp::from_physical(report.kept_until + Micros(step)),
-                change: Change::BetweenRooms(Box::new(Record::Resolve { id, outcome })),
-            };
+            let entry = LogEntry::new(
+                HlcTimestamp::from_physical(report.kept_until + Micros(step)),
+                Change::BetweenRooms(Box::new(Record::Resolve { id, outcome })),
+            );
             let raft = RaftEntry {
                 index: LogIndex(report.kept.0 + step),
                 term: id.term,

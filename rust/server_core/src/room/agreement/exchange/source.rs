@@ -5,7 +5,7 @@ use std::{sync::Arc, vec};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::NodeId,
-    replica::{self, ExchangeStep, ReplicaPart, WantedState},
+    replica::{ExchangeStep, ReplicaPart, WantedState},
     sketch::{Decoder, Item, Progress, SketchKey, Slot},
     store::LogSnapshot,
 };
@@ -159,7 +159,7 @@ fn read_part(
         let (world, hlc) = content.finish().ok()?;
         return Some(sketching(world, hlc, key));
     };
-    content.take(replica::decode(part).ok()?).ok()?;
+    content.take_stored(part).ok()?;
     Some(State::Reading(snapshot, done + 1, content))
 }
 

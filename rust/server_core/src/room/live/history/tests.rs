@@ -51,7 +51,7 @@ fn world_with(body: NodeId, trackers: [NodeId; 3]) -> World {
     };
     let (mut world, hlc) = (World::new(), Default::default());
     for change in [join, spawn] {
-        let (index, entry) = (world.log_index().next(), LogEntry { hlc, change });
+        let (index, entry) = (world.log_index().next(), LogEntry::new(hlc, change));
         assert!(world.apply(index, &entry, &mut Vec::new()).is_ok());
     }
     world

@@ -7,11 +7,12 @@ use synced_protocol::{
     control::PROTOCOL_VERSION,
     mutation::{Access, Lane, Policy, PropertySpec},
     value::Value,
-    versions::BASELINE_PROTOCOL,
 };
 use synced_world::SceneProperty;
 
 use super::spawners::SpawnerPolicy;
+
+const FIRST_RELEASED_PROTOCOL: u16 = 22;
 
 /// The settings of the synced nodes in a game's scenes.
 #[derive(Debug, PartialEq, Deserialize)]
@@ -146,7 +147,7 @@ impl SceneRulesFile {
         }
         let Version { protocol } = serde_json::from_str(text)
             .map_err(|error| format!("not a scene rules file: {error}"))?;
-        if protocol < BASELINE_PROTOCOL {
+        if protocol < FIRST_RELEASED_PROTOCOL {
             return Err(format!(
                 "the file has the obsolete protocol {protocol}: export the scene rules again"
             ));

@@ -167,14 +167,14 @@ fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
 fn try_step(step: &Mutation, trial: &mut World) -> Result<(usize, usize), Rejection> {
     let transaction = Transaction::from(step.clone());
     let memory_bytes = transaction.memory_bytes();
-    let entry = LogEntry {
-        hlc: HlcTimestamp::default(),
-        change: Change::Transaction {
+    let entry = LogEntry::new(
+        HlcTimestamp::default(),
+        Change::Transaction {
             player: PlayerId::SERVER,
             seq: ClientSeq::default(),
             transaction,
         },
-    };
+    );
     let size = replica::encode(Format::NEWEST, &entry)
         .ok()
         .map(|encoded| (encoded.len(), memory_bytes));
