@@ -85,6 +85,38 @@ impl Redis {
             .ok_or_else(|| Failure::new("Redis has not started"))
     }
 
+    /// Makes this Redis a replica of another, or with `None` a primary.
+    ///
+    /// # Errors
+    /// Fails if a Redis does not answer.
+    pub fn follow(&self, primary: Option<&Self>) -> Outcome {
+        let address = match primary {
+            Some(primary) => {
+                primary.configure("repl-diskless-sync-delay", 0)?;
+                [primary.host.clone(), primary.port.to_string()]
+            }
+            None => ["NO", "ONE"].map(str::to_owned),
+        };
+        self.with(|redis| redis::cmd("REPLICAOF").arg(&address).exec(redis))
+    }
+
+    /// Takes the address of another Redis, which keeps its connections and gets a new address.
+    ///
+    /// # Errors
+    /// Fails if a Redis does not answer.
+    pub fn take_address(&mut self, other: &mut Self) -> Outcome {
+        let ports = [ports::free_tcp_port()?, other.port];
+        for (redis, port) in [other, self].into_iter().zip(ports) {
+            redis.configure("port", port)?;
+            redis.port = port;
+        }
+        Ok(())
+    }
+
+    fn configure(&self, name: &str, value: u16) -> Outcome {
+        self.with(|redis| redis::cmd("CONFIG").arg(("SET", name, value)).exec(redis))
+    }
+
     /// Returns the URL for `--export-redis`.
     #[must_use]
     pub fn url(&self) -> String {

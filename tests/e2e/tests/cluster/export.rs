@@ -115,6 +115,39 @@ fn kill_redis_and_the_leader(rounds: u32) -> Outcome {
 }
 
 #[test]
+fn the_export_follows_a_failover_and_writes_what_the_new_primary_has_missed() -> Outcome {
+    let folder = folder::fresh("export-failover")?;
+    let mut primary = Redis::start(&folder)?;
+    let mut replica = Redis::start(&folder::fresh("export-failover-replica")?)?;
+    replica.follow(Some(&primary))?;
+    let (_server, url, api) = serve(&folder, &primary, "--export-redis")?;
+    let mut ann = join(&url, DOCUMENTED_GAME, "Ann")?;
+    let is_complete = |redis: &Redis| {
+        until("the read model equals the room", || {
+            Ok(redis.read_model("default")? == api.state("default")?)
+        })
+    };
+    build(&mut ann, 0)?;
+    is_complete(&replica)?;
+
+    replica.follow(None)?;
+    build(&mut ann, 1)?;
+    is_complete(&primary)?;
+    let written = primary.events("default")?;
+    assert!(replica.events("default")?.len() < written.len());
+    replica.take_address(&mut primary)?;
+    primary.follow(Some(&replica))?;
+    // No further event is needed for the export to notice.
+    is_complete(&replica)?;
+    assert_eq!(replica.events("default")?, written);
+
+    build(&mut ann, 2)?;
+    is_complete(&replica)?;
+    assert_eq!(snapshots(&replica.events("default")?), ["start"]);
+    Ok(())
+}
+
+#[test]
 fn a_frozen_redis_delays_no_commit_and_a_long_outage_ends_in_a_snapshot() -> Outcome {
     let folder = folder::fresh("export-outage")?;
     let mut redis = Redis::start(&folder)?;

@@ -23,7 +23,7 @@ use crate::config::{export::ExportSettings, redis_url::RedisUrl};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for each read and write. Redis needs seconds for the snapshot of a very large room.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a connection is checked, so that a Redis that has lost its data is filled again.
+/// How often a connection is checked, so that a Redis that has lost data is filled again.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the events of a closed room are kept, in seconds.
 const CLOSED_ROOM_SECONDS: u32 = 7 * 24 * 3600;
@@ -114,6 +114,11 @@ impl Sink for RedisSink {
         };
         // Unlike PING, this also ends the watch of a write that has failed.
         cmd("UNWATCH").exec(&mut connection)?;
+        // After a failover, the former primary keeps its connections and refuses only writes. This
+        // write changes nothing, and its failure makes the next check look the address up again.
+        cmd("DEL")
+            .arg(format!("{}:probe", self.prefix))
+            .exec(&mut connection)?;
         (self.connection, self.checked_at) = (Some(connection), Some(Instant::now()));
         Ok(())
     }
