@@ -2,11 +2,9 @@
 //!
 //! `addons/synced_node/docs/events.md` describes them for their readers.
 
-use std::{
-    fmt,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::fmt;
 
+use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use synced_protocol::{
     hexadecimal,
@@ -25,10 +23,8 @@ const PATH_BYTES_MAX: usize = 1024;
 /// Formats a session time as RFC 3339, in UTC and with microseconds.
 #[must_use]
 pub fn time(time: Micros) -> String {
-    /// The end of the year 9999, after which RFC 3339 has no dates.
-    const MAX: Micros = Micros::from_secs(253_402_300_799);
-    let time = UNIX_EPOCH + Duration::from_micros(time.min(MAX).0);
-    humantime::format_rfc3339_micros(time).to_string()
+    let time = Timestamp::from_microsecond(time.0.try_into().unwrap_or(i64::MAX));
+    format!("{:.6}", time.unwrap_or(Timestamp::MAX))
 }
 
 /// Returns the whole state of a room.

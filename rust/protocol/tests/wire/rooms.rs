@@ -154,7 +154,10 @@ fn each_room_request_matches_golden_bytes() {
         ),
         (quick_match(), ["04", FILTER, OPTIONS].concat()),
     ] {
-        assert_frame(&message, &[HELLO, &request, DEVICE, "00 00 00"].concat());
+        assert_frame(
+            &message,
+            &[HELLO, &request, DEVICE, "00 00 00  01 02 03"].concat(),
+        );
     }
     assert_no_tag::<ClientMessage>(&[HELLO, "05"].concat());
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use synced_events::RoomName;
 use synced_protocol::{limits::MAX_REASON_BYTES, room::RoomCode};
 
-use crate::config::values::{BoundedInt, HumanDuration, Text};
+use crate::config::values::{BoundedInt, HumanDuration, TEN_YEARS, Text};
 
 #[derive(Debug, Args)]
 pub(crate) struct TargetDirectory {
@@ -71,10 +71,10 @@ pub(crate) struct PlayerSelector {
 pub(crate) struct Kick {
     #[command(flatten)]
     pub(crate) selector: PlayerSelector,
-    /// Also ban the players for this long, such as 30m, 12h or 7d. Bans apply to the account, or to
+    /// Also ban the players for this long, such as 30m, 12h, 2w or 6mo. Bans apply to the account, or to
     /// the IP address if there is no account
     #[arg(long, value_name = "TIME")]
-    pub(crate) ban: Option<HumanDuration<3_650>>,
+    pub(crate) ban: Option<HumanDuration<TEN_YEARS>>,
     /// The message shown to the player
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) reason: Text<MAX_REASON_BYTES>,

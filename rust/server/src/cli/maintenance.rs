@@ -7,7 +7,7 @@ use synced_protocol::limits::MAX_REASON_BYTES;
 
 use super::{admin::TargetDirectory, cluster::RecoveryFlags};
 use crate::{
-    config::values::{HumanDuration, Text},
+    config::values::{HumanDuration, Text, YEAR},
     exit,
 };
 
@@ -26,10 +26,10 @@ pub(crate) enum MaintenanceCommand {
     Announce {
         /// The time until the maintenance starts, such as 90s, 10m or 2d
         #[arg(long = "in", value_name = "TIME")]
-        starts_in: HumanDuration<365>,
+        starts_in: HumanDuration<YEAR>,
         /// The expected duration, after which the announcement expires
         #[arg(long, value_name = "TIME", default_value = "5m")]
-        duration: HumanDuration<365>,
+        duration: HumanDuration<YEAR>,
         /// The text for the players
         #[arg(long, value_name = "TEXT", default_value = "")]
         message: Text<MAX_REASON_BYTES>,

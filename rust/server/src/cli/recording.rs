@@ -1,12 +1,13 @@
 //! The flags of `synced rooms record` and `synced rooms state`.
 
-use std::{path::PathBuf, str::FromStr, time::UNIX_EPOCH};
+use std::{path::PathBuf, str::FromStr};
 
 use clap::Args;
+use jiff::Timestamp;
 use synced_protocol::time::Micros;
 
 use super::admin::RoomSelector;
-use crate::config::values::HumanDuration;
+use crate::config::values::{self, HumanDuration, YEAR};
 
 const DAY_US: i64 = 86_400_000_000;
 
@@ -20,7 +21,7 @@ pub(crate) struct Record {
     pub(crate) live: bool,
     /// Stop after this time, such as 90s or 1h30m
     #[arg(long, value_name = "TIME")]
-    pub(crate) duration: Option<HumanDuration<365>>,
+    pub(crate) duration: Option<HumanDuration<YEAR>>,
     #[command(flatten)]
     pub(crate) room: RoomSelector,
 }
@@ -68,7 +69,7 @@ impl RecordedTime {
 
     fn parse(text: &str) -> Option<Self> {
         if !text.contains(':') {
-            let offset = humantime::parse_duration(text).ok()?.as_micros();
+            let offset = values::duration_from_now(text)?.as_micros();
             return Some(Self::SinceStart(Micros(offset.try_into().ok()?)));
         }
         let (date, time) = text.split_once(['T', ' ']).unwrap_or(("", text));
@@ -102,12 +103,10 @@ impl FromStr for RecordedTime {
 fn micros(date: &str, time: &str) -> Option<i64> {
     let (hours, rest) = time.split_once(':')?;
     let seconds = if rest.contains(':') { "" } else { ":00" };
-    let time = humantime::parse_rfc3339(&format!("{date}T{hours:0>2}:{rest}{seconds}Z")).ok()?;
-    time.duration_since(UNIX_EPOCH)
-        .ok()?
-        .as_micros()
-        .try_into()
-        .ok()
+    let time: Timestamp = format!("{date}T{hours:0>2}:{rest}{seconds}Z")
+        .parse()
+        .ok()?;
+    Some(time.as_microsecond()).filter(|micros| *micros >= 0)
 }
 
 #[cfg(test)]

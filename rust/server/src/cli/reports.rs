@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use synced_protocol::limits::MAX_REASON_BYTES;
 
 use crate::{
-    config::values::{HumanDuration, Text},
+    config::values::{HumanDuration, TEN_YEARS, Text},
     exit,
 };
 
@@ -35,9 +35,9 @@ pub(crate) enum ReportsCommand {
     Ban {
         #[command(flatten)]
         id: ReportId,
-        /// The duration of the ban, such as 30m, 12h or 7d
+        /// The duration of the ban, such as 30m, 12h, 2w or 6mo
         #[arg(value_name = "TIME")]
-        duration: HumanDuration<3_650>,
+        duration: HumanDuration<TEN_YEARS>,
         /// The message shown to the player
         #[arg(long, value_name = "TEXT", default_value = "")]
         reason: Text<MAX_REASON_BYTES>,

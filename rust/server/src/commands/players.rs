@@ -46,10 +46,13 @@ fn kick(options: &Kick, target_dir: &TargetDirectory) -> Result<(), Failure> {
     };
     let answer = Target::find(target_dir)?.client().ask(&request)?;
     let removed: Vec<_> = answer.removed.iter().map(description).collect();
-    output::print(&match (removed.join(", ").as_str(), ban_s) {
-        ("", _) => "banned; no matching player was connected\n".to_owned(),
-        (removed, 0) => format!("kicked: {removed}\n"),
-        (removed, _) => format!("kicked and banned: {removed}\n"),
+    output::print(&match (
+        removed.join(", ").as_str(),
+        options.ban.map(|ban| ban.end()),
+    ) {
+        (removed, None) => format!("kicked: {removed}\n"),
+        ("", Some(end)) => format!("banned until {end}; no matching player was connected\n"),
+        (removed, Some(end)) => format!("kicked and banned: {removed}\nbanned until {end}\n"),
     })?;
     check(&answer.failures)
 }

@@ -1,8 +1,6 @@
 //! Tells the operator what a recovery keeps and loses.
 
-use std::time::{Duration, UNIX_EPOCH};
-
-use synced_events::RoomName;
+use synced_events::{RoomName, json};
 use synced_protocol::time::Micros;
 use synced_server_core::recovery::{PartialTransaction, RoomReport};
 use synced_world::SHARED_COMMITS_MAX;
@@ -129,9 +127,7 @@ fn partial_lines(partial: &[PartialTransaction]) -> String {
 pub(super) fn time(time: Micros) -> String {
     match time {
         Micros::ZERO => "-".to_owned(),
-        Micros(time) => {
-            humantime::format_rfc3339_micros(UNIX_EPOCH + Duration::from_micros(time)).to_string()
-        }
+        time => json::time(time),
     }
 }
 

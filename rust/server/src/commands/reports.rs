@@ -51,7 +51,10 @@ pub(super) fn run(options: Reports, target_dir: &TargetDirectory) -> Result<(), 
                 report: id.report,
                 terms,
             })?;
-            "the reported player is banned; the report is kept until you dismiss it".to_owned()
+            let end = duration.end();
+            format!(
+                "the reported player is banned until {end}; the report is kept until you dismiss it"
+            )
         }
         Some(ReportsCommand::Dismiss(ReportId { report })) => {
             client.ask(&DismissReport { report })?;

@@ -6,6 +6,7 @@ use std::{
 };
 
 use http::StatusCode;
+use jiff::Timestamp;
 use synced_protocol::{hexadecimal, room::RoomCode};
 use synced_server_core::{
     BackupFile, RoomHealth,
@@ -171,8 +172,8 @@ fn table(rooms: &[Room]) -> String {
 
 /// Formats the time that has passed since an RFC 3339 timestamp.
 fn time_since(timestamp: Option<&str>) -> Option<String> {
-    let elapsed = humantime::parse_rfc3339(timestamp?).ok()?.elapsed();
-    Some(match elapsed.unwrap_or_default().as_secs() / 60 {
+    let elapsed = Timestamp::now().duration_since(timestamp?.parse().ok()?);
+    Some(match elapsed.as_mins().max(0) {
         minutes @ ..120 => format!("{minutes}m"),
         minutes @ 120..2_880 => format!("{}h", minutes / 60),
         minutes => format!("{}d", minutes / 1_440),

@@ -8,10 +8,13 @@ use synced_server_core::{RoomsConfig, config::NEW_RECORDS_PER_DAY_MAX};
 
 use super::{
     game_server::GameServerCommand,
-    values::{BoundedInt, FilePath, HumanDuration, Millis, Replicas, Text},
+    values::{BoundedInt, FilePath, HumanDuration, Millis, Replicas, TEN_YEARS, Text},
 };
 
 const WEEK_MS: u32 = 7 * 24 * 3_600_000;
+
+/// At least a day, because `6m` for six months must not delete anything.
+type Expiry = HumanDuration<TEN_YEARS, 1>;
 
 /// The `[rooms]` section.
 #[derive(Debug, Deserialize)]
@@ -24,14 +27,29 @@ pub(crate) struct RoomSettings {
     anonymous_persistent: bool,
     close_after_ms: Millis<100, WEEK_MS>,
     unload_after_ms: Millis<100, WEEK_MS>,
-    expire_after: Option<HumanDuration<3_650>>,
-    /// `6m` for six months must not delete the data of all players.
-    expire_records_after: Option<HumanDuration<3_650, 1>>,
+    expire_after: Option<Expiry>,
+    expire_records_after: Option<Expiry>,
     new_records_per_day: BoundedInt<1, NEW_RECORDS_PER_DAY_MAX>,
     replace_after_ms: Millis<100, WEEK_MS>,
 }
 
 impl RoomSettings {
+    /// Tells the operator what each expiry deletes, with the date that results from it.
+    pub(crate) fn expiries(&self) -> impl Iterator<Item = String> {
+        [
+            (
+                self.expire_after,
+                "expire_after deletes the persistent rooms without a visit",
+            ),
+            (
+                self.expire_records_after,
+                "expire_records_after deletes the data of players who have not played",
+            ),
+        ]
+        .into_iter()
+        .filter_map(|(expiry, effect)| Some(format!("rooms.{effect} since {}", expiry?.start())))
+    }
+
     pub(crate) fn config(&self) -> RoomsConfig {
         let micros = |time: Duration| Micros::from_secs(time.as_secs());
         RoomsConfig {

@@ -88,7 +88,7 @@ pub(crate) struct Settings {
     pub(crate) tcp: TcpSettings,
     pub(crate) api: ApiSettings,
     pub(crate) export: ExportSettings,
-    rooms: RoomSettings,
+    pub(crate) rooms: RoomSettings,
     pub(crate) cluster: ClusterSettings,
     #[serde(default)]
     games: Vec<GameSettings>,

@@ -5,13 +5,16 @@ use std::{
     net::SocketAddr,
     path::PathBuf,
     str::FromStr,
-    time::{Duration, UNIX_EPOCH},
+    time::{Duration, SystemTime},
 };
 
 use clap::ValueEnum;
+use jiff::{Span, Timestamp, tz::Offset};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use synced_protocol::{sketch::Epsilon, store::Durability, time::Micros};
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
+
+use crate::output;
 
 /// An error that names the allowed values and the actual value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -56,9 +59,9 @@ impl FromStr for UtcTime {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        let time = humantime::parse_rfc3339(text).ok();
-        time.and_then(|time| time.duration_since(UNIX_EPOCH).ok())
-            .map(|since| Self(Micros::from_secs(since.as_secs())))
+        let time = text.parse::<Timestamp>().ok();
+        time.and_then(|time| time.as_second().try_into().ok())
+            .map(|seconds| Self(Micros::from_secs(seconds)))
             .ok_or_else(|| InvalidValue::new(text, "a time in UTC, like \"2030-01-31T12:00:00Z\""))
     }
 }
@@ -179,7 +182,20 @@ impl<const MIN: u32, const MAX: u32> From<BoundedInt<MIN, MAX>> for Millis<MIN, 
     }
 }
 
-/// A duration such as `90s`, `30m` or `1h30m`, from `DAYS_MIN` to `DAYS_MAX` days.
+/// The days of the longest year, and of the longest ten years.
+pub(crate) const YEAR: u64 = 366;
+pub(crate) const TEN_YEARS: u64 = 3_653;
+
+/// Parses a duration that is not negative. Months and years are those of the calendar.
+pub(crate) fn duration_from_now(text: &str) -> Option<Duration> {
+    let (span, now) = (text.trim().parse::<Span>().ok()?, Timestamp::now());
+    span.to_duration(Offset::UTC.to_datetime(now))
+        .ok()?
+        .try_into()
+        .ok()
+}
+
+/// A duration such as `90s`, `1h30m`, `2w` or `6mo`, from `DAYS_MIN` to `DAYS_MAX` days.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HumanDuration<const DAYS_MAX: u64 = 1, const DAYS_MIN: u64 = 0>(
     pub(crate) Duration,
@@ -188,19 +204,15 @@ pub(crate) struct HumanDuration<const DAYS_MAX: u64 = 1, const DAYS_MIN: u64 = 0
 impl<const DAYS_MAX: u64, const DAYS_MIN: u64> HumanDuration<DAYS_MAX, DAYS_MIN> {
     const MIN: Duration = Duration::from_secs(DAYS_MIN * 86_400);
     const MAX: Duration = Duration::from_secs(DAYS_MAX * 86_400);
-    /// The units in descending order. Each may appear once.
-    const UNITS: [(char, u64); 4] = [('d', 86_400), ('h', 3_600), ('m', 60), ('s', 1)];
 
-    fn seconds(text: &str) -> Option<u64> {
-        let (mut seconds, mut rest) = (0_u64, text);
-        for (unit, in_seconds) in Self::UNITS {
-            if let Some((number, smaller)) = rest.split_once(unit) {
-                let number: u64 = number.parse().ok()?;
-                seconds = seconds.checked_add(number.checked_mul(in_seconds)?)?;
-                rest = smaller;
-            }
-        }
-        rest.is_empty().then_some(seconds)
+    /// Returns the date at which the duration ends if it begins now.
+    pub(crate) fn end(self) -> String {
+        output::date(SystemTime::now() + self.0)
+    }
+
+    /// Returns the date at which the duration has begun if it ends now.
+    pub(crate) fn start(self) -> String {
+        output::date(SystemTime::now() - self.0)
     }
 }
 
@@ -208,15 +220,19 @@ impl<const DAYS_MAX: u64, const DAYS_MIN: u64> FromStr for HumanDuration<DAYS_MA
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        let span = Self::seconds(text).map(Duration::from_secs);
-        let allowed = span.filter(|span| !span.is_zero() && (Self::MIN..=Self::MAX).contains(span));
-        allowed.map(Self).ok_or_else(|| {
-            let allowed = match DAYS_MIN {
-                0 => format!("a duration of at most {DAYS_MAX}d, like 90s, 30m or 1h30m"),
-                _ => format!("a duration from {DAYS_MIN}d to {DAYS_MAX}d"),
-            };
-            InvalidValue::new(text, allowed)
-        })
+        let is_allowed =
+            |span: &Duration| span.as_secs() > 0 && (Self::MIN..=Self::MAX).contains(span);
+        duration_from_now(text)
+            .filter(is_allowed)
+            .map(Self)
+            .ok_or_else(|| {
+                let allowed = match DAYS_MIN {
+                    0 => format!("a duration of at most {DAYS_MAX}d, like 90s, 30m or 1h30m"),
+                    _ => format!("a duration from {DAYS_MIN}d to {DAYS_MAX}d"),
+                };
+                let allowed = format!("{allowed} (s, m = minutes, h, d, w, mo = months, y)");
+                InvalidValue::new(text, allowed)
+            })
     }
 }
 
@@ -389,6 +405,8 @@ mod tests {
             ("1h30m", 5_400),
             ("1h0m5s", 3_605),
             ("24h", 86_400),
+            (" 1 hour, 30 minutes\r", 5_400),
+            ("1.5m", 90),
         ] {
             assert_eq!(
                 text.parse(),
@@ -403,7 +421,8 @@ mod tests {
             "-1m",
             "1m1h",
             "1m1m",
-            "1.5m",
+            "500ms",
+            "1h ago",
             "24h1s",
             "99999999999999999999h",
         ] {
@@ -411,6 +430,15 @@ mod tests {
         }
         assert!(error_of::<HumanDuration<30, 1>>("6m").contains("from 1d to 30d"));
         assert!("24h".parse::<HumanDuration<30, 1>>().is_ok());
+        for (text, days) in [
+            ("2w", 14..=14),
+            ("6mo", 181..=184),
+            ("6 months", 181..=184),
+            ("10y", 3_651..=3_653),
+        ] {
+            let span = text.parse::<HumanDuration<TEN_YEARS, 1>>().unwrap().0;
+            assert!(days.contains(&(span.as_secs() / 86_400)), "{text}");
+        }
         let days = "2d12h".parse::<HumanDuration<3>>();
         assert_eq!(days.map(|span| span.0.as_secs()), Ok(216_000));
     }

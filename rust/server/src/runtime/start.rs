@@ -84,6 +84,10 @@ fn start(
     let url = game_server_url(&config, players, &invitation);
     let invitation = invitation.with_tcp(settings.tcp.route(local, players.tcp_addr()));
     tracing::info!("{}", reachability(local, players.tcp_addr()));
+    settings
+        .rooms
+        .expiries()
+        .for_each(|expiry| tracing::info!("{expiry}"));
     let has_game_servers = !config.server.game_servers.is_empty();
 
     tracing::debug!("{}", config.server.epsilon);

@@ -7,6 +7,7 @@ use std::{
     path::Path,
 };
 
+use jiff::{SignedDuration, Timestamp};
 use synced_client::event::EndReason;
 use synced_harness::attack::{Attacker, Ending, Target};
 use synced_protocol::{link::CloseCode, message::Refusal, short_text::Reason};
@@ -51,8 +52,12 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     let kick = [
         "players", "kick", "anna", "--ban", "30m", "--reason", "Be kind.",
     ];
+    let before = Timestamp::now();
     let (text, _) = ask(&folder, &kick);
-    assert_eq!(text, "kicked and banned: player 1 (anna)\n");
+    let end = text.strip_prefix("kicked and banned: player 1 (anna)\nbanned until ");
+    let end: Timestamp = end.unwrap().trim().parse().unwrap();
+    let start = end - SignedDuration::from_mins(30);
+    assert!((before.as_second()..=Timestamp::now().as_second()).contains(&start.as_second()));
     let removed = || {
         EndReason::Refused(Refusal::Removed {
             reason: Reason::new("Be kind."),

@@ -19,7 +19,7 @@ const YEAR_US: i64 = 365 * 24 * 3_600_000_000;
 const SET_TIME: &str = "maintenance set-time";
 
 /// Changes a store as if it had been written under a wrong clock.
-fn shift(data: &Path, by_us: i64) {
+pub(crate) fn shift(data: &Path, by_us: i64) {
     let salvage = Store::salvage(data).unwrap();
     let identity = salvage.identity.clone();
     let remains = Remains {

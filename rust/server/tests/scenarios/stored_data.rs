@@ -12,6 +12,8 @@ use synced_protocol::{
 
 use crate::{
     operating::ask,
+    rooms::done,
+    setting_time::shift,
     support::{
         folder,
         joining::{in_room, join},
@@ -106,10 +108,18 @@ fn the_data_of_an_identity_is_corrected_exported_and_deleted_in_all_rooms() {
 #[test]
 fn an_idle_server_closes_a_saved_room_that_has_expired() {
     let folder = folder("expiry");
-    let settings = "world_dir = 'world'\nrooms = { unload_after_ms = 100, expire_after = '3s' }";
+    let settings = "world_dir = 'world'\nrooms = { unload_after_ms = 100, expire_after = '1d' }";
     fs::write(folder.join("server.toml"), settings).unwrap();
+    // A downtime counts only if it is shorter than a day, so the day passes in two.
+    for command in ["rooms create --persistent", "maintenance announce --in 10m"] {
+        let server = serve(&folder, &["--config", "server.toml"]);
+        done(&folder, command);
+        assert!(!ask(&folder, &["rooms"]).0.contains("no rooms"));
+        stop(server);
+        shift(&folder.join("world"), -13 * 3_600_000_000);
+    }
     let server = serve(&folder, &["--config", "server.toml"]);
-    ask(&folder, &["rooms", "create", "--persistent"]);
+    assert!(log(&folder).contains("deletes the persistent rooms without a visit since 20"));
     // The log is read first, because a request could wake the server.
     let is_closed = |_| {
         thread::sleep(Duration::from_millis(100));
@@ -117,4 +127,20 @@ fn an_idle_server_closes_a_saved_room_that_has_expired() {
     };
     assert!((0..600).any(is_closed), "{}", log(&folder));
     stop(server);
+}
+
+#[test]
+fn an_expiry_of_minutes_is_refused_with_the_unit_for_months() {
+    let folder = folder("expiry-typo");
+    for key in ["expire_after", "expire_records_after"] {
+        fs::write(folder.join("server.toml"), format!("rooms.{key} = '6m'")).unwrap();
+        let (error, code) = ask(
+            &folder,
+            &["serve", "--game", "cups", "--config", "server.toml"],
+        );
+        assert!(
+            code != Some(0) && error.contains(key) && error.contains("mo = months"),
+            "{error}"
+        );
+    }
 }

@@ -2,7 +2,6 @@
 
 use crate::common::{EPOCH, TestSession, config, letters::Letters, messages::*};
 use synced_protocol::{
-    control::{self, Negotiation},
     link::{CloseCode, ConnectionId},
     message::{ClientMessage, Hello, Refusal, SignedToken, TokenFault},
     short_text::Role,

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, SystemTime};
 
+use crate::output;
+
 pub(super) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// `deploy/prometheus/alerts.yml` has the same two periods.
 const NOTICE: Duration = DAY.saturating_mul(30);
@@ -33,7 +35,7 @@ impl CertificateKind {
             Self::Public => (PUBLIC_NOTICE, "replace certificate_file and key_file"),
         };
         let verb = if expiry < now { "expired" } else { "expires" };
-        let (name, date) = (self.name(), humantime::format_rfc3339_seconds(expiry));
+        let (name, date) = (self.name(), output::date(expiry));
         (expiry < now + notice)
             .then(|| format!("the {name} certificate {verb} at {date}; {advice}"))
     }

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    time::{Instant, UNIX_EPOCH},
+    time::Instant,
 };
 
 use synced_protocol::time::Micros;
@@ -53,12 +53,9 @@ impl Loss {
             .lines()
             .find_map(|line| line.split_once(" as of "))
             .unwrap();
-        let time = humantime::parse_rfc3339(time)
-            .unwrap()
-            .duration_since(UNIX_EPOCH)
-            .unwrap();
+        let time: jiff::Timestamp = time.parse().unwrap();
         Self {
-            cut: Some(Micros(time.as_micros() as u64)),
+            cut: Some(Micros(time.as_microsecond().cast_unsigned())),
             safe_until: Some(started_at),
             ..Self::default()
         }
