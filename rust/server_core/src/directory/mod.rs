@@ -72,6 +72,8 @@ pub(crate) struct Directory {
     applied: LogIndex,
     /// The format of the last applied entry. A majority of the voters has recorded it.
     format: Format,
+    /// Whether the log has never had a change.
+    is_blank: bool,
     /// When session time is next stored. Present while this server leads a stored directory.
     record_time_at: Option<Micros>,
     events: Vec<DirectoryEvent>,
@@ -109,6 +111,7 @@ impl Directory {
             state: DirectoryState::new(),
             applied: LogIndex::ZERO,
             format: Format::OLDEST_WRITTEN,
+            is_blank: true,
             record_time_at: None,
             events: vec![DirectoryEvent::Everything],
             leader: None,
@@ -216,6 +219,10 @@ impl Directory {
         {
             return;
         }
+        if self.is_blank {
+            // A cluster that has begun on empty disks has no earlier release to go back to.
+            _ = cluster.finalize(config.newest_format.number());
+        }
         let is_changing = self.is_changing_servers(cluster);
         let Some(leader) = &mut self.leader else {
             return;
@@ -290,7 +297,7 @@ impl Directory {
         cluster: &Cluster,
     ) -> Result<(), ReplicaError> {
         let DirectoryEntry { at, change } = replica::decode(data)?;
-        self.applied = index;
+        (self.applied, self.is_blank) = (index, false);
         self.format = Format::of_all([data])?;
         let is_recent = cluster.session_time(now).since(at) < RECENT_ENTRY_AGE;
         let needs_plan = matches!(change, DirectoryChange::SetDamaged { .. });
@@ -322,6 +329,7 @@ impl Directory {
 
     fn restore(&mut self, index: LogIndex, parts: &[Bytes]) -> Result<(), ReplicaError> {
         (self.state, self.applied, self.snapshot) = (DirectoryState::new(), index, None);
+        self.is_blank &= parts.is_empty();
         for part in parts {
             self.state.restore(replica::decode(part)?);
         }

@@ -14,6 +14,7 @@ use synced_harness::{
     process::Process,
     setup,
 };
+use synced_protocol::versions::Format;
 
 use crate::{CLUSTER_COMMAND_TIME, WRITES, options, start_workload, until};
 
@@ -75,6 +76,10 @@ fn a_cluster_forms_on_empty_disks_and_survives_replacements_that_wait_for_readin
     (1..=3).try_for_each(|server| until_probes(&mut cluster, server, [200, 200]))?;
     assert_eq!(status(&mut cluster, 1, "/metrics")?, 401);
     cluster.run_command(&["rooms", "create", "--code", "KWDMXB", "--persistent"])?;
+    let format = format!(" {0}/{0} ", Format::NEWEST.number());
+    until("the new cluster has the newest format", || {
+        Ok(cluster.run_command(&["status"])?.matches(&format).count() == 3)
+    })?;
     let workload = start_workload(&cluster)?;
 
     // Of three servers, a second may lose its disk only after the first has its votes back.
