@@ -12,5 +12,6 @@ mod modules;
 mod named_tests;
 mod ownership;
 mod quotes;
+mod released_api;
 mod style;
 mod workspace;
