@@ -28,7 +28,8 @@ pub const MAX_SECTION_PROPERTIES: usize = MAX_PROPERTIES - 2;
 /// The path of a mirror's last property but one. It holds an array of the default values.
 pub const DEFAULTS_PATH: &str = "@defaults";
 /// The path of a mirror's last property. It is null until the values are loaded, and then holds the
-/// [`SectionDigest`] with which they were loaded.
+/// [`SectionDigest`] with which they were loaded. In a hosted game, it is `true` for the host.
+/// For a guest, it is the time of the opening, by which a returning device recognizes the mirror.
 pub const LOADED_PATH: &str = "@loaded";
 /// The property of a record that holds the dictionary of its values.
 pub const RECORD_DATA: PropertyId = PropertyId(0);

@@ -41,6 +41,16 @@ impl Mirror {
         Some((PropertyId(id), &property.value))
     }
 
+    /// Returns what tells a guest's mirror in a hosted game from any other.
+    pub(super) fn guest_stamp(&self) -> Option<&Value> {
+        let loaded = self.0.properties.last().map(|property| &property.value);
+        loaded.filter(|value| matches!(value, Value::Int(_)))
+    }
+
+    pub(super) fn value(&self, index: usize) -> Option<&Value> {
+        self.0.properties.get(index).map(|property| &property.value)
+    }
+
     pub(super) fn properties(&self) -> impl Iterator<Item = &PropertySpec> {
         self.0
             .properties

@@ -40,6 +40,13 @@ use crate::{
 /// [method SyncedSession.change_room], assignments follow into the next room, but transactions
 /// fail.
 ///
+/// On the device, a transaction is flushed to the disk before
+/// [signal SyncedSession.mutation_confirmed], and an assignment within a quarter of a second. A
+/// change that cannot be saved is undone, and reported as `not_saved`. Running instances of the
+/// game see each other's changes, unless they have different profiles (see the option `identity` of
+/// [method SyncedSession.connect_to_server]). A hosting game's confirmation does not wait for the
+/// disk of a guest whose data it changes.
+///
 /// The environment variable `SYNCED_NODE_PLAYER_DATA` selects another folder for the file. The test
 /// runner gives each player an empty one.
 #[derive(GodotClass)]
@@ -82,8 +89,8 @@ impl SyncedPlayerData {
     #[signal]
     fn changed(property: GString);
 
-    /// Emitted when an assignment is not stored. Without a connection to this signal, an error is
-    /// printed once.
+    /// Emitted when an assignment is not stored, or the device cannot save what a hosting game has
+    /// changed. Without a connection to this signal, an error is printed once.
     #[signal]
     fn write_rejected(code: GString, message: GString);
 
@@ -279,11 +286,8 @@ impl SyncedPlayerData {
     fn enter(this: &Gd<Self>) -> Result<(), String> {
         let (session, (spec, targets)) = (context::session(), Self::define(this)?);
         driver::add_to_tree(&mut SyncedSession::singleton());
-        let section = session.with(|state| {
-            state
-                .player_data
-                .open(spec, SyncedSession::default_data_folder)
-        });
+        let folder = SyncedSession::default_data_folder();
+        let section = session.with(|state| state.player_data.open(spec, folder));
         let section = section.ok_or(
             "Another SyncedPlayerData has this section with other properties or another access. \
              Rename one of the sections.",

@@ -397,7 +397,12 @@ impl SyncedTransaction {
             return Err(Fault::new("it has no changes"));
         }
         proposal.label = label.of(&proposal.transaction);
-        let seq = session.with(|state| state.propose(proposal));
+        let seq = session.with(|state| {
+            let steps = state.player_data.own_steps(&proposal.transaction);
+            let seq = state.propose(proposal)?;
+            state.player_data.track(seq, steps);
+            Some(seq)
+        });
         seq.map(Some).ok_or_else(|| Fault::new(advice::NOT_JOINED))
     }
 

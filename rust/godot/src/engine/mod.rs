@@ -25,6 +25,7 @@ pub(crate) mod math;
 pub(crate) mod physics_interpolation;
 pub(crate) mod placement;
 pub(crate) mod pose;
+pub(crate) mod profile;
 pub(crate) mod project_settings;
 pub(crate) mod property;
 mod property_meaning;

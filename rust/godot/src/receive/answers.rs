@@ -2,6 +2,7 @@
 
 use godot::prelude::*;
 
+use synced_client::player_data::SaveFault;
 use synced_physics::{BodyEvent, Mover};
 use synced_protocol::{
     id::{ClientSeq, NodeId},
@@ -18,11 +19,14 @@ use super::{
     rpc_call,
 };
 use crate::{
+    engine::error_log,
     scene::{
         attachments, audience, confirm, confirmed_write::show_confirmed, levels, player_data,
         report,
     },
-    state::{Label, OptimisticChange, Pending, PropertyKey, SceneNode, SessionHandle},
+    state::{
+        Label, OptimisticChange, Pending, PropertyKey, SceneNode, ScriptAnswer, SessionHandle,
+    },
 };
 
 pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
@@ -30,9 +34,79 @@ pub(super) fn confirmed(session: &SessionHandle, seq: ClientSeq) {
     if let Some(pending) = &pending {
         apply_confirmation(session, seq, pending);
     }
-    if !pending.is_some_and(|pending| pending.is_automatic()) {
-        session.emit("mutation_confirmed", &[seq.0.cast_signed().to_variant()]);
+    if pending.as_ref().is_some_and(Pending::is_automatic) {
+        return;
     }
+    session.with(|state| {
+        let (me, data) = (state.connection.me(), &mut state.player_data);
+        let mut changes = pending.iter().flat_map(|pending| &pending.changes);
+        let is_only_data = changes.all(|change| data.is_mirror_of(me, change.node()));
+        data.hold_confirmation(seq, is_only_data);
+    });
+    emit_due(session);
+}
+
+/// Emits `mutation_rejected`, after the answers that precede it.
+pub(super) fn emit_rejection(
+    session: &SessionHandle,
+    seq: ClientSeq,
+    code: &'static str,
+    message: &str,
+) {
+    session.with(|state| {
+        state
+            .player_data
+            .hold_rejection(seq, code, message.to_owned())
+    });
+    emit_due(session);
+}
+
+/// Emits the answers that no longer wait for the device's disk.
+pub(crate) fn emit_due(session: &SessionHandle) {
+    while let Some(answer) = session.with(|state| state.player_data.next_answer()) {
+        let (seq, code, message) = match answer {
+            ScriptAnswer::Confirmed { seq, is_saved } => {
+                if is_saved {
+                    session.emit("transaction_decided", vslice![seq.0.cast_signed()]);
+                }
+                session.emit("mutation_confirmed", vslice![seq.0.cast_signed()]);
+                continue;
+            }
+            ScriptAnswer::Rejected { seq, code, message } => (seq, code, message),
+            ScriptAnswer::Unsaved {
+                seq,
+                fault,
+                is_only_data,
+            } => {
+                let (code, message) = report_unsaved(session, &fault, is_only_data);
+                (seq, code, message)
+            }
+        };
+        session.emit(
+            "mutation_rejected",
+            vslice![seq.0.cast_signed(), code, message],
+        );
+    }
+}
+
+/// Returns the code and the message for a transaction that the room has applied and the device has
+/// not. Prints them unless a script handles them.
+fn report_unsaved(
+    session: &SessionHandle,
+    fault: &SaveFault,
+    is_only_data: bool,
+) -> (&'static str, String) {
+    let (mut code, mut message) = player_data::describe_unsaved(fault);
+    if !is_only_data {
+        // Any other code would promise that nothing has happened.
+        code = player_data::NOT_SAVED;
+        message = format!("only the changes to the room were applied: {message}");
+    }
+    if !session.is_handled("mutation_rejected") {
+        let text = format!("the player's data was not saved ({code}): {message}");
+        error_log::error("SyncedTransaction.commit", &text);
+    }
+    (code, message)
 }
 
 fn apply_confirmation(session: &SessionHandle, seq: ClientSeq, pending: &Pending) {
@@ -88,6 +162,7 @@ pub(super) fn rejected(
     if pending.label == Label::PlayerData {
         return answer_player_data(session, seq, Err(reason));
     }
+    session.with(|state| state.player_data.untrack(seq));
     let changes = &pending.changes[..];
     for change in changes {
         if let OptimisticChange::Grab(node) = *change {
@@ -131,14 +206,7 @@ pub(super) fn rejected(
             node.emit("write_rejected", &[code.to_variant(), message.to_variant()]);
         }
     }
-    session.emit(
-        "mutation_rejected",
-        &[
-            seq.0.cast_signed().to_variant(),
-            code.to_variant(),
-            message.to_variant(),
-        ],
-    );
+    emit_rejection(session, seq, code, &described);
 }
 
 /// Reverts a proposal that the extension has made on its own.
@@ -232,16 +300,9 @@ pub(super) fn unknown(session: &SessionHandle, seq: ClientSeq) {
             change => revert(session, &change, seq, Answer::Unknown),
         }
     }
-    session.emit(
-        "mutation_rejected",
-        &[
-            seq.0.cast_signed().to_variant(),
-            "unknown".to_variant(),
-            "the result was lost with the connection. Check the current state to see whether the \
-             change was applied"
-                .to_variant(),
-        ],
-    );
+    let message = "the result was lost with the connection. Check the current state to see \
+                   whether the change was applied";
+    emit_rejection(session, seq, "unknown", message);
 }
 
 /// Reverts a change of a rejected proposal.

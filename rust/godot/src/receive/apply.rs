@@ -101,14 +101,18 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
 
 fn end_pass(session: &SessionHandle) {
     // A simulator whose states are held back is not silent.
-    if !session.with(|state| state.player_data.holds_events()) {
+    if !session.with(|state| state.player_data.holds_events() || state.player_data.holds_commits())
+    {
         session.with(|state| state.simulators().applied(clock::now()));
     }
     player_data::follow_news(session);
+    session.with(|state| state.player_data.write(Some(clock::now())));
     if session.with(|state| state.awaits_updates() || state.player_data.is_join_postponed()) {
         lifecycle::finish_join(session);
     }
-    if let Some(reason) = session.with(|state| state.connection.silent_end()) {
+    if !session.with(|state| state.player_data.holds_answers())
+        && let Some(reason) = session.with(|state| state.connection.silent_end())
+    {
         lifecycle::ended(session, &reason);
     }
 }
@@ -214,6 +218,13 @@ impl ApplyPass {
             player_data::read_ahead(state);
             return None;
         }
+        if state.player_data.holds_commits() {
+            script_free::read_trackers_ahead(state);
+            return None;
+        }
+        if state.player_data.holds_answers() && is_at_border(state) {
+            return None;
+        }
         let event = state.connection.channel()?.next_event()?;
         self.count(&event);
         self.within_commit &= !may_pause_after(&event, state);
@@ -252,6 +263,20 @@ impl ApplyPass {
         self.now = clock::now();
         self.since_reading = 0;
     }
+}
+
+/// Whether the next event ends a session or begins one, and must therefore follow all answers so
+/// far. The implicit session cannot wait, because it starts within a script's call.
+fn is_at_border(state: &mut SessionState) -> bool {
+    let mut is_border = false;
+    if !state.connection.is_implicit()
+        && let Some(channel) = state.connection.channel()
+    {
+        channel.peek(1, |next| {
+            is_border = matches!(next, SessionEvent::Ended(_) | SessionEvent::Welcomed(_));
+        });
+    }
+    is_border
 }
 
 /// Returns the node of an event whose scripts must not find that node unbound or missing.

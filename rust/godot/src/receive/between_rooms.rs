@@ -18,7 +18,8 @@ use crate::{
 const NAMED_MAX: usize = 3;
 
 pub(super) fn decided(session: &SessionHandle, seq: ClientSeq) {
-    if session.with(|state| state.proposals.decide(seq)) {
+    // A transaction is not certain before the device has saved its part.
+    if session.with(|state| !state.player_data.is_tracked(seq) && state.proposals.decide(seq)) {
         session.emit("transaction_decided", vslice![seq.0.cast_signed()]);
     }
 }

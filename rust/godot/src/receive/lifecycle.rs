@@ -15,6 +15,7 @@ use synced_scene::{LifeEvent, Work};
 use synced_transport::clock;
 
 use super::{
+    answers,
     fault::{close_code, describe, end_code},
     host_role, messages, players,
     rejoin::Sequel,
@@ -200,15 +201,8 @@ impl Remains {
         // The scripts that hear of the session's end must not assign to its data.
         player_data::follow(session);
         for seq in self.unanswered {
-            session.emit(
-                "mutation_rejected",
-                &[
-                    seq.0.cast_signed().to_variant(),
-                    "session_ended".to_variant(),
-                    "the session ended before the server confirmed or rejected the change"
-                        .to_variant(),
-                ],
-            );
+            let message = "the session ended before the server confirmed or rejected the change";
+            answers::emit_rejection(session, seq, "session_ended", message);
         }
     }
 }

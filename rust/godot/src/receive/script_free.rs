@@ -79,6 +79,24 @@ pub(super) fn apply(
     None
 }
 
+/// Applies the trackers' events while all others wait, so that no hand waits for the disk.
+pub(super) fn read_trackers_ahead(state: &mut SessionState) {
+    use SessionEvent::{Aim, Detail, Input};
+    let mut taken = Vec::new();
+    if let Some(channel) = state.connection.channel() {
+        channel.read_ahead(|event| {
+            if !matches!(event, Input { .. } | Aim { .. } | Detail { .. }) {
+                return Some(event);
+            }
+            taken.push(event);
+            None
+        });
+    }
+    for event in taken {
+        apply_to_tracker(state, event);
+    }
+}
+
 /// Returns the event if it is not for a tracker.
 fn apply_to_tracker(state: &mut SessionState, event: SessionEvent) -> Option<SessionEvent> {
     match event {

@@ -131,6 +131,7 @@ fn for_change(code: &str) -> Option<&'static str> {
         "too_many" => "Wait a few seconds. Sync a value that changes in every frame as a live one",
         "against_rules" => "Make only the changes that the room's mods and scene rules allow",
         "unknown" | "session_ended" => "Check the present state before you repeat the change",
+        "not_saved" => "Free some space on the device, or restore the file that the message names",
         "room_unavailable" => "Try again later",
         "not_transferable" => "Transfer the outermost spawned scene",
         "same_room" => "Name each room once, and compare it with SyncedSession.get_room_code()",

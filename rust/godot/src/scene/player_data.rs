@@ -7,7 +7,7 @@ use godot::prelude::*;
 use synced_client::{
     event::{CommitEnd, SessionEvent},
     limits::PLAYER_DATA_LINGER_MAX,
-    player_data::{Link, Notice},
+    player_data::{Link, Notice, SaveFault},
 };
 use synced_protocol::{
     id::NodeId, intent::Outcome, mutation::Rejection, room_part::RoomFault, value::Value,
@@ -24,6 +24,9 @@ use crate::{
     state::{DataBinding, Label, Proposal, SessionHandle, SessionState, Urgency},
 };
 
+/// The code for a change that is undone because the device cannot save it.
+pub(crate) const NOT_SAVED: &str = "not_saved";
+
 /// Gives a node that has entered the tree the values of its section.
 pub(crate) fn bind(session: &SessionHandle, binding: DataBinding) {
     take_assignments(session);
@@ -38,6 +41,13 @@ pub(crate) fn bind(session: &SessionHandle, binding: DataBinding) {
     (0..count).for_each(|index| show(session, &binding, index));
     session.with(|state| state.player_data.bind(Rc::new(binding)));
     follow(session);
+}
+
+/// Shows what the files have accepted, and what other instances have saved. Runs only before a
+/// frame's scripts, so that no value changes between their reading and their writing it.
+pub(crate) fn follow_files(session: &SessionHandle) {
+    session.with(|state| state.player_data.poll_files());
+    follow_news(session);
 }
 
 /// Runs at the end of each frame.
@@ -67,7 +77,8 @@ pub(crate) fn send(session: &SessionHandle, urgency: Urgency) {
             proposals.push(seq, pending);
             Some(seq)
         });
-        player_data.save(clock::now())
+        player_data.write(Some(clock::now()));
+        player_data.take_unreadable()
     });
     for (section, fault) in faults {
         for_each_node(session, section, |binding| {
@@ -142,6 +153,11 @@ pub(crate) fn settle(state: &mut SessionState, mut pause: impl FnMut() -> bool) 
                 Outcome::Committed { .. } => (seq, Ok(())),
                 Outcome::Aborted(abort) => (seq, Err(abort.reason)),
             },
+            Some(Some(SessionEvent::CommitEnd(_))) => {
+                let link = link(state);
+                state.player_data.advance(link);
+                continue;
+            }
             Some(_) => continue,
         };
         pending.retain(|other| *other != seq);
@@ -171,9 +187,9 @@ pub(crate) fn follow_news(session: &SessionHandle) {
 /// Shows the values that count now, and then emits the signals.
 pub(crate) fn follow(session: &SessionHandle) {
     take_assignments(session);
-    let notices = session.with(|state| {
-        let link = link(state);
-        state.player_data.follow(link)
+    let (notices, undone) = session.with(|state| {
+        let (link, data) = (link(state), &mut state.player_data);
+        (data.follow(link), data.take_undone())
     });
     while let Some((section, index)) = session.with(|state| state.player_data.next_unshown()) {
         for_each_node(session, section, |binding| show(session, binding, index));
@@ -182,6 +198,12 @@ pub(crate) fn follow(session: &SessionHandle) {
     for (section, notice) in notices {
         for_each_node(session, section, |binding| {
             announce(session, binding, notice)
+        });
+    }
+    for (section, index, fault) in undone {
+        let (code, reason) = describe_unsaved(&fault);
+        for_each_node(session, section, |binding| {
+            reject(session, binding, index, code, &reason)
         });
     }
     while let Some((player, section)) = session.with(|state| {
@@ -209,6 +231,17 @@ fn describe_fault(fault: Unsupported) -> String {
     match fault {
         Unsupported::UnsyncedNode => "a node cannot be stored. Store its scene's path".to_owned(),
         fault => fault.to_string(),
+    }
+}
+
+/// Returns the code and the reason for a change that the device has not saved.
+pub(crate) fn describe_unsaved(fault: &SaveFault) -> (&'static str, String) {
+    match fault {
+        SaveFault::Refused(reason) => (
+            reason.code(),
+            "another instance of the game has changed the player's data first".to_owned(),
+        ),
+        SaveFault::Disk(text) => (NOT_SAVED, text.clone()),
     }
 }
 

@@ -28,7 +28,7 @@ use crate::{
         xr_tools::{self, XrToolsPass},
         xr_trackers::XrTrackerPass,
     },
-    receive::{apply, messages, playout::PlayoutPass, reports, room_lists},
+    receive::{answers, apply, messages, playout::PlayoutPass, reports, room_lists},
     scene::{
         arrival,
         attachments::dropping,
@@ -90,6 +90,10 @@ impl EarlyFrame {
         session.with(|state| state.connection.release_retired());
         hand_over::set_away(session, AwayReason::Headset, openxr::is_unattended());
         saved_world::report_finished(session);
+        session.as_shared_code(|| {
+            player_data::follow_files(session);
+            answers::emit_due(session);
+        });
         if session.with(|state| state.connection.is_idle()) {
             authored::advance(session, clock::now() + budget);
             self.xr_trackers.show_others(session, &features.blocks);

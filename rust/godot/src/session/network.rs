@@ -40,7 +40,7 @@ use super::{
     device_key::ServerKey, mods::GameMods, room_cache::RoomFiles, saved_world, server_log,
 };
 use crate::{
-    engine::heap::SessionMemory,
+    engine::{heap::SessionMemory, profile::Profile},
     state::{HostedWorld, LocalSession, NetworkThreads, ObservedServer, Route, SeenTimes},
 };
 
@@ -106,12 +106,7 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
     let predicted = GameMods::load(&route.mods)?.into_prediction();
     let mut session = route.config.clone();
     session.seen = seen.of(&route);
-    let device = session.device.take().map(|profile| ServerKey {
-        profile,
-        address: route.address.clone(),
-        trust: route.trust.clone(),
-        contact: route.contact.clone(),
-    });
+    let device = ServerKey::of(&route);
     let endpoint = endpoint(&route)?;
     let waker = Waker::new();
     let wake = waker.clone();
@@ -188,6 +183,7 @@ pub(crate) fn host(
     options: HostOptions,
     carrier: Option<CarrierPath>,
     identity_dir: &Path,
+    profile: Option<Profile>,
     mut session: SessionConfig,
 ) -> Result<NetworkThreads, StartFault> {
     let (listen, lan_name) = (options.listen, options.lan_name.clone());
@@ -213,7 +209,8 @@ pub(crate) fn host(
     let invite = address(reachable_ip(listen.ip()), port)?.pinned(fingerprint);
     let near = address(loopback(listen.ip()), port)?.pinned(fingerprint);
     // There is no network between a host and its own server, so no conditions are emulated.
-    let threads = connect(near_route(near, None, session), &SeenTimes::default())?;
+    let route = near_route(near, None, profile, session);
+    let threads = connect(route, &SeenTimes::default())?;
     Ok(threads.with_server(server, guests, announcer, carrier, invite, world))
 }
 
@@ -280,15 +277,22 @@ fn embedded_server(
 pub(crate) fn host_or_join(
     options: HostOptions,
     identity_dir: &Path,
+    profile: Option<Profile>,
     conditioner: NetworkConditioner,
     session: SessionConfig,
     seen: &SeenTimes,
 ) -> Result<NetworkThreads, StartFault> {
     let listen = options.listen;
-    match host(options, None, identity_dir, session.clone()) {
+    match host(
+        options,
+        None,
+        identity_dir,
+        profile.clone(),
+        session.clone(),
+    ) {
         Err(StartFault::PortTaken(_)) => {
             let near = address(loopback(listen.ip()), listen.port())?;
-            connect(near_route(near, Some(conditioner), session), seen)
+            connect(near_route(near, Some(conditioner), profile, session), seen)
         }
         started => started,
     }
@@ -301,6 +305,7 @@ const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
 fn near_route(
     address: ServerAddress,
     conditioner: Option<NetworkConditioner>,
+    profile: Option<Profile>,
     config: SessionConfig,
 ) -> Route {
     Route {
@@ -317,6 +322,7 @@ fn near_route(
         udp_history: UdpHistory::default(),
         carrier: None,
         config,
+        profile,
         mods: Vec::new(),
         cache_dir: None,
         cache_bytes: 0,

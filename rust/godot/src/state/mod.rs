@@ -48,7 +48,7 @@ pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, OwnHolder, Resumer
 pub(crate) use nodes::watch_list::{
     ActiveNode, RestingProperty, SMALL_LEVEL_NODES, Source, TURNS, WatchList, WatchedProperty,
 };
-pub(crate) use player_data::{DataBinding, Urgency};
+pub(crate) use player_data::{DataBinding, ScriptAnswer, Urgency};
 pub(crate) use session_handle::SessionHandle;
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;

@@ -16,7 +16,7 @@ use synced_transport::CarrierRole;
 
 use super::{
     SyncedSession,
-    start::{CONNECT_OPTIONS, identity_dir},
+    start::{CONNECT_OPTIONS, identity_dir, profile},
 };
 use crate::{
     classes::{context, optional::OptionalDictionary},
@@ -80,9 +80,12 @@ impl SyncedSession {
     /// `url` may be empty with `fingerprint` or `allow_unverified`. `timeout_msec` is `15000`.
     ///
     /// The option `identity` applies to a player without a token (see
-    /// [method get_player_identity]). With `true`, the default, each running instance of the game
-    /// on this device is its own player. A [String] selects a profile on this device by name. With
-    /// `false`, the player has no identity.
+    /// [method get_player_identity]). With `true`, the default, all instances of the game on this
+    /// device share one save and one identity, which is that of slot `0`. An instance that joins a
+    /// server while another is there has the identity of the next free slot. Instances that the
+    /// editor has started have a slot each, with its own save. An [int] selects a slot, as does the
+    /// environment variable `SYNCED_NODE_SLOT`. A [String] selects a profile on this device by
+    /// name. With `false`, the player has no identity.
     ///
     /// Returns [constant OK] immediately if the attempt has started. [signal session_joined] or
     /// [signal session_failed] is emitted later.
@@ -146,12 +149,12 @@ impl SyncedSession {
     ) -> Error {
         Self::begin(this, "host", |session, streams| {
             let options = Options::new(&options, &[&HOST_OPTIONS[..], &["carrier"]].concat())?;
-            let config = session.config(&options, streams)?;
+            let (config, profile) = (session.config(&options, streams)?, profile(&options)?);
             session.open_blocks(Some(&options));
             let hosting = host_options(&options)?;
             let carriers = &session.features.carriers;
             carriers.start(options.value("carrier"), CarrierRole::Host, |path| {
-                network::host(hosting, path, &identity_dir(), config)
+                network::host(hosting, path, &identity_dir(), profile, config)
             })
         })
     }
@@ -199,11 +202,12 @@ impl SyncedSession {
     ) -> Error {
         Self::begin(this, "quick_start", |session, streams| {
             let options = Options::new(&options, &HOST_OPTIONS)?;
-            let config = session.config(&options, streams)?;
+            let (config, profile) = (session.config(&options, streams)?, profile(&options)?);
             session.open_blocks(Some(&options));
             network::host_or_join(
                 host_options(&options)?,
                 &identity_dir(),
+                profile,
                 session.emulated_network.begin_session()?,
                 config,
                 session.state.borrow().connection.seen_before(),

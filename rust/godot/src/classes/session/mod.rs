@@ -365,13 +365,15 @@ impl SyncedSession {
     pub(crate) fn transaction_decided(sequence: i64);
 
     /// Emitted when one of this player's proposals is confirmed. Every player sees the change, and
-    /// it is never reverted.
+    /// it is never reverted. This player's own data is then also on the device's disk, unless a
+    /// dedicated server stores it.
     #[signal]
     pub(crate) fn mutation_confirmed(sequence: i64);
 
     /// Emitted when one of this player's proposals is rejected. Use `code` in scripts, and show
     /// `message` to the user. The code is `unknown` if the proposal was decided while the
     /// connection was lost, and `session_ended` if the session ended before it was decided.
+    /// With `not_saved`, only the changes to this player's own data are undone.
     /// While this signal is connected, the rejections that it reports are not printed.
     #[signal]
     pub(crate) fn mutation_rejected(sequence: i64, code: GString, message: GString);

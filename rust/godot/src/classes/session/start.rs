@@ -16,11 +16,14 @@ use synced_transport::{
 use super::SyncedSession;
 use crate::{
     classes::{context, driver},
-    engine::{error_log, game_server},
+    engine::{
+        error_log, game_server,
+        profile::{Profile, SLOTS_MAX},
+    },
     receive::lifecycle::Remains,
     scene::{hosting, player_data, shift},
     session::{
-        device_key, monitors,
+        monitors,
         network::{self, StartFault},
         options::Options,
         room_cache,
@@ -202,6 +205,7 @@ impl SyncedSession {
     ) -> Result<Route, StartFault> {
         let (address, timeout) = (address(url)?, timeout(options)?);
         let mut config = self.config(options, streams)?;
+        let profile = profile(options)?;
         self.open_blocks(Some(options));
         // A short timeout is meant for an unreachable server, and must not cut a download short.
         let answer_timeout = Micros(timeout.as_micros() as u64);
@@ -216,6 +220,7 @@ impl SyncedSession {
             address,
             timeout,
             config,
+            profile,
             mods: options.texts("mods")?,
             conditioner: Some(self.emulated_network.begin_session()?),
             udp_history: self.udp_history.clone(),
@@ -227,18 +232,21 @@ impl SyncedSession {
 
     /// Starts to read the blocks and the data of the profile that the options select.
     pub(super) fn open_blocks(&self, options: Option<&Options>) {
-        let path = device_key::block_file(options, &identity_dir());
-        self.features.blocks.with(|blocks| blocks.open(path));
+        let chosen = options.and_then(|options| profile(options).ok()?);
+        // A player without an identity has this instance's own files.
+        let profile = chosen.unwrap_or_else(|| Profile::own(identity_dir()));
+        self.features
+            .blocks
+            .with(|blocks| blocks.open(profile.block_file()));
         // The device's data stays with its profile until the game names another.
-        if options.is_some_and(|options| options.value("identity").is_some()) {
-            let folder = device_key::data_folder(options, &identity_dir());
+        if options.is_some_and(|options| options.has("identity")) {
             self.state
-                .with(|state| state.player_data.set_folder(folder));
+                .with(|state| state.player_data.set_folder(profile.data_folder()));
         }
     }
 
     pub(in crate::classes) fn default_data_folder() -> PathBuf {
-        device_key::data_folder(None, &identity_dir())
+        Profile::own(identity_dir()).data_folder()
     }
 
     pub(super) fn game(&self) -> Game {
@@ -268,7 +276,6 @@ impl SyncedSession {
             live: streams.live,
             playout: streams.playout,
             standby_connections: standby_connections(tuning::integer("standby_connections")?)?,
-            device: device_key::of_profile(options, &identity_dir())?,
             observers: self.state.with(|state| state.view.begin_session()),
             ..SessionConfig::new(self.game(), name)
         };
@@ -279,6 +286,25 @@ impl SyncedSession {
         }
         Ok(config)
     }
+}
+
+/// Returns the profile that the option `identity` selects, or `None` for no identity.
+pub(super) fn profile(options: &Options) -> Result<Option<Profile>, String> {
+    let (folder, key) = (identity_dir(), "identity");
+    Ok(match options.value(key).map(|value| value.get_type()) {
+        None => Some(Profile::own(folder)),
+        Some(VariantType::BOOL) => options.boolean(key)?.then(|| Profile::own(folder)),
+        Some(VariantType::INT) => {
+            let slot = options.integer(key, 0, 0..=u64::from(SLOTS_MAX - 1))?;
+            Some(Profile::in_slot(folder, slot as u32))
+        }
+        Some(_) => {
+            let name = options.text(key, "");
+            let name =
+                name.map_err(|_| "option \"identity\" must be a bool, an int or a String")?;
+            Some(Profile::named(folder, name))
+        }
+    })
 }
 
 pub(super) fn address(url: &str) -> Result<ServerAddress, String> {

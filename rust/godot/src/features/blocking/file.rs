@@ -72,14 +72,25 @@ impl BlockFile {
         }
         let (path, changes) = (self.path.clone(), std::mem::take(&mut self.unwritten));
         self.writer = self.spawn(move || {
-            // The first read may have failed, or another instance may have added to the file.
-            let mut names = read(&path)?;
-            for (identity, name) in changes {
-                change(&mut names, identity, name);
-            }
-            let line = |(identity, name)| format!("{identity} {name}\n");
             path.parent().map_or(Ok(()), fs::create_dir_all)?;
-            file::replace(&path, &names.into_iter().map(line).collect::<String>())
+            let _lock = file::lock(&path.with_extension("lock"))?;
+            // The first read may have failed, or another instance may have added to the file.
+            let old = read_bytes(&path)?;
+            let is_kept = |line: &&[u8]| match entry(line) {
+                Some((identity, _)) => !changes.contains_key(&identity),
+                None => !line.is_empty(),
+            };
+            let mut new = Vec::new();
+            for line in old.split(|byte| *byte == b'\n').filter(is_kept) {
+                new.extend([line, b"\n"].concat());
+            }
+            for (identity, name) in &changes {
+                new.extend(
+                    name.iter()
+                        .flat_map(|name| format!("{identity} {name}\n").into_bytes()),
+                );
+            }
+            file::replace(&path, &new)
         });
     }
 
@@ -126,18 +137,27 @@ fn change(names: &mut Names, identity: PlayerIdentity, name: Option<String>) {
     };
 }
 
-/// Skips damaged lines.
+/// Skips damaged lines, which a write leaves as they are.
 fn read(path: &Path) -> io::Result<Names> {
-    let bytes = match fs::read(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-        result => result?,
-    };
-    let entry = |line: &str| {
-        let (identity, name) = line.split_once(' ').unwrap_or((line, ""));
-        Some((parse_identity(identity)?, name.to_owned()))
-    };
-    let text = String::from_utf8_lossy(&bytes);
-    Ok(text.lines().filter_map(entry).collect())
+    let bytes = read_bytes(path)?;
+    Ok(bytes
+        .split(|byte| *byte == b'\n')
+        .filter_map(entry)
+        .collect())
+}
+
+fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
+    match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        result => result,
+    }
+}
+
+fn entry(line: &[u8]) -> Option<(PlayerIdentity, String)> {
+    let line = String::from_utf8_lossy(line);
+    let line = line.trim_end_matches('\r');
+    let (identity, name) = line.split_once(' ').unwrap_or((line, ""));
+    Some((parse_identity(identity)?, name.to_owned()))
 }
 
 #[cfg(test)]
@@ -155,6 +175,7 @@ mod tests {
         file.set(ann, None);
         file.set(cy, Some(&format!("Cy\n{di}")));
         drop(file);
+        assert!(fs::read(&path)?.starts_with(b"\xff\0\n"));
         assert!(BlockFile::open(path).names().keys().eq(&[ben, cy]));
         Ok(())
     }

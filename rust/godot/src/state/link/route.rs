@@ -8,6 +8,8 @@ use synced_transport::{
     CarrierPath, FirstContact, NetworkConditioner, ServerAddress, Trust, UdpHistory,
 };
 
+use crate::engine::profile::Profile;
+
 /// The arguments of a connection. They are kept, so that a room change can repeat them.
 #[derive(Debug, Clone)]
 pub(crate) struct Route {
@@ -21,8 +23,9 @@ pub(crate) struct Route {
     pub udp_history: UdpHistory,
     /// Replaces the hosts of `address`.
     pub carrier: Option<CarrierPath>,
-    /// Its device key is the profile's, from which the server's is yet to be derived.
     pub config: SessionConfig,
+    /// `None` for a player without an identity.
+    pub profile: Option<Profile>,
     /// The paths of the mods that predict the server's decisions.
     pub mods: Vec<String>,
     /// The folder of the stored rooms, or `None` for a server that a game on this machine hosts.

@@ -1,146 +1,88 @@
-//! The file that holds one section of a player's data on the device.
+//! The text of the file that holds one section of a player's data on the device.
+//!
+//! Each line after the header has an encoded value in hexadecimal digits, and its path. The first
+//! of them is a checksum of the rest. A file without one is read too.
 
-use std::{
-    collections::BTreeMap,
-    fs, io,
-    path::{Path, PathBuf},
-    thread::{self, JoinHandle},
-};
+use ring::digest::{SHA256, digest};
+use synced_client::player_data::Values;
+use synced_protocol::{hexadecimal, value::Value};
 
-use synced_protocol::{hexadecimal, time::Micros, value::Value};
-
-use crate::engine::file;
-
-/// The first line. Each further line has an encoded value in hexadecimal digits, and its path.
 const HEADER: &str = "SyncedPlayerData 1";
-/// The least time between two writes, because a script may assign in every frame.
-const WRITE_INTERVAL: Micros = Micros::from_millis(250);
+/// The last line sets this path to null. A release without checksums keeps only that line, and so
+/// leaves no outdated checksum in a file that it changes.
+const CHECKSUM_PATH: &str = "@checksum";
 
-/// The values of a file, which another thread writes. Values that the game no longer lists stay.
-#[derive(Debug)]
-pub(super) struct DataFile {
-    path: PathBuf,
-    /// `None` if the file cannot be read. It is then never overwritten.
-    values: Option<BTreeMap<String, Value>>,
-    is_outdated: bool,
-    write_at: Micros,
-    writer: Option<JoinHandle<io::Result<()>>>,
-    fault: Option<String>,
+/// Returns `None` if the file is damaged, or from a newer release.
+pub(super) fn decode(bytes: &[u8]) -> Option<Values> {
+    let text = str::from_utf8(bytes).ok()?.replace("\r\n", "\n");
+    let body = text.strip_prefix(HEADER)?.strip_prefix('\n')?;
+    let (first, rest) = body.split_once('\n')?;
+    let has_checksum = first.contains(CHECKSUM_PATH) && entry(first)?.1 != Value::Nil;
+    if !body.ends_with('\n') || has_checksum && entry(first)?.1 != checksum(rest) {
+        return None;
+    }
+    let mut values: Values = body.lines().map(entry).collect::<Option<_>>()?;
+    values.remove(CHECKSUM_PATH);
+    Some(values)
 }
 
-impl DataFile {
-    /// Reads the file, which need not exist. This is a part of loading a scene, whose `_ready()`
-    /// needs the values.
-    pub(super) fn open(folder: &Path, section: &str) -> Self {
-        let path = folder.join(format!("{section}.txt"));
-        let values = read(&path);
-        let fault = values.as_ref().err().map(|error| {
-            format!(
-                "cannot read {}: {error}. Nothing is saved on this device until that file is \
-                 restored or deleted",
-                path.display()
-            )
-        });
-        Self {
-            path,
-            values: values.ok(),
-            is_outdated: false,
-            write_at: Micros::ZERO,
-            writer: None,
-            fault,
-        }
-    }
-
-    pub(super) fn get(&self, path: &str) -> Option<Value> {
-        self.values.as_ref()?.get(path).cloned()
-    }
-
-    pub(super) fn set<'a>(&mut self, changed: impl Iterator<Item = (&'a str, &'a Value)>) {
-        if let Some(values) = &mut self.values {
-            values.extend(changed.map(|(path, value)| (path.to_owned(), value.clone())));
-            self.is_outdated = true;
-        }
-    }
-
-    /// Continues to write, and returns any error since the last call.
-    pub(super) fn poll(&mut self, now: Micros) -> Option<String> {
-        if self.writer.as_ref().is_some_and(JoinHandle::is_finished) {
-            self.join();
-        }
-        if self.is_outdated && self.writer.is_none() && self.write_at <= now {
-            self.write_at = now + WRITE_INTERVAL;
-            self.write();
-        }
-        self.fault.take()
-    }
-
-    /// Completes the file, because the process may end at any moment.
-    pub(super) fn finish(&mut self) {
-        self.join();
-        if self.is_outdated {
-            self.write();
-            self.join();
-        }
-    }
-
-    fn write(&mut self) {
-        self.is_outdated = false;
-        let (path, values) = (self.path.clone(), self.values.clone().unwrap_or_default());
-        let builder = thread::Builder::new().name("synced-data".to_owned());
-        match builder.spawn(move || write(&path, &values)) {
-            Ok(writer) => self.writer = Some(writer),
-            Err(error) => self.fail(&error),
-        }
-    }
-
-    fn join(&mut self) {
-        if let Some(Ok(Err(error))) = self.writer.take().map(JoinHandle::join) {
-            self.fail(&error);
-        }
-    }
-
-    fn fail(&mut self, error: &io::Error) {
-        self.is_outdated = true;
-        self.fault = Some(format!(
-            "cannot write {}: {error}. Free some space, or make that folder writable",
-            self.path.display()
-        ));
-    }
+pub(super) fn encode(values: &Values) -> String {
+    let lines = values.iter().map(|(path, value)| line(path, value));
+    let rest: String = lines.chain([line(CHECKSUM_PATH, &Value::Nil)]).collect();
+    let first = line(CHECKSUM_PATH, &checksum(&rest));
+    format!("{HEADER}\n{first}{rest}")
 }
 
-impl Drop for DataFile {
-    fn drop(&mut self) {
-        self.finish();
-    }
+fn entry(line: &str) -> Option<(String, Value)> {
+    let (value, path) = line.split_once(' ')?;
+    let value = Value::from_bytes(&hexadecimal::decode(value)?).ok()?;
+    Some((path.to_owned(), value))
 }
 
-fn read(path: &Path) -> io::Result<BTreeMap<String, Value>> {
-    let text = match fs::read_to_string(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeMap::new()),
-        result => result?,
-    };
-    let entry = |line: &str| {
-        let (value, path) = line.split_once(' ')?;
-        Some((
-            path.to_owned(),
-            Value::from_bytes(&hexadecimal::decode(value)?).ok()?,
-        ))
-    };
-    let mut lines = text.lines();
-    let values = lines
-        .next()
-        .filter(|first| *first == HEADER)
-        .and_then(|_| lines.map(entry).collect());
-    values.ok_or_else(|| io::Error::other("it is damaged, or from a newer version of the game"))
+fn line(path: &str, value: &Value) -> String {
+    let mut bytes = Vec::new();
+    value.encode(&mut bytes);
+    format!("{} {path}\n", hexadecimal::encode(&bytes))
 }
 
-fn write(path: &Path, values: &BTreeMap<String, Value>) -> io::Result<()> {
-    let mut text = format!("{HEADER}\n");
-    for (path, value) in values {
-        let mut bytes = Vec::new();
-        value.encode(&mut bytes);
-        text.extend([&hexadecimal::encode(&bytes), " ", path, "\n"]);
+fn checksum(text: &str) -> Value {
+    Value::PackedByteArray(digest(&SHA256, text.as_bytes()).as_ref()[..8].into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn values() -> Values {
+        let entries = [
+            ("coins", Value::Int(510)),
+            ("name", Value::String("a".into())),
+        ];
+        entries.map(|(path, value)| (path.to_owned(), value)).into()
     }
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    file::replace(path, &text)
+
+    #[test]
+    fn no_truncation_and_no_changed_bit_gives_other_values() {
+        let bytes = encode(&values()).into_bytes();
+        assert_eq!(decode(&bytes), Some(values()));
+        for position in 0..bytes.len() {
+            assert_eq!(decode(&bytes[..position]), None, "cut at {position}");
+            for bit in 0..8 {
+                let mut changed = bytes.clone();
+                changed[position] ^= 1 << bit;
+                let has_all = |read: Values| values().iter().all(|(at, one)| read[at] == *one);
+                assert!(decode(&changed).is_none_or(has_all), "byte {position}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_release_without_checksums_can_change_the_file() {
+        let text = encode(&values());
+        let mut old: Values = text.lines().skip(1).filter_map(entry).collect();
+        old.insert("coins".to_owned(), Value::Int(1));
+        let lines: String = old.iter().map(|(path, value)| line(path, value)).collect();
+        let read = decode(format!("{HEADER}\n{lines}").as_bytes()).unwrap();
+        assert_eq!((read.len(), &read["coins"]), (2, &Value::Int(1)));
+    }
 }

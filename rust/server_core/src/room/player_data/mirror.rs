@@ -143,7 +143,13 @@ pub(in crate::room) fn open(
         return Err(TOO_LARGE);
     }
     let (defaults, loaded) = if is_on_devices(context.io) {
-        (Value::Array(Vec::new()), Value::Bool(true))
+        let opened_at = context.io.now + context.io.config.epoch_offset;
+        let loaded = if known.hosts() {
+            Value::Bool(true)
+        } else {
+            Value::Int(opened_at.0.cast_signed())
+        };
+        (Value::Array(Vec::new()), loaded)
     } else {
         let identity = known
             .identity()

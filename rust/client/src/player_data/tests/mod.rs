@@ -1,5 +1,7 @@
 //! The races between a script's assignments and the room's answers.
 
+mod hosted;
+
 use synced_protocol::{
     id::{ClientSeq, LogIndex, PlayerId, PropertyId},
     mutation::{Access, Guard, Lane, Mutation, PropertySpec, Rejection, Spawn, Transaction},
@@ -9,7 +11,7 @@ use synced_protocol::{
     value::Value::{self, Int},
 };
 
-use super::{Link, Mirrors, Notice, Section, SectionSpec};
+use super::{Link, Mirrors, Notice, Save, Section, SectionSpec};
 use crate::event::{SessionEvent, SpawnedNode};
 
 const ME: PlayerId = PlayerId(2);
@@ -18,6 +20,7 @@ const CONFLICT: Rejection = Rejection::Room(RoomFault::Conflict);
 struct Game {
     section: Section,
     mirrors: Mirrors,
+    save: Save,
     sent: Vec<Transaction>,
     now: Micros,
 }
@@ -31,9 +34,12 @@ impl Game {
             write,
             properties: vec![("coins".to_owned(), Int(0))],
         });
-        section.load_from_device(|_| Some(Int(3)));
+        let mut save = Save::default();
+        save.load("progress", [("coins".to_owned(), Int(3))].into());
+        section.load_from_device(&save);
         let mut game = Self {
             section,
+            save,
             mirrors: Mirrors::default(),
             sent: Vec::new(),
             now: Micros::ZERO,
@@ -59,24 +65,14 @@ impl Game {
             lane: Lane::Spawn,
             value: Value::Bool(true),
         });
-        self.mirrors
-            .apply(SessionEvent::Spawned(Box::new(SpawnedNode {
-                last_toucher: Default::default(),
-                spawn,
-                versions: Vec::new(),
-                simulator: Default::default(),
-                audience: None,
-                attachment: None,
-                location: None,
-                is_gift: false,
-                round: Default::default(),
-            })));
+        self.mirrors.apply(spawned(spawn));
         assert_eq!(self.frame().last(), Some(&Notice::Loaded));
     }
 
     fn frame(&mut self) -> Vec<Notice> {
         self.now = self.now + Micros::from_secs(1);
-        self.section.follow(Link::Service(ME), &self.mirrors);
+        self.section
+            .follow(Link::Service(ME), &self.mirrors, &mut self.save);
         self.section.send_if_due(self.now, |transaction| {
             self.sent.push(transaction);
             Some(ClientSeq(self.sent.len() as u64))
@@ -85,7 +81,7 @@ impl Game {
     }
 
     fn assign(&mut self, coins: i64) {
-        self.section.assign(0, Int(coins));
+        self.section.assign(0, Int(coins), &mut self.save);
         self.frame();
     }
 
@@ -100,10 +96,28 @@ impl Game {
     }
 
     fn answer(&mut self, answer: Result<(), Rejection>) -> Vec<Notice> {
-        self.section
-            .on_answer(self.now, ClientSeq(self.sent.len() as u64), answer);
+        self.section.on_answer(
+            self.now,
+            ClientSeq(self.sent.len() as u64),
+            answer,
+            &mut self.save,
+        );
         self.frame()
     }
+}
+
+fn spawned(spawn: Spawn) -> SessionEvent {
+    SessionEvent::Spawned(Box::new(SpawnedNode {
+        last_toucher: Default::default(),
+        spawn,
+        versions: Vec::new(),
+        simulator: Default::default(),
+        audience: None,
+        attachment: None,
+        location: None,
+        is_gift: false,
+        round: Default::default(),
+    }))
 }
 
 fn write(from: i64, to: i64) -> Transaction {
@@ -152,8 +166,8 @@ fn a_write_is_repeated_until_another_device_has_changed_its_property() {
 #[test]
 fn an_assignment_between_two_rooms_reaches_the_second() {
     let mut game = Game::new();
-    game.section.end_session(&game.mirrors);
-    game.section.assign(0, Int(11));
+    game.section.end_session(&game.mirrors, &mut game.save);
+    game.section.assign(0, Int(11), &mut game.save);
     game.join(10);
     assert_eq!(game.sent, [write(10, 11)]);
 }
@@ -162,17 +176,17 @@ fn an_assignment_between_two_rooms_reaches_the_second() {
 fn the_values_of_a_service_never_reach_the_device() {
     let mut game = Game::new();
     game.assign(11);
-    game.section.end_session(&game.mirrors);
-    game.section.follow(Link::Offline, &Mirrors::default());
+    game.section.end_session(&game.mirrors, &mut game.save);
+    game.section
+        .follow(Link::Offline, &Mirrors::default(), &mut game.save);
     assert_eq!(game.section.value(0), &Int(3));
-    assert!(game.section.take_unsaved().is_none());
-    game.section.assign(0, Int(4));
-    assert!(
-        game.section
-            .take_unsaved()
-            .unwrap()
-            .eq([("coins", &Int(4))])
-    );
+    assert_eq!(game.save.poll_batch(None), None);
+    game.section.assign(0, Int(4), &mut game.save);
+    let mut files = Default::default();
+    for change in game.save.poll_batch(None).unwrap() {
+        change.apply(&mut files).unwrap();
+    }
+    assert_eq!(files["progress"]["coins"], Int(4));
 }
 
 #[test]
@@ -180,7 +194,7 @@ fn an_unanswered_write_is_repeated_in_the_next_room_unless_it_was_stored() {
     for (stored, writes) in [(10, 2), (11, 1)] {
         let mut game = Game::new();
         game.assign(11);
-        game.section.end_session(&game.mirrors);
+        game.section.end_session(&game.mirrors, &mut game.save);
         game.join(stored);
         assert_eq!(game.sent, vec![write(10, 11); writes]);
     }

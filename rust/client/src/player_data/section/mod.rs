@@ -1,35 +1,30 @@
 //! One section of this player's data, across all sessions of a running game.
 
+mod hosted;
+
 use std::collections::VecDeque;
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, PropertyId},
-    mutation::{Access, Guard, Limit, Mutation, Rejection, Spawn, Transaction},
+    mutation::{Guard, Limit, Mutation, Rejection, Spawn, Transaction},
     player_data::{fits_record, mirror_id, record_key, value_hash},
     room_part::RoomFault,
     time::Micros,
     value::Value,
 };
 
-use super::mirrors::{Mirror, Mirrors};
+use super::{
+    change::{CONFLICT, is_same},
+    mirrors::{Mirror, Mirrors},
+    save::Save,
+    spec::SectionSpec,
+};
 
 /// The least time between two writes. Each is a transaction between rooms, and a script may assign
 /// in every frame.
 const WRITE_INTERVAL: Micros = Micros::from_millis(100);
 /// The time after which a request is repeated that the servers could not handle.
 const RETRY_INTERVAL: Micros = Micros::from_secs(1);
-const CONFLICT: Rejection = Rejection::Room(RoomFault::Conflict);
-
-/// A section as the game defines it.
-#[derive(Debug, Clone, PartialEq)]
-pub struct SectionSpec {
-    /// A [valid](synced_protocol::player_data::is_section_name) name.
-    pub name: String,
-    /// Who may change the section.
-    pub write: Access,
-    /// The path of each property, with the value of a new player.
-    pub properties: Vec<(String, Value)>,
-}
 
 /// The game's connection, as far as it decides where the data is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,9 +69,33 @@ struct Slot {
     value: Value,
     /// The value that the mirror has once all writes in flight are confirmed.
     base: Value,
-    on_device: Value,
+    /// In a hosted game: the mirror's last value that the device has taken into account.
+    in_room: Value,
+    /// In a hosted game: the value from before the assignments that the room has not confirmed.
+    assigned_over: Option<Value>,
+    /// Why such an assignment was undone, until the game has the device's value again.
+    undone_by: Option<Rejection>,
     /// Whether the value was assigned while the game connected, perhaps to a service.
     is_early: bool,
+}
+
+impl Slot {
+    /// Starts with a hosted game's mirror that has this value.
+    fn begin_room(&mut self, value: Value) {
+        self.base.clone_from(&value);
+        (self.in_room, self.assigned_over) = (value, None);
+    }
+}
+
+/// One property of an undecided write.
+#[derive(Debug)]
+struct Written {
+    index: usize,
+    /// The base that the write has replaced.
+    former: Value,
+    sent: Value,
+    /// In a hosted game: whether a rejection undoes the value. Otherwise it comes from the device.
+    is_assignment: bool,
 }
 
 /// The state machine of a section. An assignment is a compare-and-set, so it never overwrites a
@@ -89,9 +108,11 @@ pub struct Section {
     stage: Stage,
     /// Whether the values are a service's, which never reach the device's file.
     is_of_service: bool,
-    is_unsaved: bool,
-    /// Each undecided write, with the index and the former base of its properties.
-    in_flight: VecDeque<(ClientSeq, Vec<(usize, Value)>)>,
+    /// This player's id while it is in a hosted game, even if it is reconnecting.
+    hosted_as: Option<PlayerId>,
+    /// Whether the device lacks the values of a hosted game's mirror, which a return needs.
+    is_room_unnoted: bool,
+    in_flight: VecDeque<(ClientSeq, Vec<Written>)>,
     send_at: Micros,
     notices: VecDeque<Notice>,
 }
@@ -103,7 +124,9 @@ impl Section {
         let slot = |(_, value): &(_, Value)| Slot {
             value: value.clone(),
             base: value.clone(),
-            on_device: value.clone(),
+            in_room: value.clone(),
+            assigned_over: None,
+            undone_by: None,
             is_early: false,
         };
         Self {
@@ -112,7 +135,8 @@ impl Section {
             link: Link::Offline,
             stage: Stage::Closed,
             is_of_service: false,
-            is_unsaved: false,
+            hosted_as: None,
+            is_room_unnoted: false,
             in_flight: VecDeque::new(),
             send_at: Micros::ZERO,
             notices: VecDeque::new(),
@@ -151,28 +175,36 @@ impl Section {
         self.notices.pop_front()
     }
 
-    /// Takes the values of the device's file, which `stored` returns by their path.
-    pub fn load_from_device(&mut self, stored: impl Fn(&str) -> Option<Value>) {
-        for (slot, (path, default)) in self.slots.iter_mut().zip(&self.spec.properties) {
-            slot.on_device = stored(path).unwrap_or_else(|| default.clone());
-        }
+    /// Takes the values of a save that was just loaded.
+    pub fn load_from_device(&mut self, save: &Save) {
         if !self.is_of_service {
-            self.return_to_device();
+            self.return_to_device(save);
         }
     }
 
-    /// Returns the path and the value of each property, if the device's file is outdated.
-    pub fn take_unsaved(&mut self) -> Option<impl Iterator<Item = (&str, &Value)>> {
-        let paths = self.spec.properties.iter().map(|(path, _)| path.as_str());
-        std::mem::take(&mut self.is_unsaved)
-            .then(|| paths.zip(self.slots.iter().map(|slot| &slot.on_device)))
+    /// Takes the values of a save that has [changed](Save::refresh).
+    pub fn follow_device(&mut self, save: &Save) {
+        if self.is_of_service {
+            return;
+        }
+        for index in 0..self.slots.len() {
+            let value = save.value(&self.spec, index);
+            if !is_same(&self.slots[index].value, value) {
+                self.slots[index].value = value.clone();
+                self.forget_assignment(index);
+                self.notices.push_back(Notice::Changed(index));
+            }
+            let reason = self.slots[index].undone_by.take();
+            self.notices
+                .extend(reason.map(|reason| Notice::Rejected(index, reason)));
+        }
     }
 
     /// Records that a script has assigned a value.
     ///
     /// # Panics
     /// Panics if the section has no property at this index.
-    pub fn assign(&mut self, index: usize, value: Value) {
+    pub fn assign(&mut self, index: usize, value: Value, save: &mut Save) {
         let paths = self
             .spec
             .properties
@@ -191,13 +223,21 @@ impl Section {
         }
         self.slots[index].is_early =
             !self.is_of_service && (self.link == Link::Pending || self.is_loading());
-        self.set(index, value);
+        let slot = &mut self.slots[index];
+        let from = std::mem::replace(&mut slot.value, value);
+        if !self.is_of_service && !is_same(&from, &slot.value) {
+            slot.assigned_over.get_or_insert_with(|| from.clone());
+            save.assign(&self.spec, index, from, slot.value.clone());
+        }
     }
 
     /// Follows the connection and the confirmed values. The game calls this in each frame and after
     /// each commit, once it has reported its [assignments](Self::assign).
-    pub fn follow(&mut self, link: Link, mirrors: &Mirrors) {
+    pub fn follow(&mut self, link: Link, mirrors: &Mirrors, save: &mut Save) {
         self.link = link;
+        if let Link::Hosted(player) = link {
+            self.hosted_as = Some(player);
+        }
         for (index, slot) in self.slots.iter_mut().enumerate() {
             if link != Link::Pending
                 && std::mem::take(&mut slot.is_early)
@@ -207,9 +247,10 @@ impl Section {
             }
         }
         if self.is_of_service && matches!(link, Link::Offline | Link::Hosted(_)) {
-            self.return_to_device();
+            self.return_to_device(save);
         }
-        let Some(player) = self.player().filter(|_| self.stage != Stage::Refused) else {
+        let player = self.player().or(self.hosted_as);
+        let Some(player) = player.filter(|_| self.stage != Stage::Refused) else {
             return;
         };
         let paths = self.spec.properties.iter().map(|(path, _)| path);
@@ -221,29 +262,28 @@ impl Section {
                     "the room has this section with other properties",
                 ));
             }
-            Some(mirror) if mirror.is_loaded() => self.follow_mirror(mirror),
+            Some(mirror) if self.hosted_as.is_some() => self.follow_hosted(mirror, save),
+            Some(mirror) if mirror.is_loaded() => self.follow_service(mirror),
             _ => {}
         }
     }
 
-    fn follow_mirror(&mut self, mirror: &Mirror) {
-        let is_first = matches!(self.link, Link::Service(_)) && !self.is_of_service;
-        self.is_of_service |= is_first;
+    fn follow_service(&mut self, mirror: &Mirror) {
+        let is_first = !std::mem::replace(&mut self.is_of_service, true);
         for (index, confirmed) in mirror
             .properties()
             .map(|property| &property.value)
             .enumerate()
         {
             let Slot { value, base, .. } = &self.slots[index];
-            let mut sent = self.in_flight.iter().flat_map(|(_, written)| written);
-            if is_first || confirmed != base && !sent.any(|(written, _)| *written == index) {
+            if is_first || confirmed != base && !self.is_in_flight(index) {
                 let is_overtaken = !is_first && value != base && value != confirmed;
                 self.replace(index, confirmed.clone());
                 self.notices
                     .extend(is_overtaken.then_some(Notice::Rejected(index, CONFLICT)));
             }
         }
-        if std::mem::replace(&mut self.stage, Stage::Open) != Stage::Open && self.is_of_service {
+        if std::mem::replace(&mut self.stage, Stage::Open) != Stage::Open {
             self.notices.push_back(Notice::Loaded);
         }
     }
@@ -276,7 +316,7 @@ impl Section {
         if matches!(self.link, Link::Hosted(_)) {
             for ((_, value), slot) in properties.iter_mut().zip(&mut self.slots) {
                 value.clone_from(&slot.value);
-                slot.base.clone_from(&slot.value);
+                slot.begin_room(slot.value.clone());
             }
         }
         let spawn = Spawn::mirror(
@@ -325,19 +365,34 @@ impl Section {
                 .iter_mut()
                 .enumerate()
                 .filter(|(_, slot)| slot.value != slot.base);
-            let former = changed.map(|(index, slot)| {
-                (index, std::mem::replace(&mut slot.base, slot.value.clone()))
+            let write = changed.map(|(index, slot)| Written {
+                index,
+                former: std::mem::replace(&mut slot.base, slot.value.clone()),
+                sent: slot.value.clone(),
+                is_assignment: slot.assigned_over.is_some(),
             });
-            self.in_flight.push_back((seq, former.collect()));
+            self.in_flight.push_back((seq, write.collect()));
             self.send_at = now + WRITE_INTERVAL;
         }
     }
 
     /// Handles the answer to any proposal of the session.
-    pub fn on_answer(&mut self, now: Micros, seq: ClientSeq, answer: Result<(), Rejection>) {
+    pub fn on_answer(
+        &mut self,
+        now: Micros,
+        seq: ClientSeq,
+        answer: Result<(), Rejection>,
+        save: &mut Save,
+    ) {
         let position = self.in_flight.iter().position(|(sent, _)| *sent == seq);
         let write = position.and_then(|position| self.in_flight.remove(position));
-        let Err(reason) = answer else { return };
+        let write = write.map(|(_, write)| write).unwrap_or_default();
+        let Err(reason) = answer else {
+            if self.hosted_as.is_some() {
+                self.on_hosted_write(write, save);
+            }
+            return;
+        };
         let is_opening = self.stage == Stage::Opening(seq);
         let is_temporary = match reason {
             Rejection::TooMany
@@ -347,7 +402,7 @@ impl Section {
             Rejection::Exhausted(_) => is_opening,
             _ => false,
         };
-        if is_temporary && (is_opening || write.is_some()) {
+        if is_temporary && (is_opening || !write.is_empty()) {
             self.send_at = now + RETRY_INTERVAL;
         }
         match reason {
@@ -357,12 +412,16 @@ impl Section {
             _ if is_temporary => self.stage = Stage::Closed,
             _ => self.refuse(reason),
         }
-        for (index, former) in write.into_iter().flat_map(|(_, written)| written) {
-            let mut later = self.in_flight.iter_mut().flat_map(|(_, written)| written);
-            if let Some((_, base)) = later.find(|(written, _)| *written == index) {
+        let is_repeated = is_temporary || reason == CONFLICT;
+        if self.hosted_as.is_some() {
+            return self.on_hosted_rejection(&write, (!is_repeated).then_some(reason), save);
+        }
+        for Written { index, former, .. } in write {
+            let mut later = self.in_flight.iter_mut().flat_map(|(_, write)| write);
+            if let Some(later) = later.find(|written| written.index == index) {
                 // That write expects this one's value, so it fails too.
-                *base = former;
-            } else if is_temporary || reason == CONFLICT {
+                later.former = former;
+            } else if is_repeated {
                 // The write is repeated, unless the mirror turns out to have another value.
                 self.slots[index].base = former;
             } else {
@@ -374,17 +433,25 @@ impl Section {
 
     /// Forgets the session. The next room gets the unconfirmed assignments, if their values are
     /// unchanged there.
-    pub fn end_session(&mut self, mirrors: &Mirrors) {
-        self.follow(self.link, mirrors);
+    pub fn end_session(&mut self, mirrors: &Mirrors, save: &mut Save) {
+        self.end_hosted_writes(mirrors, save);
+        self.follow(self.link, mirrors, save);
         (self.link, self.stage, self.send_at) = (Link::Pending, Stage::Closed, Micros::ZERO);
-        for (index, former) in self
-            .in_flight
-            .drain(..)
-            .rev()
-            .flat_map(|(_, written)| written)
-        {
-            self.slots[index].base = former;
+        self.hosted_as = None;
+        for written in self.in_flight.drain(..).rev().flat_map(|(_, write)| write) {
+            self.slots[written.index].base = written.former;
         }
+    }
+
+    /// Whether the player is in a hosted game, or in the implicit session.
+    #[must_use]
+    pub const fn is_hosted(&self) -> bool {
+        self.hosted_as.is_some()
+    }
+
+    fn is_in_flight(&self, index: usize) -> bool {
+        let mut sent = self.in_flight.iter().flat_map(|(_, write)| write);
+        sent.any(|written| written.index == index)
     }
 
     const fn player(&self) -> Option<PlayerId> {
@@ -399,16 +466,11 @@ impl Section {
         self.notices.push_back(Notice::Refused(reason));
     }
 
-    fn return_to_device(&mut self) {
+    fn return_to_device(&mut self, save: &Save) {
         for index in 0..self.slots.len() {
-            let Slot {
-                value,
-                base,
-                on_device,
-                ..
-            } = &self.slots[index];
+            let Slot { value, base, .. } = &self.slots[index];
             let is_lost = self.is_of_service && value != base;
-            self.replace(index, on_device.clone());
+            self.replace(index, save.value(&self.spec, index).clone());
             let reason = Rejection::Room(RoomFault::Unavailable);
             self.notices
                 .extend(is_lost.then_some(Notice::Rejected(index, reason)));
@@ -420,17 +482,8 @@ impl Section {
     fn replace(&mut self, index: usize, value: Value) {
         self.slots[index].base.clone_from(&value);
         if self.slots[index].value != value {
-            self.set(index, value);
+            self.slots[index].value = value;
             self.notices.push_back(Notice::Changed(index));
         }
-    }
-
-    fn set(&mut self, index: usize, value: Value) {
-        let slot = &mut self.slots[index];
-        if !self.is_of_service && slot.on_device != value {
-            slot.on_device.clone_from(&value);
-            self.is_unsaved = true;
-        }
-        slot.value = value;
     }
 }
