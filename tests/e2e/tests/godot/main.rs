@@ -19,6 +19,7 @@ mod combat;
 mod debugger;
 mod default_model;
 mod demo_portal;
+mod device_saves;
 mod devices;
 mod docs;
 mod editor;

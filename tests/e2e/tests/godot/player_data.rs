@@ -14,8 +14,8 @@ use crate::{mods, scene_rules, tokens};
 
 const PAGE: &str = "addons/synced_node/docs/player_data.md";
 pub(crate) const PROGRESS: &str = "player.get_node(\"Progress\")";
-const REWARDS: &str = "player.get_node(\"Rewards\")";
-const ADD_REWARDS: &str =
+pub(crate) const REWARDS: &str = "player.get_node(\"Rewards\")";
+pub(crate) const ADD_REWARDS: &str =
     "player.add_child(load(\"res://things/bank/rewards.tscn\").instantiate())";
 const SERVER_ONLY: &str = "write_access of the player's data is Server";
 
