@@ -39,7 +39,7 @@ pub(crate) fn own_format() -> Format {
 }
 
 /// Marks a field that a format has added: `#[serde(with = "Since::<24>")]`. In an earlier format,
-/// the field takes no bytes, and is read as its default. `ALSO` names one earlier format that has it.
+/// the field takes no bytes, and is read as its default. `ALSO` names an earlier format with it.
 #[derive(Debug)]
 pub struct Since<const FORMAT: u8, const ALSO: u8 = FORMAT>;
 

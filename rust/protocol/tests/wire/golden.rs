@@ -64,7 +64,7 @@ fn number_of(text: &str) -> u64 {
     }
 }
 
-/// Asserts that the message has the golden bytes, and that truncated or extended input fails to decode.
+/// Asserts that the message has the golden bytes, and that truncated or extended input is refused.
 pub(crate) fn assert_frame<M: Message + PartialEq + Debug>(message: &M, golden: &str) {
     let golden = hex(golden);
     let encoded = control::encode(message).unwrap();

@@ -71,8 +71,8 @@ pub(crate) struct PlayerSelector {
 pub(crate) struct Kick {
     #[command(flatten)]
     pub(crate) selector: PlayerSelector,
-    /// Also ban the players for this long, such as 30m, 12h, 2w or 6mo. Bans apply to the account, or to
-    /// the IP address if there is no account
+    /// Also ban the players for this long, such as 30m, 12h, 2w or 6mo. Bans apply to the
+    /// account, or to the IP address if there is no account
     #[arg(long, value_name = "TIME")]
     pub(crate) ban: Option<HumanDuration<TEN_YEARS>>,
     /// The message shown to the player

@@ -40,7 +40,7 @@ pub(crate) struct Connection {
     has_watched: bool,
     /// When the client lost its player to a redirect, unless it has sent a hello since.
     released_at: Option<Micros>,
-    pub(super) prefaces: Prefaces,
+    prefaces: Prefaces,
     release: Option<Release>,
     /// `None` until the client has joined, so that a stranger cannot make the server keep values.
     written: Option<WrittenValues>,
@@ -164,6 +164,15 @@ impl Connection {
     pub(super) fn is_redirect_overdue(&self, now: Micros) -> bool {
         self.released_at
             .is_some_and(|at| now.since(at) > REDIRECT_DELAY_MAX)
+    }
+
+    pub(super) const fn prefaces(&mut self) -> &mut Prefaces {
+        &mut self.prefaces
+    }
+
+    /// The parts through which a frame of the backlog passes.
+    pub(super) const fn outgoing(&mut self) -> (&mut Backlog, &mut Sender, &mut Prefaces) {
+        (&mut self.backlog, &mut self.sender, &mut self.prefaces)
     }
 
     pub(super) fn decode_first(

@@ -54,8 +54,8 @@ pub struct ServerStatus {
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Versions {
-    /// The protocol version of the oldest games that can join. It differs from `newest_protocol` only
-    /// on a server with protocol 37 or earlier.
+    /// The protocol version of the oldest games that can join. It differs from `newest_protocol`
+    /// only on a server with protocol 37 or earlier.
     pub oldest_protocol: u16,
     /// The protocol version of this release's games.
     pub newest_protocol: u16,

@@ -119,7 +119,7 @@ impl<'a> Saved<'a> {
             .flat_map(|group| &group.snapshot.parts);
         let is_outdated = Format::of_all(parts).is_ok_and(|format| format < Format::OLDEST_WRITTEN);
         match (self.single_room, wanted) {
-            // Until an upgrade is finalized, some servers may not read a format that is not written.
+            // Until an upgrade is finalized, a server may be unable to read formats 8 and 9.
             (Some(room), _) => {
                 let continued = room_backup(&restored, &room.game, None).filter(|_| is_outdated);
                 let parts = continued.map_or(room.parts, |continued| continued.parts);

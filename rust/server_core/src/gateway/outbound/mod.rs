@@ -30,7 +30,7 @@ impl Gateway<'_> {
         client.backlog.count_own(&frame);
         if client.backlog.is_empty() {
             client.sender.budget_mut().charge_frame(frame.len());
-            self.port.outbox.frame(id, &mut client.prefaces, frame);
+            self.port.outbox.frame(id, client.prefaces(), frame);
         } else if client.backlog.push(frame).is_err() {
             self.close(id, CloseCode::TooSlow);
         }
@@ -64,9 +64,7 @@ impl Gateway<'_> {
             }
             if client.backlog.is_empty() {
                 client.sender.budget_mut().charge_frame(frame.len());
-                self.port
-                    .outbox
-                    .frame(id, &mut client.prefaces, frame.clone());
+                self.port.outbox.frame(id, client.prefaces(), frame.clone());
             } else if client.backlog.push(frame.clone()).is_err() {
                 overflowed.push(id);
             }
@@ -142,13 +140,8 @@ impl Gateway<'_> {
     /// joins do not delay other players.
     pub(super) fn send_backlog(&mut self, now: Micros, id: ConnectionId) {
         let network = self.network(id);
-        let Some(Connection {
-            backlog,
-            sender,
-            prefaces,
-            ..
-        }) = self.clients.connections.get_mut(&id)
-        else {
+        let client = self.clients.connections.get_mut(&id);
+        let Some((backlog, sender, prefaces)) = client.map(Connection::outgoing) else {
             return;
         };
         let (port, mut work) = (&mut *self.port, 0);
