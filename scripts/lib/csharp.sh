@@ -19,7 +19,7 @@ csharp_check() {
   # shellcheck disable=SC2016
   GODOT=$engine/godot XDG_DATA_HOME=$CSHARP_GAME/.godot/data unshare --net --pid --fork --kill-child bash -c '
     cd "$1" && "$2" link set lo up && "$2" address add 10.0.0.1/24 dev lo && "$2" route add default dev lo src 10.0.0.1 || exit 1
-    "$3" serve --game Game --listen 127.0.0.1:7000 --data-dir .godot/server >.godot/server.log 2>&1 &
+    "$3" serve --game Game --listen 127.0.0.1:7000 --data-dir .godot/server --temporary-world >.godot/server.log 2>&1 &
     "$GODOT" --headless --script res://addons/synced_node/testing/run.gd -- --timeout=300 --round-trip=80 --loss=2 --fps=72 "${@:4}"
   ' csharp "$CSHARP_GAME" "$network/ip" "$2" res://tests/{icon,target,menu,game,members}_test.gd </dev/null >&2 ||
     fail "the manual's C# examples do not play (see above)"

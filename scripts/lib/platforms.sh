@@ -102,7 +102,7 @@ platforms_serve() (
   cd "$1" || exit 1
   shift
   chmod +x "$here"
-  rm -f rules.* output
+  rm -rf rules.* output data
   "$here" mod new rules.c >&2
   echo 'void on_event(const Mutation *mutation) { print(mutation->node_name); }' >>rules.c
   PATH=${ZIG%/*}:$PATH "$here" mod build rules.c >&2

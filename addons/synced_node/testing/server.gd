@@ -14,7 +14,7 @@ var _output := ""
 ## or an empty string.
 func start(path: String, folder: String) -> String:
 	var arguments := ["serve", "--listen", "127.0.0.1:0", "--data-dir", folder.path_join("server"),
-			"--game", ProjectSettings.get_setting("application/config/name"),
+			"--temporary-world", "--game", ProjectSettings.get_setting("application/config/name"),
 			"--game-version", ProjectSettings.get_setting("application/config/version")]
 	_process = OS.execute_with_pipe(path, arguments, false) if FileAccess.file_exists(path) else {}
 	var pattern := RegEx.create_from_string("(synced://\\S+)\\s")

@@ -11,7 +11,7 @@ pub(crate) const SNAPSHOT: &str = "snapshot";
 
 /// The state of a room up to which a sink has all events.
 ///
-/// An index alone would not do: a server without a `world_dir` starts a new log each time, and a
+/// An index alone would not do: a server with a temporary world starts a new log each time, and a
 /// later room may get the same code. The id of each event can be parsed as the cursor after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cursor {

@@ -14,6 +14,8 @@ COPY LICENSE THIRD_PARTY_LICENSES.txt /usr/share/doc/synced/
 
 USER 10001:10001
 WORKDIR /var/lib/synced
+# The keys and the world must outlast the container.
+VOLUME /var/lib/synced
 ENV SYNCED_API_LISTEN=0.0.0.0:4880
 # Players, their fallback over TCP, other servers, and the HTTP API.
 EXPOSE 4870/udp 4870/tcp 4970/udp 4880/tcp

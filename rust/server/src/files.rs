@@ -1,9 +1,9 @@
 //! Helpers for writing files.
 
 use std::{
-    fs::{self, OpenOptions},
+    fs::{self, File, OpenOptions, TryLockError},
     io::{self, Write as _},
-    path::{Path, PathBuf},
+    path::{self, Path, PathBuf},
     process,
 };
 
@@ -42,9 +42,36 @@ pub(crate) fn replace_private(path: &Path, bytes: &[u8]) -> Result<(), Failure> 
 /// Renames a file or a folder, so that a power cut cannot undo it.
 pub(crate) fn rename_durably(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
-    // Windows cannot open a folder as a file, and some network file systems cannot sync one.
-    let _ = fs::File::open(to.with_file_name(".")).and_then(|parent| parent.sync_all());
+    sync_folder(&to.with_file_name("."));
     Ok(())
+}
+
+/// Makes the entries of a folder durable.
+pub(crate) fn sync_folder(folder: &Path) {
+    // Windows cannot open a folder as a file, and some network file systems cannot sync one.
+    let _ = File::open(folder).and_then(|folder| folder.sync_all());
+}
+
+/// Creates a folder and a file in it, and locks that file until it is dropped or the process ends.
+/// Returns `None` if another process has the lock.
+pub(crate) fn lock(folder: &Path, name: &str) -> Result<Option<File>, Failure> {
+    let path = folder.join(name);
+    let file = fs::create_dir_all(folder)
+        .and_then(|()| {
+            File::options()
+                .create(true)
+                .append(true)
+                .read(true)
+                .open(&path)
+        })
+        .map_err(|error| cannot_write(&path, error))?;
+    let is_taken = matches!(file.try_lock(), Err(TryLockError::WouldBlock));
+    Ok((!is_taken).then_some(file))
+}
+
+/// Returns a path that does not depend on the working directory, if that is known.
+pub(crate) fn absolute(path: &Path) -> PathBuf {
+    path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
 /// Appends `suffix` to the last component of `path`.

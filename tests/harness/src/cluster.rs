@@ -52,7 +52,8 @@ pub struct ClusterOptions {
 }
 
 impl ClusterOptions {
-    /// Five servers for this game and version, on free local ports.
+    /// Five servers for this game and version, on free local ports. They confirm from memory unless
+    /// [`on_disk`](Self::on_disk) is called, so that a test's timing does not depend on the disk.
     #[must_use]
     pub fn new(game: &str, version: &str) -> Self {
         Self {
@@ -125,6 +126,23 @@ impl ClusterOptions {
         self.settings.push((key.to_owned(), value.to_string()));
         self
     }
+}
+
+/// Makes the folder of a killed server's replica look as if its machine had been restarted.
+///
+/// # Errors
+/// Fails if the `mark` file has unexpected contents.
+pub fn forge_boot_id(replica: &Path) -> Outcome {
+    let file = replica.join("mark");
+    let mut mark = fs::read(&file).map_err(Failure::of(format!("{}", file.display())))?;
+    let state = b"opened in boot ";
+    let found = mark.windows(state.len()).position(|part| part == state);
+    let found =
+        found.ok_or_else(|| Failure::new(format!("{} is not a mark file", file.display())))?;
+    mark[found + state.len()..].fill(b'x');
+    let checksum = crc32fast::hash(&mark[4..]);
+    mark[..4].copy_from_slice(&checksum.to_le_bytes());
+    fs::write(&file, mark).map_err(Failure::of(format!("{}", file.display())))
 }
 
 /// Finds a block of free ports, and returns its base port and a socket on its last port. The random
@@ -381,16 +399,7 @@ impl SyncedCluster {
     /// Fails if the server is running or the `mark` file has unexpected contents.
     pub fn lose_power(&self, server: u16) -> Outcome {
         self.check_stopped(server)?;
-        let file = self.replica(server)?.join("mark");
-        let mut mark = fs::read(&file).map_err(Failure::of(format!("{}", file.display())))?;
-        let state = b"opened in boot ";
-        let found = mark.windows(state.len()).position(|part| part == state);
-        let found =
-            found.ok_or_else(|| Failure::new(format!("{} is not a mark file", file.display())))?;
-        mark[found + state.len()..].fill(b'x');
-        let checksum = crc32fast::hash(&mark[4..]);
-        mark[..4].copy_from_slice(&checksum.to_le_bytes());
-        fs::write(&file, mark).map_err(Failure::of(format!("{}", file.display())))
+        forge_boot_id(&self.replica(server)?)
     }
 
     /// The folder of a server's latest replica.

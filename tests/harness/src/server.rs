@@ -34,7 +34,8 @@ pub struct ServerOptions {
 }
 
 impl ServerOptions {
-    /// A server for this game and version, on any free local port.
+    /// A server for this game and version, on any free local port. Its world is temporary unless
+    /// `world_dir` is set, so that tests and measurements do not depend on the disk.
     #[must_use]
     pub fn new(game: &str, version: &str) -> Self {
         Self {
@@ -109,6 +110,9 @@ impl SyncedServer {
             .arg("--stats-file")
             .arg(&stats)
             .args(&options.flags);
+        if !options.settings.iter().any(|(key, _)| key == "world_dir") {
+            command.env("SYNCED_TEMPORARY_WORLD", "true");
+        }
         configure(&mut command, &options.settings);
         let process = Process::spawn("synced serve", &mut command, &folder.join("server.log"))?;
         Ok(Self {

@@ -59,7 +59,7 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
     });
     let (game, bans) = hosted.ok_or_else(|| {
         let message = "this game does not host a session. Call host(), and \
-            wait for session_joined. A dedicated server saves its world with --world-dir";
+            wait for session_joined. A dedicated server saves its world by itself";
         (Error::ERR_UNAVAILABLE, message.to_owned())
     })?;
     written::flush(session);

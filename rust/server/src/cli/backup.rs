@@ -26,14 +26,14 @@ pub(crate) struct Backup {
     /// lack confirmed changes, and its parts of transactions between rooms
     #[arg(long, conflicts_with_all = ["room", "verify"])]
     pub(crate) accept_loss: bool,
-    /// Save the world folder of a stopped standalone server, whose data_dir is --directory. No
-    /// change can follow such a backup, so use it to grow to a cluster
+    /// Save a stopped standalone server, which has this game_version. No change can follow such a
+    /// backup, so use it to grow to a cluster
+    #[arg(long, value_name = "VERSION", conflicts_with_all = ["room", "verify"])]
+    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
+    /// The world of that server; defaults to the one in its data folder
     #[arg(long, value_name = "FOLDER", requires = "game_version")]
     #[arg(conflicts_with_all = ["room", "verify"])]
     pub(crate) world_dir: Option<PathBuf>,
-    /// The game_version of that server
-    #[arg(long, value_name = "VERSION", requires = "world_dir")]
-    pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
     /// Write nothing, and check that FILE can be restored. This needs no server
     #[arg(long)]
     pub(crate) verify: bool,
@@ -52,10 +52,11 @@ pub(crate) struct AuthorityFlags {
 }
 
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("folders").multiple(true).args(["world_dir", "data_dir"]))]
 #[command(group = ArgGroup::new("standalone")
     .multiple(true)
     .args(["world_dir", "data_dir", "authority", "without_authority"])
-    .requires("world_dir")
+    .requires("folders")
     .conflicts_with_all(["room", "password", "game_version"]))]
 pub(crate) struct RestoreRoom {
     /// A file written by `synced rooms backup` or SyncedSession.save_world()
@@ -72,30 +73,35 @@ pub(crate) struct RestoreRoom {
     /// The game version of the room, if it must be created; defaults to the backup's
     #[arg(long, value_name = "VERSION")]
     pub(crate) game_version: Option<Text<MAX_GAME_BYTES>>,
-    /// Restore all rooms into this new world folder, for a standalone server that you start
+    /// Restore the keys and all rooms into this data folder, for a standalone server that you start
     /// afterwards. The backup of a single room becomes the default room
     #[arg(long, value_name = "FOLDER")]
+    pub(crate) data_dir: Option<PathBuf>,
+    /// Restore all rooms into this new folder, for a standalone server that has a world_dir.
+    /// --data-dir then defaults to synced-data
+    #[arg(long, value_name = "FOLDER")]
     pub(crate) world_dir: Option<PathBuf>,
-    /// The data_dir of that standalone server, which gets its certificate
-    #[arg(long, value_name = "FOLDER", default_value = "synced-data")]
-    pub(crate) data_dir: PathBuf,
     #[command(flatten)]
     pub(crate) keys: AuthorityFlags,
+}
+
+impl RestoreRoom {
+    /// Whether the restore is for a new standalone server, instead of a running service.
+    pub(crate) const fn creates_server(&self) -> bool {
+        self.data_dir.is_some() || self.world_dir.is_some()
+    }
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct CheckUpdate {
     /// The scene rules of the new version
-    #[arg(long, value_name = "FILE", conflicts_with = "directory")]
+    #[arg(long, value_name = "FILE")]
     pub(crate) scene_rules: PathBuf,
     /// A file written by `synced rooms backup` or SyncedSession.save_world()
-    #[arg(
-        value_name = "BACKUP",
-        required_unless_present = "world_dir",
-        conflicts_with = "world_dir"
-    )]
+    #[arg(value_name = "BACKUP", conflicts_with_all = ["world_dir", "directory"])]
     pub(crate) file: Option<PathBuf>,
-    /// The world folder of a stopped server, or the data folder of a stopped cluster member
-    #[arg(long, value_name = "FOLDER")]
+    /// The world folder of a stopped server, or the data folder of a stopped cluster member;
+    /// defaults to the world in the data folder of a standalone server
+    #[arg(long, value_name = "FOLDER", conflicts_with = "directory")]
     pub(crate) world_dir: Option<PathBuf>,
 }

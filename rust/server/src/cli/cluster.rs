@@ -9,6 +9,7 @@ use synced_protocol::limits::MAX_GAME_BYTES;
 use super::backup::AuthorityFlags;
 use crate::{
     config::{
+        cluster::DEFAULT_DURABILITY,
         server_list::{ClusterName, HostPort},
         values::{BoundedInt, DurabilitySetting, Text},
     },
@@ -105,7 +106,7 @@ pub(crate) struct NewCluster {
     #[arg(long, value_name = "NUMBER")]
     pub(crate) servers: Option<u16>,
     /// Use one server per CPU core of this machine, each with its own rooms. Selects one replica
-    /// per room and quorum-disk, and restarts servers that exit unexpectedly
+    /// per room, and restarts servers that exit unexpectedly
     #[arg(long, conflicts_with_all = ["servers", "durability"])]
     pub(crate) all_cores: bool,
     /// The game name that clients must send
@@ -137,8 +138,8 @@ pub(crate) struct NewCluster {
     /// The cluster id in the certificates; random by default
     #[arg(long, value_name = "NAME")]
     pub(crate) id: Option<ClusterName>,
-    /// When a commit counts as durable: quorum-memory or quorum-disk
-    #[arg(long, value_name = "WHEN", default_value = "quorum-memory")]
+    /// When a commit counts as durable: quorum-disk or quorum-memory
+    #[arg(long, value_name = "WHEN", default_value_t = DurabilitySetting(DEFAULT_DURABILITY))]
     pub(crate) durability: DurabilitySetting,
 }
 

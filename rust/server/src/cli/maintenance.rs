@@ -45,7 +45,7 @@ pub(crate) enum MaintenanceCommand {
     /// they have left
     #[command(after_help = exit::HELP)]
     SetTime {
-        /// The world_dir of a standalone server. For a cluster, omit it
+        /// The world of a standalone server; defaults to the one in its data folder
         #[arg(long, value_name = "FOLDER")]
         world_dir: Option<PathBuf>,
         #[command(flatten)]

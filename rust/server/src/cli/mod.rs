@@ -125,17 +125,18 @@ pub(crate) enum ModCommand {
     /// Replay a recorded session through a mod, and print the changes that it would have rejected
     /// or modified.
     ///
-    /// Reads the folder of a stopped server that ran with --world-dir, without modifying it. For a
-    /// long session, the folder contains only the last part. Exits with 12 if the mod fails on a
-    /// change.
+    /// Reads the world of a stopped server, without modifying it. For a long session, its folder
+    /// contains only the last part. Exits with 12 if the mod fails on a change.
     #[command(after_help = exit::HELP)]
     Test {
         /// The mod's source file or compiled file
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// The server's world folder
+        /// The server's world folder; defaults to the one in its data folder
         #[arg(long, value_name = "FOLDER")]
-        world_dir: PathBuf,
+        world_dir: Option<PathBuf>,
+        #[command(flatten)]
+        target_dir: TargetDirectory,
         /// The code of the room to replay, or `default`; defaults to the default room
         #[arg(long, value_name = "CODE")]
         room: Option<RoomName>,
@@ -228,7 +229,7 @@ mod tests {
             "rooms restore file --world-dir new --password secret",
             "rooms restore file --authority keys --room default",
             "rooms restore file --authority keys",
-            "rooms restore file --data-dir new",
+            "rooms restore file --data-dir new --room default",
             "cluster init --authority keys",
             "cluster init --without-authority",
         ] {

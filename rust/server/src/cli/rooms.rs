@@ -56,13 +56,13 @@ pub(crate) enum RoomsCommand {
     /// service needs both.
     #[command(after_help = exit::HELP)]
     Backup(Backup),
-    /// Restore one room of a running service from a backup, or all rooms into a new world folder.
+    /// Restore one room of a running service from a backup, or all rooms for a new server.
     ///
     /// The room must have no players. If it no longer exists, it is created with its old code and
     /// settings.
     ///
-    /// With --world-dir, the command needs no running server, and creates the folders of a
-    /// standalone server. To create a cluster from a backup, use `synced cluster init --from`.
+    /// With --data-dir or --world-dir, the command needs no running server, and creates the folders
+    /// of a standalone server. To create a cluster from a backup, use `synced cluster init --from`.
     #[command(after_help = exit::HELP)]
     Restore(RestoreRoom),
     /// Continue rooms that have lost most of their copies, while the other rooms keep running.

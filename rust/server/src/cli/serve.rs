@@ -51,12 +51,16 @@ pub(crate) struct SettingFlags {
     /// Announce the server on the local network under this name
     #[arg(long, value_name = "NAME")]
     lan_name: Option<Text<MAX_ROOM_NAME_BYTES>>,
-    /// The folder for the server's certificate, keys and bans, and for a cluster member's log
+    /// The folder for the server's keys and its world; defaults to synced-data
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<FilePath>,
-    /// The folder in which a standalone server saves its world across restarts
+    /// Save the world of a standalone server in this folder instead of the data folder
     #[arg(long, value_name = "FOLDER")]
     world_dir: Option<FilePath>,
+    /// Start with an empty world, and forget all rooms, players' data and bans on exit
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    temporary_world: bool,
     /// A mod compiled by `synced mod build`. May be repeated; the mods run in order
     #[arg(long = "mod", value_name = "FILE")]
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -10,8 +10,13 @@ use synced_server_core::{
 use synced_storage::Store;
 use synced_world::World;
 
-use super::backup::Saved;
-use crate::{cli::CheckUpdate, exit::Failure, output, runtime::scene_rules};
+use super::{backup::Saved, stopped_world};
+use crate::{
+    cli::{CheckUpdate, TargetDirectory},
+    exit::Failure,
+    output,
+    runtime::scene_rules,
+};
 
 const DEFAULT_TITLE: &str = "the default room";
 
@@ -19,7 +24,7 @@ const DEFAULT_TITLE: &str = "the default room";
 ///
 /// # Errors
 /// Fails if the scene rules or a world cannot be read.
-pub(crate) fn run(options: &CheckUpdate) -> Result<(), Failure> {
+pub(crate) fn run(options: &CheckUpdate, target: &TargetDirectory) -> Result<(), Failure> {
     let rules = scene_rules::load(&options.scene_rules)?;
     if let Some(path) = &options.file {
         let saved = Saved::read(path)?;
@@ -31,9 +36,9 @@ pub(crate) fn run(options: &CheckUpdate) -> Result<(), Failure> {
             &default_title,
             &rules,
         )?;
-    }
-    if let Some(folder) = &options.world_dir {
-        report_all(&read_folder(folder)?, DEFAULT_TITLE, &rules)?;
+    } else {
+        let folder = stopped_world::find(options.world_dir.as_deref(), target)?;
+        report_all(&read_folder(&folder)?, DEFAULT_TITLE, &rules)?;
     }
     output::print("this was a dry run: nothing was changed\n")
 }

@@ -67,15 +67,15 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         }
         RoomsCommand::Move(options) => move_room(target()?.client(), &options),
         RoomsCommand::Backup(options) => backup::back_up(&options, target_dir),
-        RoomsCommand::Restore(options) => match &options.world_dir {
-            None => restore(target()?.client(), &options),
-            Some(_) if target_dir.directory.is_some() => Err(Failure::configuration(
-                "--directory selects a running service, but --world-dir creates a new server; \
-                 pass its folder with --data-dir, or create a cluster with `synced cluster init \
-                 --from BACKUP`",
-            )),
-            Some(folder) => backup::restore_standalone(&options, folder),
-        },
+        RoomsCommand::Restore(options) if !options.creates_server() => {
+            restore(target()?.client(), &options)
+        }
+        RoomsCommand::Restore(_) if target_dir.directory.is_some() => Err(Failure::configuration(
+            "--directory selects a running service, but --data-dir and --world-dir create a new \
+             server; pass its folder with --data-dir, or create a cluster with `synced cluster \
+             init --from BACKUP`",
+        )),
+        RoomsCommand::Restore(options) => backup::restore_standalone(&options),
         RoomsCommand::Recover(options) => room_recovery::recover(target()?.client(), &options),
         RoomsCommand::Ticket { room } => {
             let room = room.and_then(|room| room.0).into();
@@ -87,7 +87,7 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         RoomsCommand::Set(options) => stored_data::set(options, target_dir),
         RoomsCommand::Respawn(options) => repair::respawn(&options, target_dir),
         RoomsCommand::Despawn(options) => repair::despawn(&options, target_dir),
-        RoomsCommand::CheckUpdate(options) => check_update::run(&options),
+        RoomsCommand::CheckUpdate(options) => check_update::run(&options, target_dir),
     }
 }
 

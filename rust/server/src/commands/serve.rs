@@ -4,7 +4,7 @@ use std::{env, net::Ipv4Addr};
 
 use crate::{
     cli::Serve,
-    config::{Config, layers, settings::Settings, values::ListenAddress},
+    config::{Config, data_dir, layers, settings::Settings, values::ListenAddress},
     exit::Failure,
     output,
     runtime::{logging, start},
@@ -15,6 +15,9 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
         return output::print(layers::DEFAULT_TOML);
     }
     let mut settings = Settings::load(flags.config.as_deref(), &flags.settings)?;
+    if let Some(file) = &flags.config {
+        settings.data_dir.0 = data_dir::locate(file, &settings)?;
+    }
     if flags.dashboard {
         let free_port = ListenAddress((Ipv4Addr::LOCALHOST, 0).into());
         settings.api.listen.get_or_insert(free_port);

@@ -29,19 +29,12 @@ pub(super) fn run(
     target: &TargetDirectory,
     flags: &RecoveryFlags,
 ) -> Result<(), Failure> {
-    if let Some(folder) = world_dir {
-        return standalone(folder, flags);
-    }
     let folder = target
         .directory
         .as_deref()
         .unwrap_or(Path::new(CLUSTER_DIR));
-    if !ClusterFolder::is_at(folder) {
-        return Err(Failure::configuration(format_args!(
-            "{} is not the folder of a cluster; pass --directory for a cluster, or --world-dir \
-             for a standalone server",
-            folder.display()
-        )));
+    if world_dir.is_some() || !ClusterFolder::is_at(folder) {
+        return standalone(&stopped_world::find(world_dir, target)?, flags);
     }
     recover::rewrite(&ClusterFolder::open(folder)?, flags, move_to_present)
 }

@@ -8,7 +8,7 @@ use super::{admin_client::AdminClient, cluster::folder::ClusterFolder};
 use crate::{cli::TargetDirectory, exit::Failure, runtime::admin_file};
 
 pub(super) const CLUSTER_DIR: &str = "synced-cluster";
-const DATA_DIR: &str = "synced-data";
+pub(super) const DATA_DIR: &str = "synced-data";
 
 pub(crate) struct Target {
     client: AdminClient,

@@ -24,6 +24,8 @@ use crate::exit::Failure;
 pub(crate) const RESUME_KEY_FILE: &str = "resume.key";
 /// The secret from which a standalone server derives its API tokens, in its `data_dir`.
 pub(crate) const API_KEY_FILE: &str = "api.key";
+/// The durability of a new store, unless the operator has chosen one.
+pub(crate) const DEFAULT_DURABILITY: Durability = Durability::Disk;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ClusterConfig {
@@ -36,7 +38,8 @@ pub(crate) struct ClusterConfig {
     pub(crate) peer_listen: SocketAddr,
     pub(crate) identity_dir: PathBuf,
     pub(crate) store_dir: PathBuf,
-    pub(crate) durability: Durability,
+    /// `None` keeps the durability of the server's store.
+    pub(crate) durability: Option<Durability>,
     pub(crate) tick: Micros,
     pub(crate) heartbeat_ticks: u32,
     pub(crate) election_ticks: u32,
@@ -59,6 +62,12 @@ impl ClusterConfig {
                 "world_dir cannot be set in a cluster, which saves the world in data_dir",
             ));
         }
+        if settings.temporary_world {
+            return Err(Failure::configuration(
+                "temporary_world cannot be set in a cluster, whose servers need their logs; \
+                 remove the setting",
+            ));
+        }
         let servers = s.servers.as_ref().ok_or_else(|| missing("servers"))?;
         checks::servers(&servers.0)
             .map_err(|what| Failure::configuration(format_args!("cluster.servers: {what}")))?;
@@ -72,7 +81,7 @@ impl ClusterConfig {
             peer_listen: s.peer_listen.0,
             identity_dir: s.identity_dir.0.clone(),
             store_dir: settings.data_dir.0.clone(),
-            durability: s.durability.0,
+            durability: s.durability.map(|setting| setting.0),
             tick: Micros(s.tick_us.0.into()),
             heartbeat_ticks: s.heartbeat_ticks.0,
             election_ticks: election_ticks(s.heartbeat_ticks.0, s.election_ticks.0)?,

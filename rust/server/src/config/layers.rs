@@ -79,6 +79,11 @@ impl Layer {
         })
     }
 
+    /// Whether the layer has a value for a key outside of the sections.
+    pub(crate) fn sets(&self, key: &str) -> bool {
+        self.table.contains_key(key)
+    }
+
     /// Describes where this layer sets `key`, for an error message. Returns `None` if the layer
     /// does not set it.
     fn position(&self, key: &str) -> Option<String> {

@@ -3,6 +3,7 @@
 pub(crate) mod api;
 pub(crate) mod checks;
 pub(crate) mod cluster;
+pub(crate) mod data_dir;
 pub(crate) mod export;
 mod features;
 pub(crate) mod game_server;
@@ -14,6 +15,7 @@ pub(crate) mod server_list;
 pub(crate) mod settings;
 pub(crate) mod tcp;
 pub(crate) mod values;
+pub(crate) mod world;
 
 use std::path::PathBuf;
 

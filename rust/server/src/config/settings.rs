@@ -41,7 +41,11 @@ pub(crate) struct Settings {
     pub(crate) public_host: Option<Text<255>>,
     pub(crate) lan_name: Option<Text<MAX_ROOM_NAME_BYTES>>,
     pub(crate) data_dir: FilePath,
+    /// Whether [`Settings::load`] has found `data_dir` in a file, a variable or a flag.
+    #[serde(skip)]
+    pub(crate) is_data_dir_set: bool,
     pub(crate) world_dir: Option<FilePath>,
+    pub(crate) temporary_world: bool,
     pub(crate) certificate_file: Option<FilePath>,
     pub(crate) key_file: Option<FilePath>,
     #[serde(default)]
@@ -106,7 +110,7 @@ pub(crate) struct ClusterSettings {
     pub(crate) players_address: Option<HostPort>,
     pub(crate) peer_listen: ListenAddress,
     pub(crate) identity_dir: FilePath,
-    pub(crate) durability: DurabilitySetting,
+    pub(crate) durability: Option<DurabilitySetting>,
     pub(crate) tick_us: BoundedInt<250, 100_000>,
     pub(crate) heartbeat_ticks: BoundedInt<1, 100>,
     pub(crate) election_ticks: BoundedInt<3, 10_000>,
@@ -136,7 +140,9 @@ impl Settings {
             env::var_os(name).map(|text| text.to_string_lossy().into_owned())
         }));
         layers.push(Layer::flags(flags)?);
-        layers::merge(&layers)
+        let mut settings: Self = layers::merge(&layers)?;
+        settings.is_data_dir_set = layers[1..].iter().any(|layer| layer.sets("data_dir"));
+        Ok(settings)
     }
 
     /// Merges a configuration file with the defaults.

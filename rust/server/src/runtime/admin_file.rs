@@ -13,7 +13,7 @@ use synced_transport::cluster::{CertificateFiles, Credentials, IssuedCertificate
 
 use crate::{
     exit::{Exit, Failure},
-    files::{cannot_write, replace_private},
+    files::replace_private,
 };
 
 const FILE: &str = "operator";
@@ -26,7 +26,6 @@ pub(super) fn write(
 ) -> Result<(), Failure> {
     let path = data_dir.join(FILE);
     let text = format!("{address}\n{}", operator.to_pem());
-    fs::create_dir_all(data_dir).map_err(|error| cannot_write(&path, error))?;
     replace_private(&path, text.as_bytes())
 }
 

@@ -165,7 +165,7 @@ fn raft_config(cluster: &ClusterConfig, identity: &synced_storage::StoreIdentity
         heartbeat_ticks: cluster.heartbeat_ticks,
         election_ticks: cluster.election_ticks,
         quorum_silence_ticks: QUORUM_SILENCE_ELECTIONS * cluster.election_ticks,
-        durability: cluster.durability,
+        durability: identity.durability,
         ..RaftConfig::new(identity.replica())
     }
 }
@@ -184,14 +184,14 @@ mod tests {
         let section = "[cluster]\nid = \"x\"\nserver = 1\nservers = [\"1 a:1 a:2\"]";
         let settings = Settings::parse(section).unwrap();
         let cluster = ClusterConfig::new(&settings).unwrap().unwrap();
+        let code = RaftConfig::new(ReplicaId::new(ServerId(1), 0));
         let identity = synced_storage::StoreIdentity {
             cluster: "x".to_owned(),
             server: ServerId(1),
             incarnation: 0,
-            durability: cluster.durability,
+            durability: code.durability,
             format: Format::NEWEST,
         };
-        let code = RaftConfig::new(ReplicaId::new(ServerId(1), 0));
         let max_offset = CoreClusterConfig::new("x", code.clone()).max_offset;
         assert_eq!(raft_config(&cluster, &identity), code);
         assert_eq!(cluster.clock_offset_max, max_offset);

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use synced_protocol::{
     id::{GroupId, ReplicaId},
-    store::{Members, StoredGroup},
+    store::{Durability, Members, StoredGroup},
     time::Micros,
     versions::Format,
 };
@@ -13,7 +13,7 @@ use synced_storage::{LastStop, OpenedStore, StorageError, Store, StoreIdentity};
 use crate::{
     auth::random_secret::random_secret,
     config::{
-        cluster::{ClusterConfig, initial_members},
+        cluster::{ClusterConfig, DEFAULT_DURABILITY, initial_members},
         values::DurabilitySetting,
     },
     exit::Failure,
@@ -51,14 +51,23 @@ pub(crate) fn open(config: &ClusterConfig, unix_now: Micros) -> Result<OpenedSto
         opened = Store::open(folder);
     }
     match opened {
-        Ok(opened) => {
+        Ok(mut opened) => {
             check_owner(config, &opened.identity)?;
             log_last_stop(&opened);
+            if let Some(wanted) = config.durability
+                && wanted != opened.identity.durability
+            {
+                opened = opened.with_durability(wanted).map_err(Failure::storage)?;
+                tracing::info!("the durability is now {}", DurabilitySetting(wanted));
+            }
             Ok(opened)
         }
         Err(error) if error.needs_new_replica() => {
             tracing::warn!("{error}");
-            let (identity, group) = new_replica(config, new_incarnation()?);
+            let (mut identity, group) = new_replica(config, new_incarnation()?);
+            if config.durability.is_none() && matches!(error, StorageError::MemoryLost(_)) {
+                identity.durability = Durability::Memory;
+            }
             let opened = Store::recreate(folder, &identity, &[group]).map_err(Failure::storage)?;
             let replica = opened.identity.replica();
             tracing::warn!(
@@ -117,14 +126,6 @@ fn check_owner(config: &ClusterConfig, found: &StoreIdentity) -> Result<(), Fail
             found.server, found.cluster
         )));
     }
-    if found.durability != config.durability {
-        return Err(Failure::storage(format_args!(
-            "{folder} was created with durability = \"{}\", which differs from the \
-             configuration; restore that setting, or migrate one server at a time by stopping \
-             it, deleting this folder and restarting it",
-            DurabilitySetting(found.durability)
-        )));
-    }
     Ok(())
 }
 
@@ -144,7 +145,7 @@ fn new_replica(config: &ClusterConfig, incarnation: u32) -> (StoreIdentity, Stor
         cluster: config.id.to_string(),
         server: config.me.peer.server,
         incarnation,
-        durability: config.durability,
+        durability: config.durability.unwrap_or(DEFAULT_DURABILITY),
         // The other servers tell the format. A new disk must not finalize an upgrade.
         format: Format::OLDEST_WRITTEN,
     };
@@ -159,7 +160,7 @@ fn new_replica(config: &ClusterConfig, incarnation: u32) -> (StoreIdentity, Stor
 mod tests {
     use std::fs;
 
-    use synced_protocol::{id::ServerId, store::Durability};
+    use synced_protocol::id::ServerId;
     use tempfile::TempDir;
 
     use super::*;
@@ -235,11 +236,28 @@ mod tests {
     }
 
     #[test]
-    fn data_with_a_different_durability_setting_is_refused() {
+    fn a_store_keeps_its_durability_until_the_configuration_names_another() {
         let folder = TempDir::new().unwrap();
-        let config = config(&folder);
-        create(&config, |identity| identity.durability = Durability::Disk);
-        let text = refusal(&config);
-        assert!(text.contains("durability = \"quorum-disk\""), "{text}");
+        let mut config = config(&folder);
+        create(&config, |identity| identity.durability = Durability::Memory);
+        for (configured, expected) in [
+            (None, Durability::Memory),
+            (Some(Durability::Disk), Durability::Disk),
+            (None, Durability::Disk),
+            (Some(Durability::Memory), Durability::Memory),
+        ] {
+            config.durability = configured;
+            let opened = open(&config, Micros::ZERO).unwrap();
+            assert_eq!(opened.identity.incarnation, 0, "it stays the same replica");
+            assert_eq!(opened.identity.durability, expected);
+            assert_eq!(opened.store.durability(), expected);
+        }
+    }
+
+    #[test]
+    fn a_new_store_confirms_from_disk() {
+        let folder = TempDir::new().unwrap();
+        let opened = open(&config(&folder), Micros::ZERO).unwrap();
+        assert_eq!(opened.identity.durability, Durability::Disk);
     }
 }

@@ -30,3 +30,4 @@ pub(crate) mod watched_file;
 #[cfg(windows)]
 pub(crate) mod windows_timer;
 pub(crate) mod world_dir;
+pub(crate) mod world_keys;

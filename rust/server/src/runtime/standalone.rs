@@ -5,7 +5,7 @@
 //! in memory, for one run. The authority that players pin is another one, in `data_dir`.
 
 use std::{
-    fs,
+    fs::{self, File},
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
 };
@@ -27,29 +27,52 @@ use super::{
     deployment::{Deployment, OpenedServer},
     disk::StoreDisk,
     world_dir::SavedWorld,
+    world_keys,
 };
 use crate::{
     auth::random_secret::random_secret,
-    config::{cluster::API_KEY_FILE, settings::Settings},
+    config::{cluster::API_KEY_FILE, settings::Settings, world},
     exit::{Exit, Failure},
-    files::{cannot_write, write_private},
+    files::{absolute, lock, replace_private},
 };
+
+/// It differs from the store's lock, because `world_dir` may be the same folder.
+const LOCK_FILE: &str = "server.lock";
 
 pub(super) struct Standalone {
     data_dir: PathBuf,
+    /// Keeps other servers out of `data_dir`, through which admin commands find this one.
+    _lock: File,
+    /// `None` for a temporary world.
     world_dir: Option<PathBuf>,
+    /// A warning to log once the world has taken new keys.
+    doubt: Option<String>,
     public_host: Option<String>,
     credentials: Credentials,
     operator: IssuedCertificate,
 }
 
 impl Standalone {
+    /// Claims the data folder. A refused server leaves no new keys behind.
     pub(super) fn new(settings: &Settings) -> Result<Self, Failure> {
+        let (data_dir, world_dir) = (&settings.data_dir.0, world::folder(settings)?);
+        if let Some(folder) = &world_dir {
+            world_keys::check(folder, data_dir)?;
+        }
+        let lock = lock(data_dir, LOCK_FILE)?.ok_or_else(|| {
+            Failure::storage(format_args!(
+                "another server uses {}; stop it first, or give this one its own folder with \
+                 --data-dir",
+                absolute(data_dir).display()
+            ))
+        })?;
         let authority = CertificateAuthority::new(&ClusterId::random()?)?;
         let server = authority.issue_without_expiry(Subject::Server(ServerId(1)))?;
         Ok(Self {
-            data_dir: settings.data_dir.0.clone(),
-            world_dir: settings.world_dir.clone().map(|folder| folder.0),
+            data_dir: data_dir.clone(),
+            _lock: lock,
+            doubt: (world_dir.as_ref()).and_then(|folder| world_keys::doubt(folder, data_dir)),
+            world_dir,
             public_host: settings.public_host.clone().map(|host| host.0),
             credentials: Credentials::issued(&server)?,
             operator: authority.issue_without_expiry(Subject::Operator)?,
@@ -100,10 +123,7 @@ impl Deployment for Standalone {
     fn api_secret(&self) -> Result<[u8; 32], Failure> {
         let path = self.data_dir.join(API_KEY_FILE);
         if !path.exists() {
-            let secret = random_secret()?;
-            fs::create_dir_all(&self.data_dir)
-                .and_then(|()| write_private(&path, &secret))
-                .map_err(|error| cannot_write(&path, error))?;
+            replace_private(&path, &random_secret()?)?;
         }
         let secret = fs::read(&path).ok().and_then(|bytes| bytes.try_into().ok());
         secret.ok_or_else(|| {
@@ -117,13 +137,10 @@ impl Deployment for Standalone {
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
         tracing::info!(
             "the server keeps its keys in the folder {}",
-            self.data_dir.display()
+            absolute(&self.data_dir).display()
         );
         let Some(folder) = &self.world_dir else {
-            tracing::info!(
-                "the world is lost when this server stops; pass --world-dir FOLDER \
-                to save it"
-            );
+            tracing::info!("temporary_world is set, so the world is lost when this server stops");
             let secret = random_secret()?;
             return Ok(OpenedServer {
                 server: Server::new(config, secret).map_err(Failure::internal)?,
@@ -131,6 +148,7 @@ impl Deployment for Standalone {
                 secret,
             });
         };
+        let is_new = !world::is_at(folder);
         let SavedWorld { opened, resume_key } = SavedWorld::open(folder, &config.game.name)?;
         let raft = RaftConfig {
             durability: opened.identity.durability,
@@ -142,8 +160,16 @@ impl Deployment for Standalone {
         };
         let server = Server::stored(config, raft, opened.groups, resume_key, clock::now());
         let server = server.map_err(Failure::storage)?;
-        let nodes = server.world().nodes().len();
-        tracing::info!("the world in {} has {nodes} nodes", folder.display());
+        world_keys::record(folder, &self.data_dir)?;
+        if let Some(doubt) = &self.doubt {
+            tracing::warn!("{doubt}");
+        }
+        let (shown, nodes) = (folder.display(), server.world().nodes().len());
+        if is_new {
+            tracing::info!("the server keeps a new world in {shown}");
+        } else {
+            tracing::info!("the world in {shown} has {nodes} nodes");
+        }
         Ok(OpenedServer {
             server,
             disk: StoreDisk::new(opened.store),

@@ -12,9 +12,9 @@ use synced_storage::{OpenedStore, StorageError, StorageResult, Store, StoreIdent
 
 use crate::{
     auth::{random_secret::random_secret, resume_key},
-    config::cluster::RESUME_KEY_FILE,
+    config::{cluster::RESUME_KEY_FILE, world::KEYS_FILE},
     exit::Failure,
-    files::write_private,
+    files::replace_private,
     new_folder,
 };
 
@@ -34,6 +34,13 @@ impl SavedWorld {
     pub(crate) fn open(folder: &Path, game: &str) -> Result<Self, Failure> {
         new_folder::check_complete(folder)?;
         let opened = match Store::open(folder) {
+            Err(StorageError::NotCreated { .. }) if folder.join(KEYS_FILE).exists() => {
+                return Err(Failure::storage(format_args!(
+                    "the world in {} has lost its log; restore the folder from a backup, or \
+                     delete it to start with an empty world",
+                    folder.display()
+                )));
+            }
             Err(StorageError::NotCreated { .. }) => create(
                 folder,
                 game,
@@ -86,14 +93,13 @@ pub(crate) fn create(
 fn read_or_create_key(folder: &Path) -> Result<[u8; 32], Failure> {
     match resume_key::read(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let (path, key) = (folder.join(RESUME_KEY_FILE), random_secret()?);
-            write_private(&path, &key)
-                .map_err(|error| Failure::storage(format_args!("{}: {error}", path.display())))?;
+            let key = random_secret()?;
+            replace_private(&folder.join(RESUME_KEY_FILE), &key)?;
             Ok(key)
         }
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            Err(Failure::storage(format_args!("{error}; delete the file")))
-        }
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(Failure::storage(
+            format_args!("{error}; restore the file, or else delete it"),
+        )),
         read => read.map_err(Failure::storage),
     }
 }

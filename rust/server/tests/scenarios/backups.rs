@@ -395,7 +395,7 @@ fn a_restore_fills_an_empty_mount_point_after_an_interruption() {
     let output = run(&mut wrapped(&shell, &synced(&folder, &[])));
     assert!(output.status.success(), "{}", error_text(&output));
     for command in [
-        &format!("{STANDALONE} --world-dir copy/new"),
+        &format!("{STANDALONE} --world-dir copy/new --data-dir new-data"),
         "serve --config copy/cluster/server-1/server.toml",
     ] {
         let server = start(&folder, command);

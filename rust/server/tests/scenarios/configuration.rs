@@ -50,7 +50,11 @@ fn the_first_lines_say_who_can_connect_and_where_the_data_is() {
     let folder = folder("the_first_lines");
     stop(serve_by(&mut synced(&folder, &BASIC)));
     let log = log(&folder);
-    for wanted in ["only this machine", "synced-data", "--world-dir"] {
+    for wanted in [
+        "only this machine",
+        "synced-data",
+        "synced-data/worlds/cups-",
+    ] {
         assert!(log.contains(wanted), "{log}");
     }
     assert!(!log.contains("epsilon"), "{log}");

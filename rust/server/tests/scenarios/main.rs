@@ -11,6 +11,7 @@ mod backups;
 mod configuration;
 mod creating;
 mod hostile_text;
+mod keeping;
 mod mods;
 mod operating;
 mod player_data;

@@ -66,7 +66,19 @@ fn load(bot: &mut Bot) -> Value {
     loaded.unwrap()
 }
 
-fn coins(server: &SyncedServer) -> Value {
+pub(crate) fn set_coins(server: &SyncedServer, coins: i64) {
+    let mut bot = enter(server, 1);
+    load(&mut bot);
+    let (node, properties) = (
+        mirror_id(bot.player(), "progress"),
+        vec![(PropertyId(0), Int(coins))],
+    );
+    bot.propose(Mutation::SetProperties { node, properties });
+    bot.settle().unwrap();
+    bot.leave().unwrap();
+}
+
+pub(crate) fn coins(server: &SyncedServer) -> Value {
     let mut bot = enter(server, 1);
     let coins = load(&mut bot);
     bot.leave().unwrap();
@@ -77,15 +89,8 @@ fn coins(server: &SyncedServer) -> Value {
 fn the_data_is_exported_deleted_and_restored() {
     let (folder, identity) = (folder("player-data"), identity(1));
     let server = serve(&folder, &["--world-dir", "world"]);
-    let mut bot = enter(&server, 1);
-    assert_eq!(load(&mut bot), Int(0));
-    let (node, properties) = (
-        mirror_id(bot.player(), "progress"),
-        vec![(PropertyId(0), Int(42))],
-    );
-    bot.propose(Mutation::SetProperties { node, properties });
-    bot.settle().unwrap();
-    bot.leave().unwrap();
+    assert_eq!(coins(&server), Int(0));
+    set_coins(&server, 42);
     done(&folder, "rooms backup saved");
     assert!(done(&folder, "rooms").contains("rooms with players' data: 1,"));
     let export = done(&folder, &format!("players export-data {identity}"));

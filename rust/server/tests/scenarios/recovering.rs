@@ -37,6 +37,8 @@ fn cluster(test: &str) -> PathBuf {
         "Cups",
         "--id",
         "cups",
+        "--durability",
+        "quorum-memory",
     ];
     let output = run(&mut synced(&folder, &init));
     assert!(output.status.success(), "{}", error_text(&output));

@@ -41,7 +41,7 @@ pub(crate) fn refused(refusal: RoomRefusal) -> Option<EndReason> {
 #[test]
 fn a_closed_room_is_restored_with_its_code_and_settings() {
     let folder = folder("a_closed_room");
-    let server = serve(&folder, &["--world-dir", "world"]);
+    let server = serve(&folder, &[]);
     let code = done(
         &folder,
         "rooms create --name Den --persistent --password pw --property level=3",
@@ -69,17 +69,14 @@ fn a_closed_room_is_restored_with_its_code_and_settings() {
     stop(server);
     let rules = json!({"protocol": PROTOCOL_VERSION, "opened": [], "scenes": {}});
     fs::write(folder.join("rules.json"), rules.to_string()).unwrap();
-    let report = done(
-        &folder,
-        "rooms check-update --scene-rules rules.json --world-dir world",
-    );
+    let report = done(&folder, "rooms check-update --scene-rules rules.json");
     assert_eq!(
         report.matches(&format!("room {code} (")).count(),
         1,
         "{report}"
     );
 
-    let server = serve(&folder, &["--world-dir", "world"]);
+    let server = serve(&folder, &[]);
     let _player = join(server.invitation(), in_room(by_code(&code, "new"))).unwrap();
     let rooms: Value = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
     assert_eq!(

@@ -9,7 +9,9 @@ use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::{Game, Refusal},
 };
-use synced_transport::cluster::{CertificateFiles, Credentials};
+use synced_transport::cluster::{
+    AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateFiles, Credentials,
+};
 use synced_transport::{CERTIFICATE_FILE, ClientEndpointConfig, KEY_FILE, ServerIdentity, Trust};
 
 use crate::support::{
@@ -145,7 +147,12 @@ fn a_world_folder_refuses_a_second_server_and_a_different_game() {
         assert_eq!(output.status.code(), Some(7));
         error_text(&output)
     };
-    let in_use = fails(&["--game", "cups"]);
+    fs::create_dir(folder.join("copy")).unwrap();
+    for key in [AUTHORITY_FILE, AUTHORITY_KEY_FILE] {
+        let [from, to] = ["synced-data", "copy"].map(|data| folder.join(data).join(key));
+        fs::copy(from, to).unwrap();
+    }
+    let in_use = fails(&["--game", "cups", "--data-dir", "copy"]);
     assert!(in_use.contains("another process uses world"), "{in_use}");
     stop(first);
     let other_game = fails(&["--game", "plates"]);

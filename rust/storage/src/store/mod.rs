@@ -48,6 +48,22 @@ pub struct OpenedStore {
     pub groups: Vec<StoredGroup>,
 }
 
+impl OpenedStore {
+    /// Changes the durability of all later writes, also in later runs. Both directions are safe,
+    /// because opening has synced everything that was written before.
+    ///
+    /// # Errors
+    /// Returns [`StorageError::System`] on an I/O error.
+    pub fn with_durability(mut self, durability: Durability) -> StorageResult<Self> {
+        self.store.attempt(|store| {
+            store.identity.durability = durability;
+            store.identity.write(&store.folder)
+        })?;
+        self.identity.durability = durability;
+        Ok(self)
+    }
+}
+
 /// A server's data folder, locked for exclusive use by this process.
 #[derive(Debug)]
 pub struct Store {
@@ -81,7 +97,7 @@ impl Store {
         }
     }
 
-    /// The durability that the store was created with. An individual write may request more.
+    /// The durability of all writes. An individual write may request more.
     #[must_use]
     pub const fn durability(&self) -> Durability {
         self.identity.durability

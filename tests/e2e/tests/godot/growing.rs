@@ -42,7 +42,7 @@ fn one_server_grows_to_three_and_changes_its_certificates_under_an_unchanged_gam
     let options = ServerOptions::new(GAME_NAME, "1.0")
         .at(([127, 0, 0, 1], port).into())
         .set("public_host", "localhost")
-        .set("world_dir", folder.join("worlds").display());
+        .set("temporary_world", false);
     let first = SyncedServer::start(&folder, &options)?;
     let url = first.invitation().to_owned();
     let mut ann =
@@ -55,9 +55,7 @@ fn one_server_grows_to_three_and_changes_its_certificates_under_an_unchanged_gam
     let guide = CodeBlock::in_language(PAGE, "sh", "synced rooms backup")?
         .code
         .replace("\\\n", "");
-    let guide = guide
-        .replace("/var/lib/synced/data", "server")
-        .replace("/var/lib/synced/", "");
+    let guide = guide.replace("/var/lib/synced/data", "server");
     let mut backup = Command::new(server::program()?);
     backup
         .args(guide.lines().next().unwrap().split_whitespace().skip(1))

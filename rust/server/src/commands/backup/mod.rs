@@ -23,13 +23,16 @@ use super::{
     authority::Authority,
     recovery_report::{names, time},
     service::ServiceClient,
+    stopped_world,
     target::Target,
 };
 use crate::{
     cli::{Backup, TargetDirectory},
+    config::world::KEYS_FILE,
     exit::{Exit, Failure},
     files::replace_private,
     output,
+    runtime::world_keys,
 };
 
 /// Writes all confirmed state to a file, or verifies a file.
@@ -41,15 +44,17 @@ pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<
         return verify(options);
     }
     check_replaceable(options)?;
-    if let Some(world_dir) = &options.world_dir {
-        // Nothing ties a world to a data_dir, so a default could save another server's keys.
-        let data_dir = target_dir.directory.as_deref().ok_or_else(|| {
-            Failure::configuration("--world-dir needs --directory with that server's data_dir")
-        })?;
-        let (backup, secret) = stopped::collect(world_dir, options)?;
-        return save(&backup, || Ok(secret), data_dir, options);
+    if options.game_version.is_some() {
+        return back_up_stopped(options, target_dir);
     }
-    let (target, path) = (Target::find(target_dir)?, &options.file);
+    let target = Target::find(target_dir).map_err(|failure| match failure.exit() {
+        Exit::Unanswered => Failure::new(
+            Exit::Unanswered,
+            format_args!("{failure}; start it, or pass --game-version to save its stopped world"),
+        ),
+        _ => failure,
+    })?;
+    let path = &options.file;
     if let Some(room) = options.room {
         return back_up_room(&target, room, path);
     }
@@ -69,6 +74,25 @@ pub(crate) fn back_up(options: &Backup, target_dir: &TargetDirectory) -> Result<
     }
     let secret = || servers.ask_any(&GetSecret {});
     save(&collected.backup, secret, target.folder(), options)
+}
+
+fn back_up_stopped(options: &Backup, target_dir: &TargetDirectory) -> Result<(), Failure> {
+    let folder = stopped_world::find(options.world_dir.as_deref(), target_dir)?;
+    let data_dir = stopped_world::data_dir(target_dir);
+    // Without the world's record, a default could save another server's keys.
+    if target_dir.directory.is_none()
+        && options.world_dir.is_some()
+        && !folder.join(KEYS_FILE).exists()
+    {
+        return Err(Failure::configuration(
+            "--world-dir needs --directory with that server's data_dir",
+        ));
+    }
+    if !options.without_authority {
+        world_keys::check(&folder, data_dir)?;
+    }
+    let (backup, secret) = stopped::collect(&folder, options)?;
+    save(&backup, || Ok(secret), data_dir, options)
 }
 
 /// Writes the backup, and its authority file with the keys in `folder`.

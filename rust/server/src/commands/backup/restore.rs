@@ -14,11 +14,12 @@ use crate::{
     commands::{
         authority::Authority,
         cluster::{folder::ClusterFolder, init},
+        target::DATA_DIR,
     },
-    config::{cluster::initial_members, values::Text},
+    config::{cluster::initial_members, values::Text, world},
     exit::Failure,
     new_folder, output,
-    runtime::{cluster_store::new_incarnation, world_dir},
+    runtime::{cluster_store::new_incarnation, world_dir, world_keys},
 };
 
 const CONFIGURATION: &str = "A backup holds no configuration: set your mods, scene rules, token \
@@ -29,10 +30,10 @@ const CONFIGURATION: &str = "A backup holds no configuration: set your mods, sce
 /// # Errors
 /// Fails before anything is written if the backup or its authority is unusable, or if the folder is
 /// not empty. An interrupted restore can be run again.
-pub(crate) fn restore_standalone(options: &RestoreRoom, world_dir: &Path) -> Result<(), Failure> {
+pub(crate) fn restore_standalone(options: &RestoreRoom) -> Result<(), Failure> {
     let saved = Saved::read(&options.file)?;
     let authority = authority(&saved, &options.file, &options.keys)?;
-    let start = standalone(&saved, &authority, world_dir, &options.data_dir)?;
+    let start = standalone(&saved, &authority, options)?;
     output::print(&format!("restored. {CONFIGURATION}\n{start}"))
 }
 
@@ -70,28 +71,35 @@ fn authority(saved: &Saved<'_>, file: &Path, keys: &AuthorityFlags) -> Result<Au
 fn standalone(
     saved: &Saved<'_>,
     authority: &Authority,
-    folder: &Path,
-    data_dir: &Path,
+    options: &RestoreRoom,
 ) -> Result<String, Failure> {
     let (game, restored) = (saved.game(), saved.restore(&NewReplicas::standalone())?);
     warn_of_other_versions(&restored, &game.name, &game.version);
     let groups = restored.held_by(ServerId(1));
+    let data_dir = options.data_dir.as_deref().unwrap_or(Path::new(DATA_DIR));
+    let default = world::default_folder(data_dir, &game.name);
+    let folder = options.world_dir.as_deref().unwrap_or(&default);
     if new_folder::is_taken(folder)? {
         return Err(Failure::storage(format_args!(
-            "{} is not empty; choose another folder with --world-dir",
+            "{} is not empty; move it away, or choose another folder with --world-dir",
             folder.display()
         )));
     }
     authority.install(data_dir)?;
     new_folder::create(folder, |draft| {
         authority.install_secret(draft)?;
+        if authority.has_certificate() {
+            world_keys::record(draft, data_dir)?;
+        }
         world_dir::create(draft, &game.name, restored.format(), &groups).map_err(Failure::storage)
     })?;
+    let world_flag = (options.world_dir.as_ref()).map_or_else(String::new, |folder| {
+        format!(" --world-dir {}", folder.display())
+    });
     Ok(format!(
-        "synced serve --game {:?} --game-version {:?} --world-dir {} --data-dir {}\n",
+        "synced serve --game {:?} --game-version {:?}{world_flag} --data-dir {}\n",
         game.name,
         game.version,
-        folder.display(),
         data_dir.display()
     ))
 }

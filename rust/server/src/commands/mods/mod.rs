@@ -8,6 +8,7 @@ mod signature;
 
 use std::{fs, path::Path};
 
+use super::stopped_world;
 use crate::{cli::ModCommand, exit::Failure, output};
 use language::Language;
 
@@ -26,8 +27,12 @@ pub(crate) fn run(command: ModCommand) -> Result<(), Failure> {
         ModCommand::Test {
             file,
             world_dir,
+            target_dir,
             room,
-        } => replay::test(&file, &world_dir, room.and_then(|room| room.0)),
+        } => {
+            let world_dir = stopped_world::find(world_dir.as_deref(), &target_dir)?;
+            replay::test(&file, &world_dir, room.and_then(|room| room.0))
+        }
         ModCommand::Run { file, serve } => run::run(file, *serve),
     }
 }

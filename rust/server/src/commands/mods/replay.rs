@@ -46,8 +46,8 @@ pub(super) fn test(file: &Path, world_dir: &Path, room: Option<RoomCode>) -> Res
     let mut game_mod = Mod::load(&bytes).map_err(|error| Failure::in_mod(file, error))?;
     let kept = Store::salvage(world_dir).map_err(|error| match error {
         StorageError::NotCreated(folder) => Failure::configuration(format_args!(
-            "--world-dir: {} contains no saved session; pass the folder that the server used as \
-             --world-dir",
+            "--world-dir: {} contains no saved session; pass the server's world_dir, or pass \
+             its data_dir with --directory",
             folder.display()
         )),
         error => Failure::storage(error),

@@ -16,7 +16,7 @@ use synced_protocol::room::RoomCode;
 use synced_world::World;
 
 use super::sink::{Sink, SinkError};
-use crate::{exit::Failure, files::cannot_write};
+use crate::{exit::Failure, files::lock};
 
 /// The size above which a room's next file is begun.
 const FILE_BYTES: u64 = 64_000_000;
@@ -35,16 +35,12 @@ pub(super) struct FileSink {
 
 impl FileSink {
     pub(super) fn open(folder: &Path) -> Result<Self, Failure> {
-        let path = folder.join(".lock");
-        let lock = fs::create_dir_all(folder)
-            .and_then(|()| File::create(&path))
-            .map_err(|error| cannot_write(&path, error))?;
-        if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        let Some(lock) = lock(folder, ".lock")? else {
             return Err(Failure::configuration(format_args!(
                 "another server exports to {}: give each server its own export.dir",
                 folder.display()
             )));
-        }
+        };
         Ok(Self {
             folder: folder.to_owned(),
             newest: BTreeMap::new(),

@@ -22,6 +22,7 @@ use crate::{
     cli::{Recover, RecoveryFlags},
     commands::recovery_report::present,
     commands::stopped_world::remains,
+    config::cluster::DEFAULT_DURABILITY,
     config::{checks::VOTERS_MAX, cluster::initial_members},
     exit::{Exit, Failure},
     output,
@@ -105,7 +106,7 @@ fn rebuild(
             cluster: folder.file().id.0.to_string(),
             server: data_folder.server,
             incarnation,
-            durability: data_folder.durability,
+            durability: data_folder.durability.unwrap_or(DEFAULT_DURABILITY),
             format: recovered.format(),
         };
         swap.draft(&data_folder.data, |draft| {

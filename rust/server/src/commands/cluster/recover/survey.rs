@@ -29,7 +29,8 @@ pub(crate) enum FolderState {
 pub(crate) struct DataFolder {
     pub(crate) server: ServerId,
     pub(crate) data: PathBuf,
-    pub(crate) durability: Durability,
+    /// The configured durability, or else the one that a survey has found in the folder.
+    pub(crate) durability: Option<Durability>,
 }
 
 impl DataFolder {
@@ -51,7 +52,7 @@ impl DataFolder {
         Ok(Some(Self {
             server,
             data: settings.data_dir.0,
-            durability: settings.cluster.durability.0,
+            durability: settings.cluster.durability.map(|setting| setting.0),
         }))
     }
 }
@@ -172,7 +173,10 @@ fn servers(folder: &ClusterFolder) -> impl Iterator<Item = ServerId> {
     servers.map(|member| member.peer.server)
 }
 
-fn read_folder(folder: &ClusterFolder, data_folder: DataFolder) -> Result<FolderState, Failure> {
+fn read_folder(
+    folder: &ClusterFolder,
+    mut data_folder: DataFolder,
+) -> Result<FolderState, Failure> {
     match Store::salvage(&data_folder.data) {
         Err(error @ StorageError::InUse { .. }) => Err(Failure::storage(format_args!(
             "{} is running: {error}; all servers must be stopped first",
@@ -181,6 +185,9 @@ fn read_folder(folder: &ClusterFolder, data_folder: DataFolder) -> Result<Folder
         Err(error) if error.needs_other_release() => Err(Failure::storage(error)),
         Ok(salvage) => {
             check_owner(folder, &data_folder, &salvage)?;
+            data_folder
+                .durability
+                .get_or_insert(salvage.identity.durability);
             Ok(FolderState::Here(data_folder, Ok(salvage)))
         }
         Err(error) => Ok(FolderState::Here(data_folder, Err(error))),
