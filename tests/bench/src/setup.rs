@@ -31,7 +31,7 @@ pub(crate) struct Setup {
     /// The number of servers in the local cluster
     #[arg(long, value_name = "NUMBER", default_value_t = SERVERS, global = true)]
     pub(crate) servers: u16,
-    /// Let the local cluster confirm a change once it is on disk
+    /// Let the local cluster confirm a change once it is on disk, instead of in memory
     #[arg(long, global = true)]
     on_disk: bool,
     /// The server program for the local cluster; defaults to `synced` next to this program
@@ -60,6 +60,14 @@ impl Setup {
         }
     }
 
+    /// The same setup with a quorum on disk.
+    pub(crate) fn on_disk(&self) -> Self {
+        Self {
+            on_disk: true,
+            ..self.clone()
+        }
+    }
+
     pub(crate) fn game(&self) -> Game {
         Game {
             name: self.game.clone(),
@@ -67,7 +75,7 @@ impl Setup {
         }
     }
 
-    /// Returns the options of a cluster with the server's default settings.
+    /// Returns the options of a cluster with the server's default settings, but for its quorum.
     ///
     /// # Errors
     /// Fails if there is no server program.

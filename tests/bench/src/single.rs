@@ -43,8 +43,9 @@ const WARM_UP: u32 = 50;
 const TIME_MAX: Duration = Duration::from_secs(10);
 
 const ABOUT: &str = "\
-`synced serve` and two clients run on loopback, with encryption. One client proposes a number and \
-flushes immediately. Both clients poll continuously, so the figures include no frame time. *Own \
+`synced serve --temporary-world` and two clients run on loopback, with encryption. One client \
+proposes a number and flushes immediately. \
+Both clients poll continuously, so the figures include no frame time. *Own \
 confirmation* is the time until the proposing client reports the confirmation. *Replication* is \
 the time until the other client reports the new value. In a game, add the wait for the next frame.";
 

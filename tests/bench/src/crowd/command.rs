@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use synced_harness::Outcome;
 
 use super::{
+    disk,
     load_test::LoadTest,
     options::CrowdOptions,
     processes::{ERROR_PREFIX, run_as_child},
@@ -43,17 +44,27 @@ pub(crate) fn run_command(
         };
         let observed = test.run();
         let mut samples = observed.all_samples();
+        let mut on_disk = None;
+        if options.both_quorums {
+            let test = LoadTest::local(&setup.on_disk(), options.plan, players)?;
+            samples.extend(disk::compare(&observed, on_disk.insert(test.run())));
+        }
+        // The first run that has failed, if any.
+        let (judged, label) = match &on_disk {
+            Some(on_disk) if observed.fault().is_none() => (on_disk, "on disk, "),
+            _ => (&observed, ""),
+        };
         if options.relay {
             samples.extend(relay::measure(options.plan, players)?);
         }
         if options.layers {
             samples.extend(LoadTest::local(setup, options.plan, players)?.profile()?);
         }
-        Printout::new(samples, &[])
-            .with_failure(observed.fault())
+        Printout::new(samples, &[disk::ADDED])
+            .with_failure(judged.fault())
             .print(format)?;
-        if let Err(failure) = observed.check() {
-            eprintln!("{ERROR_PREFIX}{failure}");
+        if let Err(failure) = judged.check() {
+            eprintln!("{ERROR_PREFIX}{label}{failure}");
             return Ok(ExitCode::from(EXIT_MEASUREMENT_FAILED));
         }
     }

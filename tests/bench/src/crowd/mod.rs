@@ -8,6 +8,7 @@
 
 mod clock;
 mod command;
+mod disk;
 mod joining;
 mod layers;
 mod load_test;

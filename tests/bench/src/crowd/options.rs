@@ -38,6 +38,10 @@ pub(crate) struct CrowdOptions {
     /// Also measure a bare QUIC relay with the same traffic, as the floor
     #[arg(long)]
     pub(super) relay: bool,
+    /// Also measure a quorum on disk, in a further run, and what it adds. The servers' folders are
+    /// in TMPDIR
+    #[arg(long, conflicts_with_all = ["url", "on_disk"])]
+    pub(super) both_quorums: bool,
     /// Also measure each layer's share of the CPU time, in a further run; needs perf
     #[arg(long, conflicts_with = "url")]
     pub(super) layers: bool,

@@ -3,7 +3,7 @@
 use synced_harness::Outcome;
 
 use super::{
-    layers,
+    disk, layers,
     load_test::LoadTest,
     observations::{PER_DELIVERY, SERVERS},
     options::LoadPlan,
@@ -22,7 +22,7 @@ use crate::{
 
 pub(crate) const SECTION: Section = Section {
     name: "crowd",
-    seconds: 190,
+    seconds: 220,
     measure,
     chapter,
 };
@@ -74,6 +74,10 @@ player to a server. The design allows 2 ms for capture, 0.5 ms for propagation, 
 leader, 2 ms for replication and 8 ms for applying: a mean of 16.5 ms, with a p99 of 22 ms, before \
 rendering.
 
+The servers confirm from memory, as in the design. Rows marked *on disk* repeat the test with \
+`quorum-disk`, the default, for which all five servers share this machine's disk. It should add at \
+most 2 ms to the mean.
+
 A *delivery* is one operation that reaches one other player. In each repetition, *a single server* \
 and a bare QUIC *relay* carry the same traffic. The relay has no log, checks or frames, and its \
 clients share one thread, so it is a floor and not an alternative. The last table shows where the \
@@ -109,6 +113,15 @@ fn measure(bench: &mut Bench<'_>) -> Outcome {
         }
         let mut samples = observed.samples();
         if (players, writes) == crowds[0] {
+            let on_disk = LoadTest::local(&Setup::default().on_disk(), plan, players as usize)?;
+            let on_disk = on_disk.run();
+            if let Some(fault) = on_disk.fault() {
+                let why = fault.lines().next().unwrap_or_default();
+                bench.remark(format!(
+                    "In one repetition, the test on disk failed: {why}."
+                ));
+            }
+            samples.extend(disk::compare(&observed, &on_disk));
             let single = LoadTest::local(&Setup::single(), plan, players as usize)?
                 .run()
                 .samples();

@@ -65,6 +65,17 @@ fn every_stage_is_measured_and_every_write_arrives_in_order() {
     assert_eq!(folder.read_dir().unwrap().count(), 0, "files were left");
 }
 
+#[test]
+fn both_quorums_are_measured_in_one_run() {
+    let flags = [["--servers", "1"], ["--seconds", "1"]];
+    let mut command = bench(&folder("both_quorums"), &flags);
+    let printed = Printout::of(command.arg("--both-quorums"));
+    let mean = |subject| printed.value(subject, "mean");
+    let added = mean("confirmed, on disk") - mean("confirmed");
+    assert!((mean("confirmed, added by the disk") - added).abs() < 1e-6);
+    assert!(mean("live, on disk") > 0.0);
+}
+
 /// Checks that the servers send roughly as much as the players receive. Their measurement windows
 /// differ slightly.
 fn traffic_adds_up(printed: &Printout) {

@@ -25,6 +25,7 @@ fn every_section_runs_its_measurement_and_writes_its_chapter() {
     for text in [
         "one server on loopback, latency of own confirmation, p50 |",
         "| players 3 | confirmed |",
+        "| players 3 | confirmed, added by the disk |",
         "| objects 3, clients 1, loss percent 0 | SyncedNode / MultiplayerSynchronizer |",
         "| objects 5, clients 3, loss percent 0 | SyncedNode headless / renet |",
         "| updates 100 | confirmed by a script |",

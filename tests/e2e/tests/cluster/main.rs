@@ -26,6 +26,7 @@ mod recover;
 mod refusals;
 mod restarts;
 mod room_recovery;
+mod stalled_disk;
 
 use std::{
     collections::BTreeSet,
