@@ -223,6 +223,19 @@ impl SyncedCluster {
         Self::create_with(&["--from", &backup.to_string_lossy()], folder, options)
     }
 
+    /// Like [`restore`](Self::restore), with new keys.
+    ///
+    /// # Errors
+    /// Fails like [`restore`](Self::restore).
+    pub fn restore_without_keys(
+        folder: &Path,
+        options: &ClusterOptions,
+        backup: &Path,
+    ) -> Outcome<Self> {
+        let flags = ["--from", &backup.to_string_lossy(), "--without-authority"];
+        Self::create_with(&flags, folder, options)
+    }
+
     fn create_with(flags: &[&str], folder: &Path, options: &ClusterOptions) -> Outcome<Self> {
         let directory = folder.join("cluster");
         let (base_port, reservation) = (options.base_port == 0)

@@ -1,4 +1,41 @@
-//! The files of earlier releases, opened by the current one.
+//! The files of every released format, opened by the current release.
 
+mod dump;
 mod files;
-mod scene;
+mod newest;
+mod play;
+mod service;
+mod serving;
+mod sets;
+
+use std::{fs, path::Path};
+
+use synced_harness::golden;
+use synced_protocol::versions::Format;
+
+use crate::sets::{FULL, Set};
+
+/// Returns the results of the whole play in each format.
+fn full_sets() -> impl Iterator<Item = Set> {
+    Format::ALL.into_iter().map(|format| Set {
+        format: format.number(),
+        path: golden::path(&format!("format-{}/{FULL}", format.number())),
+    })
+}
+
+/// Returns the smaller sets that the first releases had.
+fn small_sets() -> impl Iterator<Item = Set> {
+    [8, 9, 22, 23].into_iter().map(|format| Set {
+        format,
+        path: golden::path(&format!("format-{format}")),
+    })
+}
+
+#[track_caller]
+fn assert_dump(expected: &Path, found: &str) {
+    let (text, file) = (fs::read_to_string(expected).unwrap(), expected.display());
+    for (number, (expected, found)) in (1..).zip(text.lines().zip(found.lines())) {
+        assert_eq!(found, expected, "{file}:{number}");
+    }
+    assert_eq!(found, text, "{file}");
+}
