@@ -129,7 +129,7 @@ suites_find_end_to_end() {
   suites_need "Node.js and OpenSSL (scripts/setup node)" "$godot and test(/^quest_guide::a_stores/)" \
     scripts/setup node
   suites_need "a sound server (scripts/setup audio)" \
-    "$END_TO_END and test(/^headset_check::the_check|^baseline::/)
+    "$END_TO_END and test(/^headset_check::the_check/)
       or $godot and test(/^(voice::|carriers::.*speech|avatars::talking|reports::the_operator)/)" scripts/setup audio
   suites_need "a compiler for mods (scripts/setup mods)" \
     "$godot and test(/^(mods::|vault_guide::|player_data::a_mod)/)" scripts/setup mods
@@ -197,8 +197,8 @@ suites_skip_slow() {
 # optimized build.
 suites_run_slow() {
   local options=(--profile slow --run-ignored only)
-  suites_need "the baseline (scripts/setup baseline)" \
-    "$END_TO_END and test(/^baseline::|^drills::an_upgrade/)" scripts/setup baseline
+  suites_need "the previous release (scripts/setup baseline)" \
+    "$END_TO_END and test(/^drills::upgrade::/)" scripts/setup baseline
   local games='binary_id(synced-bench::program) and test(/^report::whole_games/)'
   suites_need "a release template (scripts/setup template)" "$games" scripts/setup template
   suites_need "a sound server (scripts/setup audio)" "$games" scripts/setup audio

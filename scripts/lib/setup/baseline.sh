@@ -1,18 +1,25 @@
 # shellcheck shell=bash
-# The first commit whose games, servers and files every later one must work with.
+# The previous release, from which a cluster must be able to upgrade.
 
 # Prints a checkout of the baseline, with its extension installed and its server as `synced`.
 baseline_folder() {
   local commit
   if [ "$(git -C "$REPOSITORY" rev-parse --is-shallow-repository 2>/dev/null)" != false ]; then
-    say "the baseline's commit is unknown: use a clone with its history (git fetch --unshallow)"
+    say "the previous release is unknown: use a clone with its history (git fetch --unshallow)"
     exit "$EXIT_UNAVAILABLE"
   fi
-  # A commit cannot contain its own hash, so it is found by what scripts/move-baseline changes.
-  commit=$(git -C "$REPOSITORY" log -1 --format=%H -G 'const BASELINE_PROTOCOL' -- rust/protocol/src)
-  local folder=$CACHE/baseline-${commit:0:12}
+  commit=$(baseline_commit)
+  local folder=$CACHE/release-${commit:0:12}
   with_lock "$CACHE/baseline.lock" baseline_build "$folder" "$commit" >&2
   printf '%s\n' "$folder"
+}
+
+# Prints the newest commit that tests/golden names for a format before the newest one.
+baseline_commit() {
+  local format
+  printf '%s\n' "$REPOSITORY"/tests/golden/format-* | sort -V | sed '$d' | while read -r format; do
+    if [ -f "$format/commit.txt" ]; then cat "$format/commit.txt"; fi
+  done | tail -n 1
 }
 
 # baseline_build FOLDER COMMIT
@@ -31,8 +38,7 @@ baseline_build() {
     cmake_require
     compiled_restore
     # With a test among the targets, the dependencies have the features that they are cached with.
-    CARGO_INCREMENTAL=0 cargo build --workspace --locked --lib --bin synced --test model \
-      --features synced-protocol/baseline
+    CARGO_INCREMENTAL=0 cargo build --workspace --locked --lib --bin synced --test model
     extension_install target/debug/libsynced_godot.so
     mv target/debug/synced synced
     rm -rf target

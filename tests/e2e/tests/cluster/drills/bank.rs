@@ -2,7 +2,7 @@
 
 use std::{
     env, mem,
-    path::{Path, PathBuf},
+    path::PathBuf,
     thread,
     time::{Duration, Instant},
 };
@@ -40,14 +40,14 @@ pub(super) struct Bank {
 }
 
 impl Bank {
-    pub(super) fn open(test: &str, pages: usize, program: PathBuf) -> Outcome<Self> {
+    pub(super) fn open(test: &str, pages: usize) -> Outcome<Self> {
         // The seed repeats the choices of a run, but not its timing.
         let seed =
             env::var("SYNCED_NODE_SEED").map_or(clock::unix_now().0, |seed| seed.parse().unwrap());
         println!("SYNCED_NODE_SEED={seed}");
         let folder = folder::fresh(test)?;
         let mut bank = Self {
-            cluster: SyncedCluster::create(&folder, &cluster_options().program(program))?,
+            cluster: SyncedCluster::create(&folder, &cluster_options())?,
             recorder: power::build_recorder(&folder),
             folder,
             versions: [GAME.1, "2"],
@@ -198,49 +198,6 @@ impl Bank {
         self.wait_for("status")?;
         self.command("maintenance cancel")?;
         Ok((shift.expect_refusal()?, Loss::default()))
-    }
-
-    /// Restarts the servers one at a time, as the manual describes. Both releases' commands must
-    /// work with the mixed cluster, and one server also gets a new disk.
-    pub(super) fn replace_program(&mut self, shift: Shift, [from, to]: [&Path; 2]) -> Aftermath {
-        for (count, server) in (1..).zip(self.shuffled(SERVERS)) {
-            self.cluster.stop(server)?;
-            if count == 3 {
-                self.cluster.lose_disk(server)?;
-            }
-            self.cluster.set_program(to.to_owned());
-            self.start(&[server])?;
-            for program in [from, to] {
-                self.cluster.set_program(program.to_owned());
-                self.wait_for("status --players")?;
-            }
-            if count < SERVERS.len() {
-                let refusal = self
-                    .command("maintenance finalize")
-                    .unwrap_err()
-                    .to_string();
-                assert!(refusal.contains("finalizing needs"), "{refusal}");
-            }
-            shift.wait_for_progress()?;
-        }
-        self.cluster.set_program(from.to_owned());
-        self.back_up()?;
-        self.cluster.set_program(to.to_owned());
-        Ok((shift.finish()?, Loss::default()))
-    }
-
-    /// Afterwards, the old release must refuse a server's folder, with which the new one continues.
-    pub(super) fn finalize(&mut self, shift: Shift, [old, new]: [&Path; 2]) -> Aftermath {
-        self.command("maintenance finalize")?;
-        shift.wait_for_progress()?;
-        self.wait_for("status")?;
-        self.cluster.kill(1)?;
-        self.cluster.set_program(old.to_owned());
-        let refusal = self.start(&[1]).unwrap_err().to_string();
-        assert!(refusal.contains("of a newer release"), "{refusal}");
-        self.cluster.set_program(new.to_owned());
-        self.start(&[1])?;
-        Ok((shift.finish()?, Loss::default()))
     }
 
     fn entrance(&self) -> Entrance<'_> {

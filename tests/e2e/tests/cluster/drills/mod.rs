@@ -10,10 +10,11 @@ mod clerk;
 mod loss;
 mod power;
 mod shift;
+mod upgrade;
 
 use std::{fs, path::Path, time::Instant};
 
-use synced_harness::{Outcome, server, setup};
+use synced_harness::Outcome;
 use synced_server_core::{
     backup::ServiceBackup,
     read_snapshot,
@@ -52,39 +53,16 @@ fn many_procedures_in_any_order_lose_only_what_they_announce() -> Outcome {
 }
 
 fn drill<const N: usize>(test: &str, mut procedures: [Procedure; N], rounds: usize) -> Outcome {
-    let bank = Bank::open(test, rounds, server::program()?)?;
-    audit_rounds(bank, rounds, |bank, shift, page| {
+    let mut bank = Bank::open(test, rounds)?;
+    let (mut before, mut tally) = (bank.read(0)?, Tally::default());
+    for page in 0..rounds {
+        let (began, shift) = (Instant::now(), bank.begin_shift(page)?);
         if page % N == 0 {
             procedures = bank.shuffled(procedures);
         }
         let (name, procedure) = procedures[page % N];
         println!("round {page}: {name}");
-        procedure(bank, shift)
-    })
-}
-
-/// A clerk who has to join again fails the shift.
-#[test]
-#[ignore = "builds the baseline"]
-fn an_upgrade_from_the_baseline_and_its_rollback_lose_nothing() -> Outcome {
-    let (old, new) = (setup::path("baseline")?.join("synced"), server::program()?);
-    let bank = Bank::open("cluster-drills-upgrade", 4, old.clone())?;
-    audit_rounds(bank, 4, |bank, shift, page| match page {
-        0 | 2 => bank.replace_program(shift, [&old, &new]),
-        1 => bank.replace_program(shift, [&new, &old]),
-        _ => bank.finalize(shift, [&old, &new]),
-    })
-}
-
-fn audit_rounds(
-    mut bank: Bank,
-    rounds: usize,
-    mut procedure: impl FnMut(&mut Bank, Shift, usize) -> Aftermath,
-) -> Outcome {
-    let (mut before, mut tally) = (bank.read(0)?, Tally::default());
-    for page in 0..rounds {
-        let (began, shift) = (Instant::now(), bank.begin_shift(page)?);
-        let (records, loss) = procedure(&mut bank, shift, page)?;
+        let (records, loss) = procedure(&mut bank, shift)?;
         let after = bank.read(page)?;
         Audit {
             page,
@@ -105,7 +83,7 @@ fn audit_rounds(
 
 #[test]
 fn many_backups_during_transfers_each_hold_the_exact_total() -> Outcome {
-    let mut bank = Bank::open("cluster-drills-backups", 1, server::program()?)?;
+    let mut bank = Bank::open("cluster-drills-backups", 1)?;
     let before = bank.read(0)?;
     let shift = bank.begin_shift(0)?;
     let backups = (0..20)
