@@ -295,15 +295,16 @@ fn ensure_room(
              --password \"\" for none",
         ));
     }
-    // A copy under another code is for inspection, and must not replace the players' data.
+    // A copy under another code must neither replace the players' data, nor get the players who
+    // look for the original.
     let is_original = saved.code == code;
     let version = options.game_version.clone();
     let settings = NewRoom {
         game: Some(saved.game),
         game_version: Some(version.map_or(saved.game_version, |version| version.0)),
         code: Some(code),
-        name: Some(saved.name),
-        public: Some(saved.public),
+        name: is_original.then_some(saved.name),
+        public: Some(saved.public && is_original),
         password: options.password.clone().map(|password| password.0),
         players_max: Some(saved.players_max),
         resume_grace_ms: saved.resume_grace_ms,

@@ -167,3 +167,20 @@ fn a_room_is_open_only_to_its_game_and_to_tokens_that_allow_it() {
     assert_matches!(end, Some(EndReason::Refused(_)));
     stop(server);
 }
+
+#[test]
+fn a_restored_copy_gets_neither_the_name_nor_the_players_of_the_original() {
+    let folder = folder("a_restored_copy");
+    let server = serve(&folder, &["--world-dir", "world"]);
+    let code = done(&folder, "rooms create --name Class --persistent --public");
+    done(&folder, &format!("rooms backup class.backup --room {code}"));
+    done(&folder, "rooms restore class.backup --room ZZZZZZ");
+    let rooms: Vec<Value> = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
+    let settings = |code: &str| {
+        let room = rooms.iter().find(|room| room["code"] == code).unwrap();
+        json!([room["name"], room["public"]])
+    };
+    assert_eq!(settings(&code), json!(["Class", true]));
+    assert_eq!(settings("ZZZZZZ"), json!(["", false]));
+    stop(server);
+}
