@@ -12,6 +12,7 @@ use synced_protocol::{
     mutation::{ParentRef, Rejection, Spawn},
     presence::Presence,
     room::RoomInfo,
+    scene_file::WorldFiles,
     simulation::Simulator,
     time::Micros,
     value::Value,
@@ -33,6 +34,9 @@ pub enum SessionEvent {
     /// The room that has accepted this player. Sent before [`SessionEvent::Welcomed`], and again if
     /// a later welcome describes the room differently. Not sent for the default room.
     Room(Box<RoomInfo>),
+    /// What the world knows of the game's scene files. Sent directly before
+    /// [`SessionEvent::Welcomed`], unless it is the default.
+    Files(Box<WorldFiles>),
     /// The session is up. The preceding events contained the whole world.
     Joined(Joined),
     /// The client is now connected to a different server. Also sent when the session comes up. The

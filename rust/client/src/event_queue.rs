@@ -5,6 +5,7 @@ use std::{collections::VecDeque, fmt};
 use synced_protocol::{
     intent::Outcome,
     memory::{NODE_BYTES, PROPERTY_BYTES},
+    scene_file::LevelName,
     value::Value,
     whereabouts::Whereabouts,
 };
@@ -125,6 +126,9 @@ pub(crate) fn memory_bytes(event: &SessionEvent) -> usize {
                 .iter()
                 .map(|server| PROPERTY_BYTES + server.address.len());
             each.sum()
+        }
+        SessionEvent::Files(files) => {
+            size_of_val(files.levels.as_slice()) + LevelName::bytes(&files.levels)
         }
         SessionEvent::Room(room) => {
             let each = room

@@ -44,6 +44,8 @@ pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejecti
         | Mutation::SetMuted { .. }
         | Mutation::Kick { .. }
         | Mutation::Unban { .. }
+        | Mutation::SetDormant { .. }
+        | Mutation::NameLevel(_)
         | Mutation::Attach { .. }
         | Mutation::Detach { .. }
         | Mutation::Contact(_)

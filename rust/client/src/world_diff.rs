@@ -239,5 +239,5 @@ fn for_each_top_down<'a>(world: &'a World, mut each: impl FnMut(&'a Node)) {
 
 /// Whether two nodes with the same id agree in all immutable fields.
 fn same_node(a: &Node, b: &Node) -> bool {
-    a.origin() == b.origin() && a.name() == b.name()
+    a.origin().is_like(b.origin()) && a.name() == b.name()
 }

@@ -64,6 +64,8 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
             | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
+            | Mutation::SetDormant { .. }
+            | Mutation::NameLevel(_)
     )
 }
 
@@ -100,6 +102,8 @@ fn header(mutation: &Mutation, player: PlayerId) -> Option<(Kind, NodeId, Player
         | Mutation::EndRound(_)
         | Mutation::EndScene { .. }
         | Mutation::Reshape(_)
+        | Mutation::SetDormant { .. }
+        | Mutation::NameLevel(_)
         | Mutation::Add(_)
         | Mutation::InRoom(_) => {
             return None;

@@ -180,9 +180,37 @@ impl SpawnerId {
     /// of `file`.
     #[must_use]
     pub fn part(within: NodeId, file: &str, path: &str) -> Self {
-        // Node names cannot contain a colon, so this cannot collide with a node path.
-        let spawner = NodeId::derived(NodeId::ROOT, &format!("{file}::{path}"));
+        Self::in_file(within, PathHash::of_file(file), path)
+    }
+
+    /// Like [`Self::part`], with the hash of the file.
+    #[must_use]
+    pub fn in_file(within: NodeId, file: PathHash, path: &str) -> Self {
+        let spawner = NodeId::from_hash(NodeId::ROOT, file.followed_by(path.bytes()));
         Self { within, spawner }
+    }
+}
+
+/// The FNV-1a hash of the beginning of a path, from which [`NodeId::derived`] can continue.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct PathHash(pub u64);
+
+impl PathHash {
+    /// Hashes the path of a scene file, followed by `::`. Node names cannot contain a colon, so
+    /// this cannot collide with a node path.
+    #[must_use]
+    pub fn of_file(file: &str) -> Self {
+        Self::below(NodeId::ROOT).followed_by(file.bytes().chain(*b"::"))
+    }
+
+    fn below(parent: NodeId) -> Self {
+        Self(0xcbf2_9ce4_8422_2325).followed_by(parent.0.to_le_bytes())
+    }
+
+    fn followed_by(self, bytes: impl IntoIterator<Item = u8>) -> Self {
+        Self(bytes.into_iter().fold(self.0, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
+        }))
     }
 }
 
@@ -215,10 +243,10 @@ impl NodeId {
     /// collides with one of 1,000 parts of the same player with a probability of 3.6e-9.
     #[must_use]
     pub fn derived(parent: Self, path: &str) -> Self {
-        let bytes = parent.0.to_le_bytes().into_iter().chain(path.bytes());
-        let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-            (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
-        });
+        Self::from_hash(parent, PathHash::below(parent).followed_by(path.bytes()))
+    }
+
+    fn from_hash(parent: Self, PathHash(hash): PathHash) -> Self {
         let derived = mix(hash) | DERIVED_BIT;
         match parent.player_tag() {
             Some(tag) => Self(derived & !PLAYER_TAG | PART_BIT | tag),

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded,
+    dormant::DormantValue,
     hlc::HlcTimestamp,
     id::{ClientSeq, GroupId, LogIndex, NodeId, PlayerId, ReplicaId, ServerId, Term},
     identity::PlayerIdentity,
@@ -25,6 +26,7 @@ use crate::{
     room_part::{Operation, PartPath},
     short_text::Role,
     time::Micros,
+    versions::Since,
 };
 
 /// Identifies one attempt at a transaction between rooms. Older transactions sort first.
@@ -199,6 +201,20 @@ pub struct ExportedNode {
     pub is_gift: bool,
     /// Whether the node was hidden at run time. It stays hidden, but its list and team are dropped.
     pub is_hidden: bool,
+    /// The node's dormant values.
+    #[serde(
+        serialize_with = "Since::<24>::serialize",
+        deserialize_with = "Since::<24>::list"
+    )]
+    pub dormant: Vec<DormantValue>,
+}
+
+impl ExportedNode {
+    /// The node's [`memory`](crate::memory) cost, in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        self.spawn.memory_bytes() + DormantValue::memory_bytes(&self.dormant)
+    }
 }
 
 /// The outcome of a transaction between rooms.

@@ -44,6 +44,11 @@ pub const MAX_LIVE_VALUE_BYTES: usize = 512;
 pub const MAX_VALUE_DEPTH: usize = 8;
 /// The maximum number of properties per node.
 pub const MAX_PROPERTIES: usize = 64;
+/// The maximum number of [dormant values](crate::dormant) per node. They count toward its size.
+pub const MAX_DORMANT_VALUES: usize = 256;
+/// The maximum [size](crate::scene_file::LevelName::bytes) of the names of a world's levels.
+/// Players without the server's rights can fill half of it.
+pub const MAX_LEVEL_NAMES_BYTES: usize = 48 * 1024;
 /// The maximum length of a node path, property path, scene path, method name or player name, in
 /// UTF-8 bytes.
 pub const MAX_NAME_BYTES: usize = 256;
@@ -145,3 +150,4 @@ const _: () = assert!(MAX_LIVE_VALUE_MEMORY_BYTES < MAX_VALUE_MEMORY_BYTES);
 const _: () = assert!(MAX_VALUE_MEMORY_BYTES < MAX_MUTATION_MEMORY_BYTES);
 const _: () = assert!(MAX_MUTATION_MEMORY_BYTES <= MAX_NODE_MEMORY_BYTES);
 const _: () = assert!(MAX_MUTATION_MEMORY_BYTES < MAX_MESSAGE_MEMORY_BYTES);
+const _: () = assert!(MAX_LEVEL_NAMES_BYTES + 8192 <= MAX_FRAME_BYTES);

@@ -17,6 +17,7 @@ use crate::{
     player_report::{PlayerReport, ReportOutcome},
     presence::{AwayReport, Presence},
     room::{RoomCode, RoomFilter, RoomInfo, RoomRequest},
+    scene_file::WorldFiles,
     sketch::{Correction, Epsilon, Occasion, SketchCells, SketchRequest},
     time::Micros,
     update::Update,
@@ -358,6 +359,8 @@ pub struct Welcome {
     pub is_absent: bool,
     /// The server's release.
     pub release: Release,
+    /// What the world knows of the game's scene files.
+    pub files: WorldFiles,
 }
 
 /// A part of a world snapshot. Parents come before their children.

@@ -8,14 +8,17 @@ use crate::{
     attachment::Attachment,
     bounded,
     contact::Contact,
+    dormant::DormantValue,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     memory,
     network::Resource,
     player_data::mirror_id,
     room_part::{RoomFault, RoomPart},
+    scene_file::{LevelName, SceneFile},
     short_text::{Reason, Role},
     simulation::SimulationClaim,
     value::Value,
+    versions::{Format, Since},
     view::{Location, Team, Visibility, VisibilityChange},
     whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
@@ -176,6 +179,18 @@ pub enum Mutation {
     /// Records a contact. A touch makes the proposer the body's last toucher. A referee's contact
     /// also counts if its nodes are gone.
     Contact(Box<Contact>),
+    /// Replaces the dormant values of a node. Only the server may do this, and a scene that arrives
+    /// from another room. Since format 24.
+    SetDormant {
+        /// The node that keeps the values.
+        node: NodeId,
+        /// The values, the oldest first.
+        #[serde(deserialize_with = "bounded::list")]
+        values: Vec<DormantValue>,
+    },
+    /// Records the file of a level. It must be the transaction's only step. A player without
+    /// [`Access::Server`] can only name a level that is new to the world. Since format 24.
+    NameLevel(LevelName),
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -195,8 +210,8 @@ pub struct Addition {
 
 /// The new settings and property list of an existing node.
 ///
-/// Synced properties that are not listed are dropped. [Spawn properties](Lane::Spawn) are kept, and
-/// follow the listed ones.
+/// The values of synced properties that are not kept become [dormant](DormantValue). Before format
+/// 24, they are dropped. [Spawn properties](Lane::Spawn) are kept, and follow the listed ones.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Reshape {
     /// The node whose settings and properties are replaced.
@@ -206,6 +221,9 @@ pub struct Reshape {
     /// The synced properties, indexed by their new [`PropertyId`].
     #[serde(deserialize_with = "bounded::list")]
     pub properties: Vec<PropertyShape>,
+    /// The file of a spawned scene. [`SceneFile::UNKNOWN`] leaves it as it is.
+    #[serde(with = "Since::<24>")]
+    pub file: SceneFile,
 }
 
 /// A property of a [`Reshape`].
@@ -216,8 +234,12 @@ pub struct PropertyShape {
     pub path: String,
     /// How the property is replicated.
     pub lane: Lane,
-    /// The new value, or `None` to keep the value that the node has at this path.
+    /// The new value, or `None` to keep the value that the node has at this path. A dormant value
+    /// that suits the property takes the place of a new one, and of a spawn property.
     pub value: Option<Value>,
+    /// Whether only a dormant value of that value's type suits the property.
+    #[serde(with = "Since::<24>")]
+    pub is_typed: bool,
 }
 
 /// The players who receive a call.
@@ -582,6 +604,18 @@ impl Transaction {
         self.steps.iter().any(leaves_room)
     }
 
+    /// Replaces the steps that servers with this format cannot read by one without an effect.
+    pub fn restrict_to(&mut self, format: Format) {
+        if format.includes(24) {
+            return;
+        }
+        for step in &mut self.steps {
+            if matches!(step, Mutation::SetDormant { .. } | Mutation::NameLevel(_)) {
+                *step = Mutation::Locate { nodes: Vec::new() };
+            }
+        }
+    }
+
     /// Whether any step is an [`Addition`].
     #[must_use]
     pub fn has_additions(&self) -> bool {
@@ -626,6 +660,8 @@ impl Mutation {
         let content = match self {
             Self::Spawn(spawn) => spawn.memory_bytes(),
             Self::Reshape(reshape) => reshape.memory_bytes(),
+            Self::SetDormant { values, .. } => DormantValue::memory_bytes(values),
+            Self::NameLevel(level) => level.name.len(),
             Self::InRoom(part) => part.memory_bytes(),
             Self::Add(addition) => slot(&addition.amount),
             Self::Despawn { .. }

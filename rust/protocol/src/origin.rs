@@ -2,7 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{NodeId, SpawnerId};
+use crate::{
+    id::{NodeId, SpawnerId},
+    scene_file::SceneFile,
+    versions::Since,
+};
 
 /// How the Godot node that corresponds to a synced node is created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,8 +17,12 @@ pub enum Origin {
     Scene {
         /// The spawner that lists the scene.
         spawner: SpawnerId,
-        /// The index of the scene in the spawner's list, or [`u16::MAX`] for the spawn function.
+        /// The scene's index in the spawner's list at the time of the spawn, or [`u16::MAX`] for
+        /// the spawn function.
         scene: u16,
+        /// The file, by which the scene is [found](SceneFile::find) in that list.
+        #[serde(with = "Since::<24>")]
+        file: SceneFile,
     },
     /// The node is part of a spawned scene, and is instantiated with that scene.
     Part,
@@ -35,15 +43,54 @@ impl Origin {
             within: NodeId::ROOT,
             spawner: node,
         };
-        let scene = Self::TAKEN;
-        Self::Scene { spawner, scene }
+        Self::listed(spawner, Self::TAKEN)
+    }
+
+    /// Returns the origin of a scene that is known only by its index.
+    #[must_use]
+    pub const fn listed(spawner: SpawnerId, scene: u16) -> Self {
+        let file = SceneFile::UNKNOWN;
+        Self::Scene {
+            spawner,
+            scene,
+            file,
+        }
+    }
+
+    /// Whether this is a scene of a spawner's list, and not a built or a taken one.
+    #[must_use]
+    pub const fn is_listed(self) -> bool {
+        matches!(self, Self::Scene { scene, .. } if scene < Self::TAKEN)
+    }
+
+    /// The file of a spawned scene.
+    #[must_use]
+    pub const fn file(self) -> SceneFile {
+        match self {
+            Self::Scene { file, .. } => file,
+            _ => SceneFile::UNKNOWN,
+        }
+    }
+
+    /// Whether both are equal, except for the file, which an update may change.
+    #[must_use]
+    pub fn is_like(mut self, other: Self) -> bool {
+        self.set_file(other.file());
+        self == other
+    }
+
+    /// Replaces the file, if this is a spawned scene.
+    pub const fn set_file(&mut self, to: SceneFile) {
+        if let Self::Scene { file, .. } = self {
+            *file = to;
+        }
     }
 
     /// Returns the argument of [`Self::taken`], or `None` for any other origin.
     #[must_use]
     pub const fn taken_from(self) -> Option<NodeId> {
         match self {
-            Self::Scene { spawner, scene } if scene == Self::TAKEN => Some(spawner.spawner),
+            Self::Scene { spawner, scene, .. } if scene == Self::TAKEN => Some(spawner.spawner),
             _ => None,
         }
     }

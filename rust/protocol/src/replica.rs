@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     bounded, control,
+    dormant::DormantValue,
     error::DecodeError,
     hlc::HlcTimestamp,
     id::{ClientSeq, LogIndex, NodeId, PlayerId, Term},
@@ -18,6 +19,7 @@ use crate::{
     mutation::{Rejection, Transaction},
     presence::AwayReport,
     refusal::GameId,
+    scene_file::LevelName,
     short_text::Role,
     sketch::{Correction, SketchCells, SketchRequest},
     time::Micros,
@@ -62,6 +64,20 @@ pub enum ReplicaPart {
     Bans(#[serde(deserialize_with = "bounded::list")] Vec<RoomBan>),
     /// Recent departures and mutes.
     Moderation(#[serde(deserialize_with = "bounded::list")] Vec<ModerationRecord>),
+    /// The dormant values of some nodes. Since format 24.
+    Dormant(#[serde(deserialize_with = "bounded::list")] Vec<DormantNode>),
+    /// The names of all levels. Since format 24.
+    LevelNames(#[serde(deserialize_with = "bounded::list")] Vec<LevelName>),
+}
+
+/// The dormant values of one node.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DormantNode {
+    /// The node that keeps the values.
+    pub node: NodeId,
+    /// The values, the oldest first.
+    #[serde(deserialize_with = "bounded::list")]
+    pub values: Vec<DormantValue>,
 }
 
 /// The per-player state that servers use to deduplicate retries and enforce rate limits. It is not

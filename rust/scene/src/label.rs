@@ -39,6 +39,8 @@ pub enum Label {
     Disconnect,
     /// The extension reports the locations of nodes with a radius.
     Locations,
+    /// The extension tells the world which file a level has.
+    LevelName,
     /// The extension opens a section of this player's data, or sends its assignments.
     PlayerData,
 }

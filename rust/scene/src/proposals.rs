@@ -193,6 +193,7 @@ impl Pending {
             | Label::Action
             | Label::Disconnect
             | Label::Locations
+            | Label::LevelName
             | Label::PlayerData => true,
         }
     }

@@ -99,10 +99,10 @@ impl ReplicatedNode {
         self.spawned.location
     }
 
-    /// The spawner and the scene index, if the node is the root of a spawned scene.
+    /// The spawner and the scene index of the spawn, if the node is the root of a spawned scene.
     pub const fn scene(&self) -> Option<(SpawnerId, u16)> {
         match self.spawned.spawn.origin {
-            Origin::Scene { spawner, scene } => Some((spawner, scene)),
+            Origin::Scene { spawner, scene, .. } => Some((spawner, scene)),
             _ => None,
         }
     }

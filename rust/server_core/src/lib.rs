@@ -83,6 +83,7 @@ pub use room::{
         mod_rules::ModRules,
         scene_rules,
     },
+    save_feed::SaveSupplement,
 };
 pub use server::Server;
 pub use stats::{

@@ -349,6 +349,15 @@ impl Server {
         });
     }
 
+    /// Returns what a hosting game needs to save the world of the default room.
+    pub fn supplement_saves(&mut self) -> Option<crate::SaveSupplement> {
+        let now = self.cluster.last_event_at();
+        let (rooms, _, mut io) = self.split(now);
+        rooms.with_room(GroupId::DEFAULT_ROOM, &mut io, |room, _| {
+            room.supplement_saves()
+        })
+    }
+
     /// Replaces the rules of a game, for all later proposals in its rooms.
     pub fn set_rules(&mut self, game: &Game, rules: RuleFactory) {
         self.games.set_rules(game, rules);

@@ -13,11 +13,13 @@
 
 use synced_protocol::{
     attachment::{Attachment, Offset},
+    dormant::DormantValue,
     id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, mix},
     message::{NetworkHash, PlayerEntry},
     moderation::{Departure, ModerationRecord, RoomBan},
     mutation::{Access, Lane, Origin, ParentRef, Policy, Transfer},
     replica::PlayerRecord,
+    scene_file::{LevelName, SceneFile},
     short_text::Role,
     simulation::Simulator,
     versions::Format,
@@ -216,6 +218,25 @@ pub(crate) fn hash_intents(summary: [u64; 8]) -> u64 {
     hasher.0
 }
 
+/// `earlier` is the hash of the node's older dormant values, and `value` the encoded value.
+pub(crate) fn hash_dormant(earlier: u64, kept: &DormantValue, value: &[u8]) -> u64 {
+    let mut hasher = Hasher::new(Domain::Dormant);
+    hasher.numbers([earlier, kept.is_saved.into(), kept.is_owner_only.into()]);
+    hasher.bytes(kept.path.as_bytes());
+    hasher.bytes(value);
+    hasher.0
+}
+
+/// Returns 0 for a world without names.
+pub(crate) fn hash_level_names(names: &[LevelName]) -> u64 {
+    names.iter().fold(0, |earlier, level| {
+        let mut hasher = Hasher::new(Domain::LevelNames);
+        hasher.numbers([earlier, level.file.uid, level.file.path.0]);
+        hasher.bytes(level.name.as_bytes());
+        hasher.0
+    })
+}
+
 /// Returns 0 for a room without bans.
 pub(crate) fn hash_bans(bans: &[RoomBan]) -> u64 {
     bans.iter().fold(0, |earlier, ban| {
@@ -269,6 +290,8 @@ enum Domain {
     Bans = 9,
     Moderation = 10,
     Level = 11,
+    Dormant = 12,
+    LevelNames = 13,
 }
 
 struct Hasher(u64);
@@ -331,9 +354,16 @@ impl Hasher {
     fn origin(&mut self, origin: Origin) {
         match origin {
             Origin::Authored => self.number(0),
-            Origin::Scene { spawner, scene } => {
+            Origin::Scene {
+                spawner,
+                scene,
+                file,
+            } => {
                 let SpawnerId { within, spawner } = spawner;
                 self.numbers([1, within.0, spawner.0, scene.into()]);
+                if file != SceneFile::UNKNOWN {
+                    self.numbers([file.uid, file.path.0]);
+                }
             }
             Origin::Part => self.number(2),
             Origin::PlayerData => self.number(3),

@@ -1,11 +1,14 @@
 //! A synced node.
 
+use std::sync::Arc;
+
 use synced_protocol::{
     attachment::Attachment,
+    dormant::DormantValue,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
-        MAX_LISTED_PLAYERS, MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH,
-        MAX_VALUE_MEMORY_BYTES,
+        MAX_DORMANT_VALUES, MAX_LISTED_PLAYERS, MAX_NAME_BYTES, MAX_PROPERTIES, MAX_VALUE_BYTES,
+        MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES,
     },
     memory,
     message::{NetworkHash, NodeEntry, Tombstone},
@@ -14,11 +17,13 @@ use synced_protocol::{
         Transfer,
     },
     player_data::{RECORD_USED_UNTIL, record_id},
+    scene_file::SceneFile,
     short_text::Role,
     simulation::Simulator,
     sketch::{Item, Slot},
     time::Micros,
     value::Value,
+    versions::Format,
     view::{Audience, Location, Sight, Visibility},
     whereabouts::{Round, SceneKey},
 };
@@ -50,6 +55,8 @@ pub struct Node {
     creator: NetworkHash,
     is_uninvited: bool,
     properties: Vec<Property>,
+    /// Only servers have these values.
+    dormant: Option<Arc<Dormant>>,
     /// An upper bound on the size of this node in a snapshot.
     bytes: usize,
     memory_bytes: usize,
@@ -62,6 +69,16 @@ pub struct Property {
     pub(crate) path: String,
     pub(crate) lane: Lane,
     pub(crate) versioned: VersionedValue,
+}
+
+/// The dormant values of a node, the oldest first.
+#[derive(Debug)]
+struct Dormant {
+    values: Vec<DormantValue>,
+    /// An upper bound on their size in a snapshot.
+    bytes: usize,
+    memory_bytes: usize,
+    hash: u64,
 }
 
 /// A value with its version, size and hash.
@@ -83,8 +100,10 @@ const VISIBILITY_BYTES: usize = 56;
 const LISTED_PLAYER_BYTES: usize = 5;
 /// The corresponding upper bound for a property.
 const PROPERTY_OVERHEAD_BYTES: usize = 16;
+/// The corresponding upper bound for the known file of a spawned scene.
+const FILE_BYTES: usize = 18;
 
-const _: () = assert!(size_of::<Node>() + 128 <= memory::NODE_BYTES);
+const _: () = assert!(size_of::<Node>() + 104 <= memory::NODE_BYTES);
 const _: () = assert!(size_of::<Property>() + 32 <= memory::PROPERTY_BYTES + size_of::<Value>());
 
 impl Node {
@@ -225,11 +244,47 @@ impl Node {
             .find(|property| property.path == path)
     }
 
-    /// Whether both nodes have the same policy, and the same paths and lanes in the same order.
+    /// The values of the properties that updates have removed, the oldest first. Only servers have
+    /// them.
+    #[must_use]
+    pub fn dormant(&self) -> &[DormantValue] {
+        self.dormant.as_ref().map_or(&[], |kept| &kept.values)
+    }
+
+    /// The size of the dormant values in a snapshot, in bytes.
+    #[must_use]
+    pub fn dormant_bytes(&self) -> usize {
+        self.dormant.as_ref().map_or(0, |kept| kept.bytes)
+    }
+
+    pub(crate) fn dormant_hash(&self) -> u64 {
+        self.dormant.as_ref().map_or(0, |kept| kept.hash)
+    }
+
+    /// Overwrites `scratch`.
+    pub(crate) fn set_dormant(
+        &mut self,
+        values: Vec<DormantValue>,
+        scratch: &mut Vec<u8>,
+    ) -> Result<(), Rejection> {
+        if let Some(before) = self.dormant.take() {
+            self.bytes -= before.bytes;
+            self.memory_bytes -= before.memory_bytes;
+        }
+        if !values.is_empty() {
+            let dormant = Dormant::build(self.id, values, scratch)?;
+            self.bytes += dormant.bytes;
+            self.memory_bytes += dormant.memory_bytes;
+            self.dormant = Some(Arc::new(dormant));
+        }
+        Ok(())
+    }
+
+    /// Whether both nodes have the same origin and policy, and the same list of paths and lanes.
     #[must_use]
     pub fn has_shape_of(&self, other: &Self) -> bool {
         let mut pairs = self.properties.iter().zip(&other.properties);
-        self.policy == other.policy
+        (self.origin, self.policy) == (other.origin, other.policy)
             && self.properties.len() == other.properties.len()
             && pairs.all(|(one, other)| (&one.path, one.lane) == (&other.path, other.lane))
     }
@@ -325,6 +380,7 @@ impl Node {
             bytes: NODE_OVERHEAD_BYTES
                 + role_bytes(spawn.policy)
                 + usize::from(spawn.policy.visibility != Visibility::OPEN) * VISIBILITY_BYTES
+                + usize::from(spawn.origin.file() != SceneFile::UNKNOWN) * FILE_BYTES
                 + spawn.name.len()
                 + spawn.parent.path.len(),
             home: spawn.parent.anchor,
@@ -343,6 +399,7 @@ impl Node {
             creator: NetworkHash::default(),
             is_uninvited: false,
             properties: Vec::with_capacity(spawn.properties.len()),
+            dormant: None,
             header_hash: 0,
         };
         for ((index, spec), version) in (0..).zip(spawn.properties).zip(versions) {
@@ -352,33 +409,18 @@ impl Node {
         Ok(node)
     }
 
-    /// Returns the node as it is after `reshape`. Overwrites `scratch`.
+    /// Returns the node as it is after `reshape`, with these synced properties and dormant values.
+    /// Overwrites `scratch`.
     ///
     /// All properties get the new `version`, so that a guard or a final value that was made for an
     /// old property id does not apply to another property.
     pub(crate) fn reshaped(
         &self,
         reshape: &Reshape,
-        version: LogIndex,
+        (mut properties, dormant): (Vec<PropertySpec>, Vec<DormantValue>),
+        (version, format): (LogIndex, Format),
         scratch: &mut Vec<u8>,
     ) -> Result<Self, Rejection> {
-        if reshape.properties.len() > MAX_PROPERTIES {
-            return Err(Rejection::TooLarge(Limit::Properties));
-        }
-        let mut properties = Vec::with_capacity(reshape.properties.len());
-        for (index, shape) in (0..).zip(&reshape.properties) {
-            let kept = || self.property_at(&shape.path).map(Property::value);
-            let missing = Rejection::PropertyMissing {
-                node: self.id,
-                property: PropertyId(index),
-            };
-            let value = shape.value.as_ref().or_else(kept).ok_or(missing)?;
-            properties.push(PropertySpec {
-                path: shape.path.clone(),
-                lane: shape.lane,
-                value: value.clone(),
-            });
-        }
         let before = self.entry().spawn;
         properties.extend(
             before
@@ -386,12 +428,18 @@ impl Node {
                 .into_iter()
                 .filter(|spec| spec.lane == Lane::Spawn),
         );
-        let spawn = Spawn {
+        let mut spawn = Spawn {
             policy: reshape.policy,
             properties,
             ..before
         };
+        if format.includes(24) && reshape.file != SceneFile::UNKNOWN && self.origin.is_listed() {
+            spawn.origin.set_file(reshape.file);
+        }
         let mut node = Self::build(spawn, std::iter::repeat(version), scratch)?;
+        if format.includes(24) {
+            node.set_dormant(dormant, scratch)?;
+        }
         (node.creator, node.simulator) = (self.creator, self.simulator);
         node.last_toucher = self.last_toucher;
         (node.home, node.location, node.round) = (self.home, self.location, self.round);
@@ -477,10 +525,11 @@ impl Node {
                 (property.value, entry.versions[index]) = (given.value.clone(), version);
             }
         }
-        Ok(Self {
-            creator: self.creator,
-            ..Self::from_entry(entry, scratch)?
-        })
+        let mut node = Self::from_entry(entry, scratch)?;
+        node.creator = self.creator;
+        let saved = self.dormant().iter().filter(|kept| kept.is_saved);
+        node.set_dormant(saved.cloned().collect(), scratch)?;
+        Ok(node)
     }
 
     pub(crate) fn set_round(&mut self, round: Round) {
@@ -781,6 +830,32 @@ impl Property {
     #[must_use]
     pub const fn version(&self) -> LogIndex {
         self.versioned.version
+    }
+}
+
+impl Dormant {
+    /// Checks the limits of the values. Overwrites `scratch`.
+    fn build(
+        node: NodeId,
+        values: Vec<DormantValue>,
+        scratch: &mut Vec<u8>,
+    ) -> Result<Self, Rejection> {
+        if values.len() > MAX_DORMANT_VALUES {
+            return Err(Rejection::TooLarge(Limit::Properties));
+        }
+        let (mut bytes, mut hash) = (0, node.0);
+        for kept in &values {
+            check_name(&kept.path)?;
+            encode_value(&kept.value, scratch)?;
+            bytes += PROPERTY_OVERHEAD_BYTES + kept.path.len() + scratch.len();
+            hash = digest::hash_dormant(hash, kept, scratch);
+        }
+        Ok(Self {
+            memory_bytes: DormantValue::memory_bytes(&values),
+            values,
+            bytes,
+            hash,
+        })
     }
 }
 

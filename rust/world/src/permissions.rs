@@ -137,6 +137,13 @@ impl<'a> Proposer<'a> {
         }
     }
 
+    /// Whether the player would receive owner-only values of the node.
+    pub(crate) fn sees_secrets_of(self, node: &Node) -> bool {
+        self.sees_all
+            || self.player == PlayerId::SERVER
+            || self.is_authority(node.policy(), node.owner())
+    }
+
     /// Checks that the player has the rights of the owner.
     pub(crate) fn may_govern(self, node: &Node) -> Result<(), Rejection> {
         self.may(Access::Owner, node)

@@ -1,10 +1,14 @@
-//! Adapts the nodes of a saved world to the scenes of an updated game.
+//! Adapts the nodes of a saved world to the scenes of an updated game. The values that an update
+//! would discard become dormant, and return with their property.
 
 use std::fmt;
 
 use synced_protocol::{
-    id::NodeId,
-    mutation::{Lane, Policy, PropertyShape, Reshape},
+    dormant::DormantValue,
+    id::{NodeId, PropertyId},
+    limits::MAX_PROPERTIES,
+    mutation::{Lane, Limit, Policy, PropertyShape, PropertySpec, Rejection, Reshape},
+    scene_file::SceneFile,
     value::Value,
 };
 
@@ -61,8 +65,9 @@ impl SceneProperty<'_> {
 
 /// Returns the step that gives a node the policy and the properties of its `scene`, or `None` if it
 /// has them already. `stored` is the node's policy, and the path, lane and value of its properties.
+/// `new_file` is the file that a spawned scene is to record in place of its present one.
 pub fn plan_reshape<'a, 'b>(
-    node: NodeId,
+    (node, new_file): (NodeId, Option<SceneFile>),
     stored_policy: Policy,
     stored: impl Iterator<Item = (&'a str, Lane, &'a Value)> + Clone,
     policy: Policy,
@@ -74,7 +79,11 @@ pub fn plan_reshape<'a, 'b>(
             (path, lane) == (listed.path, listed.lane) && listed.accepts(value)
         })
     };
-    if stored_policy == policy && scene.clone().all(is_current) && synced.next().is_none() {
+    if new_file.is_none()
+        && stored_policy == policy
+        && scene.clone().all(is_current)
+        && synced.next().is_none()
+    {
         return None;
     }
     let properties = scene.map(|listed| {
@@ -84,13 +93,82 @@ pub fn plan_reshape<'a, 'b>(
             path: listed.path.to_owned(),
             lane: listed.lane,
             value: (!is_kept).then(|| listed.default.clone()),
+            is_typed: listed.is_typed,
         }
     });
     Some(Reshape {
         node,
         policy,
         properties: properties.collect(),
+        file: new_file.unwrap_or_default(),
     })
+}
+
+/// Returns the synced properties of a node after `reshape`, and its dormant values. Unless
+/// `may_reveal` is set, an owner-only value returns only to an owner-only property.
+pub(crate) fn exchange(
+    node: &Node,
+    reshape: &Reshape,
+    may_reveal: bool,
+) -> Result<(Vec<PropertySpec>, Vec<DormantValue>), Rejection> {
+    if reshape.properties.len() > MAX_PROPERTIES {
+        return Err(Rejection::TooLarge(Limit::Properties));
+    }
+    let mut dormant = node.dormant().to_vec();
+    let mut properties = Vec::with_capacity(reshape.properties.len());
+    for (property, shape) in (0..).map(PropertyId).zip(&reshape.properties) {
+        let may_reveal = may_reveal || reshape.policy.visibility.is_owner_only(property);
+        let returning = returning(node, shape, &dormant)
+            .filter(|index| may_reveal || !dormant[*index].is_owner_only);
+        let kept = || node.property_at(&shape.path).map(Property::value);
+        let value = match returning {
+            Some(index) => Some(dormant.remove(index).value),
+            None => shape.value.as_ref().or_else(kept).cloned(),
+        };
+        let node = node.id();
+        properties.push(PropertySpec {
+            path: shape.path.clone(),
+            lane: shape.lane,
+            value: value.ok_or(Rejection::PropertyMissing { node, property })?,
+        });
+    }
+    dormant.extend(displaced(node, reshape).map(|(id, property)| DormantValue {
+        path: property.path().to_owned(),
+        value: property.value().clone(),
+        is_saved: node.policy().is_saved(id.0.into()),
+        is_owner_only: node.visibility().is_owner_only(id),
+    }));
+    Ok((properties, dormant))
+}
+
+/// Returns the position of the newest value in `dormant` that a property of a reshape gets.
+fn returning(node: &Node, shape: &PropertyShape, dormant: &[DormantValue]) -> Option<usize> {
+    // A spawn property is older than any value that was synced at its path.
+    let spawned = || {
+        let stored = node.property_at(&shape.path)?;
+        (stored.lane() == Lane::Spawn).then_some(stored.value())
+    };
+    let listed = SceneProperty {
+        path: &shape.path,
+        lane: shape.lane,
+        default: shape.value.as_ref().or_else(spawned)?,
+        is_typed: shape.is_typed,
+    };
+    let suits = |kept: &DormantValue| kept.path == shape.path && listed.accepts(&kept.value);
+    dormant.iter().rposition(suits)
+}
+
+/// Returns the synced properties whose values `reshape` does not keep.
+fn displaced<'a>(
+    node: &'a Node,
+    reshape: &Reshape,
+) -> impl Iterator<Item = (PropertyId, &'a Property)> {
+    let is_displaced = |(_, stored): &(PropertyId, &Property)| {
+        let keeps = |shape: &PropertyShape| shape.path == stored.path() && shape.value.is_none();
+        stored.lane() != Lane::Spawn && !reshape.properties.iter().any(keeps)
+    };
+    let properties = (0..).map(PropertyId).zip(node.properties());
+    properties.filter(is_displaced)
 }
 
 /// One thing that a [`Reshape`] does to a node. It displays as a line for the operator.
@@ -100,19 +178,21 @@ pub enum ShapeChange {
     Setting(&'static str),
     /// The property at this path is new.
     Added(String),
-    /// The property at this path no longer exists.
-    Dropped(String),
-    /// The property at this path has another type.
-    Reset(String),
+    /// The property at this path no longer exists, and its value becomes dormant.
+    Removed(String),
+    /// The property at this path has another type, and its value becomes dormant.
+    Retyped(String),
+    /// The property at this path gets a dormant value back.
+    Returned(String),
     /// The property at this path is on another lane.
     Lane(String),
 }
 
 impl ShapeChange {
-    /// Whether the change discards a saved value.
+    /// Whether the change takes a value away from the game.
     #[must_use]
-    pub const fn is_loss(&self) -> bool {
-        matches!(self, Self::Dropped(_) | Self::Reset(_))
+    pub const fn displaces_value(&self) -> bool {
+        matches!(self, Self::Removed(_) | Self::Retyped(_))
     }
 
     /// Lists what `reshape` would do to `node`. A new order of the properties is not listed.
@@ -121,23 +201,24 @@ impl ShapeChange {
         let settings = changed_settings(node.policy(), reshape.policy).map(Self::Setting);
         let listed = reshape.properties.iter().filter_map(|shape| {
             let change = match node.property_at(&shape.path) {
-                None => Self::Added,
-                Some(_) if shape.value.is_some() => Self::Reset,
-                Some(stored) if stored.lane() != shape.lane => Self::Lane,
-                Some(_) => return None,
+                _ if returning(node, shape, node.dormant()).is_some() => Self::Returned,
+                Some(stored) if shape.value.is_none() && stored.lane() != shape.lane => Self::Lane,
+                Some(stored) if stored.lane() != Lane::Spawn => return None,
+                _ => Self::Added,
             };
             Some(change(shape.path.clone()))
         });
-        let is_dropped = |stored: &&Property| {
-            stored.lane() != Lane::Spawn
-                && reshape
-                    .properties
-                    .iter()
-                    .all(|shape| shape.path != stored.path())
-        };
-        let dropped = node.properties().iter().filter(is_dropped);
-        let dropped = dropped.map(|stored| Self::Dropped(stored.path().to_owned()));
-        settings.chain(listed).chain(dropped).collect()
+        let displaced = displaced(node, reshape).map(|(_, stored)| {
+            let mut shapes = reshape.properties.iter();
+            let is_listed = shapes.any(|shape| shape.path == stored.path());
+            let change = if is_listed {
+                Self::Retyped
+            } else {
+                Self::Removed
+            };
+            change(stored.path().to_owned())
+        });
+        settings.chain(listed).chain(displaced).collect()
     }
 }
 
@@ -146,8 +227,11 @@ impl fmt::Display for ShapeChange {
         match self {
             Self::Setting(name) => write!(f, "the new {name} takes effect"),
             Self::Added(path) => write!(f, "{path:?} is new and gets its default"),
-            Self::Dropped(path) => write!(f, "{path:?} was removed and is dropped"),
-            Self::Reset(path) => write!(f, "{path:?} has another type and is reset"),
+            Self::Removed(path) => write!(f, "{path:?} was removed, and its value stays dormant"),
+            Self::Retyped(path) => {
+                write!(f, "{path:?} has another type, and its value stays dormant")
+            }
+            Self::Returned(path) => write!(f, "{path:?} gets its dormant value back"),
             Self::Lane(path) => write!(f, "{path:?} is synced in another way and keeps its value"),
         }
     }

@@ -150,10 +150,12 @@ impl RoundEnd<'_> {
         Ok(())
     }
 
-    /// Whether a node has saved properties, or belongs to the next round.
+    /// Whether a node has saved values, or belongs to the next round.
     fn is_needed(self, node: &Node) -> bool {
         let Round { level, number } = node.round();
-        node.policy().saved != 0 || (level, number) == (self.last.level, self.last.number + 1)
+        node.policy().saved != 0
+            || node.origin() == Origin::Authored && node.dormant().iter().any(|kept| kept.is_saved)
+            || (level, number) == (self.last.level, self.last.number + 1)
     }
 
     fn covers(self, node: &Node, format: Format) -> bool {

@@ -8,6 +8,7 @@ use std::{
 
 use synced_protocol::{
     attachment::{Attachment, HolderKind},
+    dormant::DormantValue,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
         MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES, MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH,
@@ -26,6 +27,7 @@ use crate::{
     digest,
     name_index::NameIndex,
     node::{Node, VersionedValue},
+    reshape,
     shares::{Amount, Shares},
     spawn_counts::SpawnCounts,
     visits::{count_item, count_visit},
@@ -84,6 +86,8 @@ pub(crate) struct Tree {
     format: Format,
     /// The nodes that are not public.
     private_nodes: BTreeSet<NodeId>,
+    /// The nodes that have dormant values.
+    dormant_nodes: BTreeSet<NodeId>,
     /// Whether this is a client's copy, which may exceed some limits in the middle of an update.
     is_view: bool,
     effort: Effort,
@@ -462,10 +466,12 @@ impl Tree {
         &mut self,
         reshape: &Reshape,
         version: LogIndex,
+        may_reveal: bool,
     ) -> Result<(), Rejection> {
         let id = reshape.node;
         let node = self.nodes.get(&id).ok_or(Rejection::NodeMissing(id))?;
-        let node = node.reshaped(reshape, version, &mut self.scratch)?;
+        let values = reshape::exchange(node, reshape, may_reveal)?;
+        let node = node.reshaped(reshape, values, (version, self.format), &mut self.scratch)?;
         // Each player who sees the node receives all of it again, even if its values are kept.
         if node.visibility() == self.get(id)?.visibility() {
             self.touch(node.bytes().div_ceil(BYTES_PER_TOUCHED_NODE))?;
@@ -474,6 +480,22 @@ impl Tree {
         }
         self.remove(id);
         self.insert(node)
+    }
+
+    /// Returns the nodes that have dormant values, ordered by id.
+    pub(crate) fn dormant_nodes(&self) -> impl Iterator<Item = &Node> {
+        self.dormant_nodes.iter().filter_map(|id| self.node(*id))
+    }
+
+    /// Replaces a node with a copy that has these dormant values.
+    pub(crate) fn set_dormant(
+        &mut self,
+        id: NodeId,
+        values: Vec<DormantValue>,
+    ) -> Result<(), Rejection> {
+        let mut node = self.get(id)?.clone();
+        node.set_dormant(values, &mut self.scratch)?;
+        self.exchange(node)
     }
 
     /// Replaces a node with a copy that has this audience.
@@ -917,6 +939,9 @@ impl Tree {
         if !node.visibility().is_public {
             self.private_nodes.insert(node.id());
         }
+        if !node.dormant().is_empty() {
+            self.dormant_nodes.insert(node.id());
+        }
         if let Some(names) = self.names.get_mut() {
             names.add(&node);
         }
@@ -936,6 +961,7 @@ impl Tree {
     fn take(&mut self, id: NodeId) -> Option<Arc<Node>> {
         let node = self.nodes.remove(&id)?;
         self.private_nodes.remove(&id);
+        self.dormant_nodes.remove(&id);
         if node.attachment().is_some() {
             held_keys(&node).for_each(|key| _ = self.held.remove(&key));
         }

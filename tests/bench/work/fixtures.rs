@@ -43,10 +43,7 @@ pub(crate) fn cup(player: PlayerId, counter: u32) -> Spawn {
     };
     Spawn {
         node: NodeId::spawned(player, counter),
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("World/Spawner"),
-            scene: 0,
-        },
+        origin: Origin::listed(SpawnerId::opened("World/Spawner"), 0),
         parent: ParentRef {
             anchor: NodeId::ROOT,
             path: "World/Table".to_owned(),

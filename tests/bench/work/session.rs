@@ -172,6 +172,7 @@ fn welcome() -> Welcome {
         is_absent: false,
         leader: Leader::standalone(),
         room: None,
+        files: Default::default(),
     }
 }
 

@@ -40,7 +40,7 @@ pub fn authored_node(node: NodeId) -> Spawn {
 pub fn scene_instance(node: NodeId, owner: PlayerId) -> Spawn {
     let spawner = SpawnerId::opened("Spawner");
     Spawn {
-        origin: Origin::Scene { spawner, scene: 0 },
+        origin: Origin::listed(spawner, 0),
         owner,
         ..authored_node(node)
     }

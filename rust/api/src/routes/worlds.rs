@@ -8,8 +8,8 @@ use http::{HeaderMap, StatusCode};
 use synced_server_core::{
     BackupFile,
     requests::{
-        Backup, BackupParts, Despawn, Empty, GetBackupParts, InRoom, NodeCount, Repair, Respawn,
-        RestorePart, RoomRef,
+        Backup, BackupParts, DeleteDormant, Despawn, Empty, GetBackupParts, InRoom, NodeCount,
+        Repair, Respawn, RestorePart, RoomRef,
     },
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -28,6 +28,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()
         .routes(routes!(respawn_nodes))
         .routes(routes!(despawn_nodes))
+        .routes(routes!(delete_dormant))
         .routes(routes!(back_up_room))
         .routes(routes!(restore_room))
 }
@@ -59,6 +60,30 @@ impl Endpoint for InRoom<Respawn> {
 
     fn call(&self) -> Call {
         Call::post(room_path(&self.room, "respawn"), &self.body)
+    }
+}
+
+/// Deletes the state that updates of the game have left dormant.
+#[utoipa::path(post, path = "/v1/rooms/{room}/delete-dormant", tag = "worlds",
+    request_body = DeleteDormant,
+    params(("room" = String, Path, description = "The room's code, or `default`")),
+    responses((status = 200, description = "The number of changed nodes", body = NodeCount)),
+)]
+async fn delete_dormant(
+    State(state): State<ApiState>,
+    Path(room): Path<String>,
+    JsonBody(body): JsonBody<DeleteDormant>,
+) -> Result<Json<NodeCount>, ApiError> {
+    let (room, key) = (room.into(), edit_key(&HeaderMap::new())?);
+    let request = Repair { room, key, body };
+    cluster::ask_leader(&state, request).await.map(Json)
+}
+
+impl Endpoint for InRoom<DeleteDormant> {
+    type Answer = NodeCount;
+
+    fn call(&self) -> Call {
+        Call::post(room_path(&self.room, "delete-dormant"), &self.body)
     }
 }
 

@@ -8,6 +8,7 @@ use synced_protocol::{
     identity::is_seq_base,
     link::{CloseCode, CloseReason, ConnectionId},
     message::{Refusal, ServerMessage, Welcome},
+    scene_file::WorldFiles,
 };
 use synced_world::World;
 
@@ -219,6 +220,9 @@ impl Session {
             _ => None,
         };
         if let Some(joining) = &joining {
+            if joining.welcome.files != WorldFiles::default() {
+                self.emit(SessionEvent::Files(Box::new(joining.welcome.files.clone())));
+            }
             self.emit(SessionEvent::Welcomed(joining.welcome.player));
         }
         // A repair skips only commits that did not concern this player.

@@ -219,11 +219,13 @@ fn a_node_reshaped_while_disconnected_gets_its_new_properties() {
         path: "added".into(),
         lane: Lane::Confirmed,
         value: Some(Value::Int(7)),
+        is_typed: false,
     };
     let reshape = Reshape {
         node: cup.node,
         policy: cup.policy,
         properties: vec![added],
+        file: Default::default(),
     };
     random.apply(transaction(PlayerId::SERVER, 0, Mutation::Reshape(reshape)));
     show(&mut script, &random);

@@ -5,6 +5,8 @@ use std::rc::Rc;
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    mutation::Origin,
+    scene_file::SceneFile,
     time::Micros,
     value::Value,
     view::{Audience, VisibilityChange},
@@ -156,8 +158,12 @@ impl SpawnerClass for Gd<SyncedSpawner> {
         self.bind().plain_spawn_path()
     }
 
-    fn listed_scene(&self, index: u16) -> String {
-        self.bind().listed_scene(index)
+    fn listed_file(&self, index: u16) -> SceneFile {
+        self.bind().listed_file(index)
+    }
+
+    fn find_scene(&self, origin: Origin) -> Option<u16> {
+        self.bind().find_scene(origin)
     }
 
     fn scene_index(&self, path: &str) -> Option<u16> {

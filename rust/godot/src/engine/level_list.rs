@@ -6,8 +6,12 @@ use godot::{
     classes::{Engine, ProjectSettings, ResourceLoader, ResourceUid},
     prelude::*,
 };
+use synced_protocol::scene_file::LevelName;
 
-use super::hierarchy::{is_top_level, text, tree_root};
+use super::{
+    hierarchy::{is_top_level, text, tree_root},
+    scene_file,
+};
 
 /// The project setting that lists the files of the levels.
 pub(crate) const SETTING: &str = "synced_node/levels/scenes";
@@ -148,19 +152,46 @@ pub(crate) fn is_wrapped(node: &Gd<Node>) -> bool {
         })
 }
 
-/// The first name in the session's paths of a level's nodes. Levels often share the name of their
+/// The first name in a new world's paths of a level's nodes. Levels often share the name of their
 /// root, so it includes the name of the file, unless that adds nothing.
 pub(crate) fn name_of(root: &Gd<Node>) -> String {
     name_as(root, root.get_name().to_string())
 }
 
-/// Like [`name_of`], without an instance of the scene.
-pub(crate) fn name_in(scene: &Gd<PackedScene>) -> String {
+/// The name of a scene's level in a world with the names `saved`, without an instance of the scene.
+pub(crate) fn name_in(scene: &Gd<PackedScene>, saved: &[LevelName]) -> String {
+    let file = scene.get_path().to_string();
+    let name = name_for_file(&file, root_name(scene.clone().upcast()));
+    in_world(&identify(name, &file), saved)
+}
+
+fn name_for_file(file: &str, root: String) -> String {
     let mut stand_in = Node::new_alloc();
-    stand_in.set_scene_file_path(&scene.get_path());
-    let name = name_as(&stand_in, root_name(scene.clone().upcast()));
+    stand_in.set_scene_file_path(file);
+    let name = name_as(&stand_in, root);
     stand_in.free();
     name
+}
+
+/// Pairs the name that a level has in a new world with its file.
+pub(super) fn identify(name: String, file: &str) -> LevelName {
+    let file = match STAND_IN.get() {
+        Some(stand_in) if stand_in == file => scene_file::identify(&main_scene()),
+        _ => scene_file::identify(file),
+    };
+    LevelName { name, file }
+}
+
+/// The name of a level in a world with the names `saved`.
+pub(super) fn in_world(level: &LevelName, saved: &[LevelName]) -> String {
+    level.in_world(saved, |uid| {
+        let mut files = all().into_iter().chain(scene_file::file_with(uid));
+        let file = files.find(|file| scene_file::identify(file).uid == uid)?;
+        Some(name_for_file(
+            &file,
+            LevelName::root_of(&level.name).to_owned(),
+        ))
+    })
 }
 
 /// Like [`name_of`], as if the root had this name.

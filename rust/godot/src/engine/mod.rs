@@ -35,6 +35,7 @@ pub(crate) mod rigid_body;
 pub(crate) mod room;
 pub(crate) mod roots;
 pub(crate) mod rpc;
+pub(crate) mod scene_file;
 pub(crate) mod shapes;
 pub(crate) mod space;
 pub(crate) mod spawnable_scene;

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use godot::prelude::*;
 use synced_protocol::{
     id::NodeId,
+    scene_file::{LevelName, WorldFiles},
     whereabouts::{
         self, LevelText, MAX_NESTED_SCENES, MAX_OPEN_SCENES, Round, SceneKey, Whereabouts,
     },
@@ -33,7 +34,12 @@ enum RootKind {
 #[derive(Debug)]
 struct Root {
     node: Gd<Node>,
+    /// The name in the session's paths.
     name: String,
+    /// The name in a new world, with the file. `None` if a script has built the scene.
+    own: Option<LevelName>,
+    /// Whether the session's world was told of the file.
+    is_named: bool,
     kind: RootKind,
     /// The common ancestors of its synced nodes: each name, with the file that contains it.
     scope: Vec<(String, SceneKey)>,
@@ -78,6 +84,10 @@ pub(crate) struct SceneRoots {
     homes: BTreeMap<InstanceId, (String, Option<(NodeId, NodeId)>)>,
     /// The file of each root that was ever open.
     files: BTreeMap<SceneKey, String>,
+    /// What the session's world knows of the files.
+    saved: WorldFiles,
+    /// The same for the session that is about to begin.
+    announced: WorldFiles,
     is_stale: bool,
 }
 
@@ -168,6 +178,58 @@ impl SceneRoots {
             .retain(|path, entry| !path.contains('/') || !is_within(&entry.node));
         self.add(&scene);
         Some(scene)
+    }
+
+    /// What the session's world knows of the game's scene files.
+    pub(crate) const fn files(&self) -> &WorldFiles {
+        &self.saved
+    }
+
+    /// Keeps the files for the next [`Self::enter_world`].
+    pub(crate) fn expect_files(&mut self, files: WorldFiles) {
+        self.announced = files;
+    }
+
+    /// Gives the roots their names in a session's world. Returns those whose paths change.
+    pub(crate) fn enter_world(&mut self) -> Vec<Gd<Node>> {
+        self.saved = std::mem::take(&mut self.announced);
+        let (mut renamed, mut scenes) = (Vec::new(), Vec::new());
+        for root in self.roots.iter_mut().filter(|root| is_open(&root.node)) {
+            root.is_named = false;
+            let name = root
+                .own
+                .as_ref()
+                .map(|own| level_list::in_world(own, &self.saved.levels));
+            let Some(name) = name.filter(|name| *name != root.name) else {
+                continue;
+            };
+            let former = std::mem::replace(&mut root.name, name);
+            let moved = self
+                .scenes
+                .extract_if(.., |path, _| path.split('/').next() == Some(&former));
+            scenes
+                .extend(moved.map(|(path, scene)| (path.replacen(&former, &root.name, 1), scene)));
+            root.scope.clear();
+            self.files.insert(root.key(), root.file());
+            renamed.push(root.node.clone());
+            self.is_stale = true;
+        }
+        self.scenes.extend(scenes);
+        renamed
+    }
+
+    /// Returns, once, each level with synced nodes whose present file the world does not have.
+    pub(crate) fn take_unnamed(&mut self) -> Option<LevelName> {
+        let due = self
+            .roots
+            .iter_mut()
+            .filter(|root| !root.is_named && !root.scope.is_empty());
+        let mut levels = due.filter_map(|root| {
+            root.is_named = true;
+            let (name, file) = (root.name.clone(), root.own.as_ref()?.file);
+            Some(LevelName { name, file })
+        });
+        levels.find(|level| !self.saved.levels.contains(level))
     }
 
     /// Scene rules know only whole scenes, so paths start at the one that has the world root.
@@ -308,6 +370,11 @@ impl SceneRoots {
             return None;
         };
         let name = level_list::name_as(node, self.intended_name(node, kind).to_string());
+        let file = node.get_scene_file_path().to_string();
+        let own = (!file.is_empty()).then(|| level_list::identify(name.clone(), &file));
+        let name = own
+            .as_ref()
+            .map_or(name, |own| level_list::in_world(own, &self.saved.levels));
         // A second instance keeps its whole path, or its nodes would have the ids of the first.
         if !is_top_level(node)
             && self
@@ -322,12 +389,13 @@ impl SceneRoots {
                 .retain(|path, scene| path.contains('/') || is_open(&scene.node));
         }
         self.open(&name, node);
-        self.files
-            .insert(SceneKey::of(&name), node.get_scene_file_path().to_string());
+        self.files.insert(SceneKey::of(&name), file);
         self.roots.retain(|root| root.node.is_instance_valid());
         self.roots.push(Root {
             node: node.clone(),
             name,
+            own,
+            is_named: false,
             kind,
             scope: Vec::new(),
             is_announced: false,

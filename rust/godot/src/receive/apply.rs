@@ -15,7 +15,7 @@ use crate::{
         attachments::dropping,
         authored, binding,
         confirm::{self, ConfirmedProperty, ReadBack},
-        deferred, last_values, player_data, shift,
+        deferred, last_values, levels, player_data, shift,
     },
     state::{PropertyKey, SessionHandle, SessionState},
 };
@@ -63,6 +63,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
             }
             ScriptedEvent::Needed(id) => _ = session.report(LifeEvent::Needed(id)),
             ScriptedEvent::Other(SessionEvent::Welcomed(player)) => {
+                levels::enter_world(session);
                 session.with(authored::begin);
                 authored::advance(session, pass.deadline);
                 session.with(|state| state.connection.welcomed(player));
@@ -353,6 +354,7 @@ fn apply(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Welcomed(..)
         | SessionEvent::Clock(..)
         | SessionEvent::Room(..)
+        | SessionEvent::Files(..)
         | SessionEvent::Servers(..)
         | SessionEvent::Stats(..)
         | SessionEvent::Inspection(..)

@@ -19,6 +19,7 @@ pub(super) fn apply(
     match state.player_data.apply(event)? {
         SessionEvent::Clock(estimate) => state.clock.set_estimate(estimate),
         SessionEvent::Room(room) => state.connection.set_room(room),
+        SessionEvent::Files(files) => state.roots.expect_files(*files),
         SessionEvent::Servers(servers) => state.roster.set_servers(servers),
         SessionEvent::Stats(stats) => state.set_client_stats(stats),
         SessionEvent::Inspection(inspection) => {

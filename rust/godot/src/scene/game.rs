@@ -14,7 +14,7 @@ use synced_scene::{
 };
 use synced_transport::clock;
 
-use super::{audience, returning, travel};
+use super::{audience, levels, returning, travel};
 use crate::{
     engine::{
         hierarchy::{self, key},
@@ -179,6 +179,7 @@ impl Game for SessionState {
 
     fn before_report(&mut self) {
         travel::depart(self);
+        levels::name_levels(self);
     }
 
     fn instance(&self, id: NodeId) -> Option<Instance<'_, TreeNode>> {

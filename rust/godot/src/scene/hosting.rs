@@ -83,10 +83,11 @@ pub(super) fn describe_scene(
     if let Some(id) = id.filter(|id| session.with(|state| state.described.lacks_scene(*id, index)))
     {
         let nodes = scene_export::describe(session, root).nodes;
+        let file = spawner.class().listed_file(index);
         session.with(|state| {
             state
                 .described
-                .send(SceneDescription::Scene(id, index, nodes))
+                .send(SceneDescription::Scene(id, index, file, nodes))
         });
     }
 }

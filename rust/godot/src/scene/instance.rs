@@ -2,7 +2,8 @@
 
 use godot::prelude::*;
 use synced_protocol::{
-    id::{NodeId, PlayerId, SpawnerId},
+    id::{NodeId, PathHash, PlayerId, SpawnerId},
+    scene_file::SceneFile,
     value::Value,
 };
 
@@ -19,8 +20,8 @@ pub(crate) const FUNCTION: u16 = u16::MAX;
 /// Specifies how a spawner creates an instance.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Blueprint<'a> {
-    /// The scene at this index of `spawnable_scenes`.
-    Scene(u16),
+    /// The scene at this index of `spawnable_scenes`, and the file that the world has for it.
+    Scene(u16, SceneFile),
     /// The argument for `spawn_function`.
     Function(&'a Value),
 }
@@ -34,12 +35,12 @@ pub(crate) fn create(
     owner: PlayerId,
 ) -> Result<SceneInstance, SceneFault> {
     let (mut root, file, described) = match blueprint {
-        Blueprint::Scene(number) => {
+        Blueprint::Scene(number, saved) => {
             let scene = spawner.class().load_scene(number)?;
             let path = scene.get_path().to_string();
             let root = scene.instantiate();
             let root = root.ok_or_else(|| SceneFault::NotAScene(path.clone()))?;
-            let file = spawner.class().listed_scene(number);
+            let file = saved.updated(spawner.class().listed_file(number), true);
             hosting::describe_scene(session, spawner, number, &root);
             (root, file, format!("scene \"{path}\""))
         }
@@ -47,7 +48,7 @@ pub(crate) fn create(
             let data = session.with(|state| variant::to_variant(data, &state.directory));
             let root = spawner.class().call_function(&data)?;
             let described = "the node returned by spawn_function".to_owned();
-            (root, String::new(), described)
+            (root, SceneFile::UNKNOWN, described)
         }
     };
     let name = instance_name(&root, id);
@@ -57,7 +58,7 @@ pub(crate) fn create(
         root.free();
         return Err(SceneFault::NoSyncedRoot(described));
     }
-    let instance = assign(root, parts, id, owner, &file);
+    let instance = assign(root, parts, id, owner, file);
     for (_, node) in &instance.nodes {
         owner_only::remember(session, node);
     }
@@ -72,7 +73,7 @@ pub(crate) fn renew(
     former: NodeId,
     id: NodeId,
     owner: PlayerId,
-    file: &str,
+    file: SceneFile,
 ) -> SceneInstance {
     let mut parts = SyncedParts::of(session, &root);
     parts
@@ -92,11 +93,17 @@ fn assign(
     parts: SyncedParts,
     scene: NodeId,
     owner: PlayerId,
-    file: &str,
+    file: SceneFile,
 ) -> SceneInstance {
+    let file = match file {
+        SceneFile::UNKNOWN => PathHash::of_file(""),
+        file => file.path,
+    };
     for spawner in parts.spawners {
         let path = root.get_path_to(spawner.node()).to_string();
-        spawner.class().assign(SpawnerId::part(scene, file, &path));
+        spawner
+            .class()
+            .assign(SpawnerId::in_file(scene, file, &path));
     }
     let nodes = parts.nodes.into_iter().enumerate().map(|(index, node)| {
         let path = root.get_path_to(node.node()).to_string();

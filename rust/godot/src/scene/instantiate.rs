@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     engine::{
-        placement, pose,
+        error_log, placement, pose,
         property::{PropertyTarget, PropertyWrite},
         raw::EngineValue,
         variant::{self, Unsupported},
@@ -27,16 +27,19 @@ use crate::{
 
 /// Adds a spawned node's scene to `parent`, or else to its spawner's. Runs scripts.
 pub(crate) fn instantiate(session: &SessionHandle, id: NodeId, parent: Option<Gd<Node>>) {
-    let Some((spawn, number, spawner)) = session.with(|state| {
+    let Some((spawn, spawner)) = session.with(|state| {
         let node = state.replicated.get(id)?;
-        let (spawner, scene) = node.scene()?;
+        let (spawner, _) = node.scene()?;
         let spawner = state
             .scene
             .spawner(spawner)
             .or(state.travelers.spawner(spawner))?;
-        Some((node.spawn().clone(), scene, spawner.clone()))
+        Some((node.spawn().clone(), spawner.clone()))
     }) else {
         return;
+    };
+    let Some(number) = spawner.class().find_scene(spawn.origin) else {
+        return warn_of_dormant(&spawner, &spawn);
     };
     let Some(mut parent) = parent.or_else(|| fallback_parent(&spawner, &spawn)) else {
         return;
@@ -44,7 +47,7 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId, parent: Option<Gd
     let data = spawn.properties.iter().find(|spec| spec.path.is_empty());
     let blueprint = match data {
         Some(data) if number == FUNCTION => Blueprint::Function(&data.value),
-        _ => Blueprint::Scene(number),
+        _ => Blueprint::Scene(number, spawn.origin.file()),
     };
     let instance = instance::create(session, &spawner, blueprint, id, spawn.owner);
     let added = instance.and_then(|instance| {
@@ -70,6 +73,18 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId, parent: Option<Gd
             });
         }
         Err(fault) => report::remote_error_of(&spawner, &fault.to_string()),
+    }
+}
+
+fn warn_of_dormant(spawner: &SpawnerHandle, spawn: &Spawn) {
+    let name = spawn.name.rsplitn(3, '_').last().unwrap_or_default();
+    let message = format!(
+        "the world has instances of \"{}\", whose scene is not in spawnable_scenes. They stay \
+         dormant until the scene is listed again",
+        name.escape_debug()
+    );
+    if error_log::is_first(&message) && error_log::admits_remote(&message) {
+        report::warning(spawner, &message);
     }
 }
 

@@ -1,12 +1,14 @@
 //! Reports the scenes that this game opens, and tells scripts about its levels.
 
 use godot::prelude::*;
+use synced_protocol::mutation::Mutation;
 use synced_scene::LifeEvent;
 pub(crate) use synced_scene::levels::{follow_host, report, send_all_to};
 
+use super::parts::SyncedParts;
 use crate::{
     engine::error_log,
-    state::{SessionHandle, SessionState},
+    state::{Label, Proposal, SessionHandle, SessionState},
 };
 
 /// Returns the session's path of a scene node or a spawner that is entering the tree.
@@ -26,6 +28,37 @@ pub(crate) fn note_loaded(state: &mut SessionState) {
                 is_reload,
             });
         }
+    }
+}
+
+/// Gives the open levels the names that the session's world has for their files.
+pub(crate) fn enter_world(session: &SessionHandle) {
+    for root in session.with(|state| state.roots.enter_world()) {
+        derive_ids(session, &root);
+    }
+}
+
+/// Derives the ids in a scene again, after the first name of its paths has changed.
+pub(crate) fn derive_ids(session: &SessionHandle, scene: &Gd<Node>) {
+    let SyncedParts {
+        nodes, spawners, ..
+    } = SyncedParts::of(session, scene);
+    nodes.iter().for_each(|node| node.class().derive_id());
+    spawners
+        .iter()
+        .for_each(|spawner| spawner.class().derive_id());
+}
+
+/// Tells the world the files of new levels. A guest can do so only before it declares their nodes.
+pub(super) fn name_levels(state: &mut SessionState) {
+    while state.connection.is_joined_explicitly()
+        && !state.connection.is_replaying()
+        && let Some(level) = state.roots.take_unnamed()
+    {
+        state.propose(Proposal::labeled(
+            Mutation::NameLevel(level),
+            Label::LevelName,
+        ));
     }
 }
 

@@ -10,6 +10,7 @@ use godot::{
 use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     mutation::PropertySpec,
+    scene_file::SceneFile,
 };
 
 use super::{instance, parts::SyncedParts, report, spawn_pose};
@@ -27,14 +28,18 @@ pub(crate) fn keep(session: &SessionHandle, id: NodeId, root: &Gd<Node>, listed:
     let pooled = session.with(|state| {
         let node = state.replicated.get(id)?;
         let initial = node.spawn().properties.iter().skip(listed);
+        let spawner = state
+            .spawner_of(id)
+            .or_else(|| find_spawner(session, root, node.scene()?.0))?;
+        let listed = spawner
+            .is_instance_valid()
+            .then(|| spawner.class().find_scene(node.spawn().origin));
         Some(PooledScene {
             id,
             session: state.connection.session_number(),
             root: root.clone(),
-            spawner: state
-                .spawner_of(id)
-                .or_else(|| find_spawner(session, root, node.scene()?.0))?,
-            scene: node.scene()?.1,
+            spawner,
+            scene: listed.flatten().unwrap_or(node.scene()?.1),
             is_owned: node.owner() != PlayerId::SERVER,
             initial: initial.cloned().collect(),
         })
@@ -91,7 +96,7 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
         pooled.id,
         id,
         owner,
-        &file(&pooled),
+        file(&pooled),
     );
     if was_kept {
         let message = "the pooled instance is freed: the server rejected its despawn after \
@@ -104,10 +109,10 @@ fn renew(session: &SessionHandle, mut pooled: PooledScene) {
     session.with(|state| state.spawns.returned().push(returned));
 }
 
-fn file(pooled: &PooledScene) -> String {
+fn file(pooled: &PooledScene) -> SceneFile {
     let spawner = Some(&pooled.spawner).filter(|spawner| spawner.is_instance_valid());
-    spawner.map_or_else(String::new, |spawner| {
-        spawner.class().listed_scene(pooled.scene)
+    spawner.map_or(SceneFile::UNKNOWN, |spawner| {
+        spawner.class().listed_file(pooled.scene)
     })
 }
 

@@ -3,11 +3,12 @@
 use synced_protocol::{
     id::NodeId,
     mutation::{Lane, Reshape},
+    scene_file::SceneFile,
     value::Value,
 };
 use synced_world::{SceneProperty, plan_reshape};
 
-use super::declaration;
+use super::{declaration, parts::SyncedParts};
 use crate::{
     engine::{property::PropertyTarget, variant},
     state::{SessionHandle, SessionState},
@@ -66,18 +67,43 @@ fn plan(session: &SessionHandle, id: NodeId, targets: &[PropertyTarget]) -> Opti
         .iter()
         .map(|target| local_value(session, target))
         .collect();
+    let new_file = new_file(session, id);
     // The lookup of a declared type is slow, so it is made only for a node that seems outdated.
     let mut are_typed: Vec<_> = values.iter().map(Option::is_some).collect();
-    session.with(|state| plan_with(state, id, &values, &are_typed))?;
+    session.with(|state| plan_with(state, (id, new_file), &values, &are_typed))?;
     for (is_typed, target) in are_typed.iter_mut().zip(targets) {
         *is_typed &= target.is_typed();
     }
-    session.with(|state| plan_with(state, id, &values, &are_typed))
+    session.with(|state| plan_with(state, (id, new_file), &values, &are_typed))
+}
+
+/// Returns the file that the host must record for a saved scene: its first one, or the one that it
+/// has moved to. The scene of a present player is as new as that player's game.
+fn new_file(session: &SessionHandle, id: NodeId) -> Option<SceneFile> {
+    let (origin, spawner, root) = session.with(|state| {
+        let (maker, roster) = (id.spawner()?, &state.roster);
+        let origin = state.replicated.get(id)?.spawn().origin;
+        let is_due = origin.is_listed()
+            && !state.roots.files().has_fixed_scenes
+            && roster.acts_as_server(state.connection.me())
+            && !roster.players().contains_key(&maker);
+        let spawner = is_due.then(|| state.spawner_of(id))??;
+        Some((origin, spawner, state.scene.alive(id)?.root().clone()))
+    })?;
+    let index = spawner
+        .is_instance_valid()
+        .then(|| spawner.class().find_scene(origin))??;
+    let (stored, listed) = (origin.file(), spawner.class().listed_file(index));
+    if stored == listed || listed == SceneFile::UNKNOWN {
+        return None;
+    }
+    let has_spawners = !SyncedParts::of(session, &root).spawners.is_empty();
+    Some(stored.updated(listed, has_spawners)).filter(|file| *file != stored)
 }
 
 fn plan_with(
     state: &SessionState,
-    id: NodeId,
+    (id, new_file): (NodeId, Option<SceneFile>),
     values: &[Option<Value>],
     are_typed: &[bool],
 ) -> Option<Reshape> {
@@ -96,7 +122,7 @@ fn plan_with(
         default: value.as_ref().unwrap_or(&Value::Nil),
         is_typed: *is_typed,
     });
-    plan_reshape(id, theirs.policy, stored, ours.policy, scene)
+    plan_reshape((id, new_file), theirs.policy, stored, ours.policy, scene)
 }
 
 /// Returns `None` if the value cannot be read or sent.

@@ -6,7 +6,7 @@ use synced_server_core::scene_rules::{NodeRules, PropertyRules, SceneEntry, Spaw
 
 use super::parts::SyncedParts;
 use crate::{
-    engine::{property::PropertyTarget, variant},
+    engine::{property::PropertyTarget, scene_file, variant},
     state::{NodeHandle, SessionHandle},
 };
 
@@ -21,7 +21,15 @@ pub(crate) fn describe(session: &SessionHandle, root: &Gd<Node>) -> SceneEntry {
         scenes: spawner.class().listed_scenes(),
         spawn_path: spawner.class().plain_spawn_path(),
     });
+    let file = root.get_scene_file_path().to_string();
+    let uid = Some(scene_file::identify(&file).uid).filter(|uid| *uid != 0);
     SceneEntry {
+        uid: uid.map(|uid| uid.to_string()).unwrap_or_default(),
+        file: if root.get_parent().is_some() {
+            file
+        } else {
+            String::new()
+        },
         name: root.get_name().to_string(),
         nodes: nodes
             .iter()

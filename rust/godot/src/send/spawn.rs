@@ -6,6 +6,7 @@ use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, PlayerId},
     mutation::{Lane, Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
+    scene_file::SceneFile,
 };
 use synced_scene::LifeEvent;
 
@@ -76,7 +77,8 @@ pub(crate) fn spawn(
 ) -> Result<Gd<Node>, SpawnFault> {
     let scene = spawner.class().scene_index(path);
     let scene = scene.ok_or(SpawnFault::NotListed)?;
-    let instance = instantiate(session, spawner, Blueprint::Scene(scene), owner)?;
+    let blueprint = Blueprint::Scene(scene, SceneFile::UNKNOWN);
+    let instance = instantiate(session, spawner, blueprint, owner)?;
     let initial = set_properties(session, spawner, &instance, properties);
     add(session, spawner, instance, scene, initial)
 }
@@ -141,6 +143,7 @@ fn add(
     let (spawner_id, mut parent) = destination?;
     // Scripts may free the root and the spawner when the scene enters the tree.
     let (root, spawner) = (instance.root.clone(), spawner.clone());
+    let file = spawner.class().listed_file(scene);
     let outer = session.with(|state| state.spawns.replace_nested(Some(Vec::new())));
     let added = instance::add_to(&instance, &mut parent);
     let inner = session.with(|state| state.spawns.replace_nested(outer));
@@ -153,6 +156,7 @@ fn add(
         origin: Origin::Scene {
             spawner: spawner_id,
             scene,
+            file,
         },
         instance,
         initial,
@@ -184,6 +188,7 @@ fn propose_added(
     let origin = Origin::Scene {
         spawner: id.flatten().ok_or(SpawnFault::NoSpawner)?,
         scene,
+        file: spawner.class().listed_file(scene),
     };
     let spawned = SpawnedInstance {
         spawner,

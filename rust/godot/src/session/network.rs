@@ -3,7 +3,7 @@
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::Path,
-    sync::mpsc,
+    sync::{Arc, Mutex, mpsc},
     time::Duration,
 };
 
@@ -249,6 +249,8 @@ fn embedded_server(
     session.retry = RetryPolicy::default();
     server_log::collect();
     let mut server = start_server(config, saved)?;
+    let supplement = server.supplement_saves();
+    let supplement = supplement.ok_or_else(|| "the server has no world".to_owned())?;
     server.set_rules(&session.game, options.mods);
     let mut scenes = None;
     if let Some(rules) = options.scene_rules {
@@ -269,6 +271,7 @@ fn embedded_server(
             is_loaded,
             scenes,
             bans,
+            supplement: Arc::new(Mutex::new(supplement)),
         },
     ))
 }

@@ -1,6 +1,10 @@
 //! Saves the world of a hosting game to a file, and loads it again.
 
-use std::{path::PathBuf, sync::mpsc, thread};
+use std::{
+    path::PathBuf,
+    sync::{Arc, PoisonError, mpsc},
+    thread,
+};
 
 use godot::{
     classes::{FileAccess, ProjectSettings},
@@ -52,12 +56,15 @@ pub(crate) fn load(path: &str, game: &str) -> Result<World, String> {
 pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, String)> {
     let hosted = session.with(|state| {
         let world = state.connection.hosted_world()?;
-        state
-            .connection
-            .is_joined_explicitly()
-            .then(|| (world.game.clone(), world.bans.clone()))
+        state.connection.is_joined_explicitly().then(|| {
+            (
+                world.game.clone(),
+                world.bans.clone(),
+                Arc::clone(&world.supplement),
+            )
+        })
     });
-    let (game, bans) = hosted.ok_or_else(|| {
+    let (game, bans, supplement) = hosted.ok_or_else(|| {
         let message = "this game does not host a session. Call host(), and \
             wait for session_joined. A dedicated server saves its world by itself";
         (Error::ERR_UNAVAILABLE, message.to_owned())
@@ -77,9 +84,13 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
     let thread = thread::Builder::new()
         .name("synced-save".to_owned())
         .spawn(move || {
-            let mut world = receiver
+            let mut world: World = receiver
                 .recv()
                 .map_err(|_| "the session has ended".to_owned())?;
+            let mut supplement = supplement.lock().unwrap_or_else(PoisonError::into_inner);
+            supplement
+                .complete(&mut world)
+                .map_err(|fault| fault.to_string())?;
             for step in live_values {
                 apply_if_valid(&mut world, step);
             }

@@ -77,6 +77,19 @@ impl<const FORMAT: u8, const ALSO: u8> Since<FORMAT, ALSO> {
         Ok(Self::deserialize::<bool, D>(from)? || !Self::is_present())
     }
 
+    /// Like [`Self::deserialize`], for a list whose memory is bounded.
+    pub(crate) fn list<'de, T, D>(from: D) -> Result<Vec<T>, D::Error>
+    where
+        T: Deserialize<'de>,
+        D: Deserializer<'de>,
+    {
+        if Self::is_present() {
+            crate::bounded::list(from)
+        } else {
+            Ok(Vec::new())
+        }
+    }
+
     #[inline]
     fn is_present() -> bool {
         let active = ACTIVE.get().number();

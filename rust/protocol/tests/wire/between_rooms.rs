@@ -109,6 +109,7 @@ fn remote_part() -> RemotePart {
         is_owned: true,
         is_gift: true,
         is_hidden: false,
+        dormant: Vec::new(),
     };
     RemotePart {
         room: GroupId(9),
@@ -130,7 +131,13 @@ fn remote_part() -> RemotePart {
     }
 }
 
-fn remote_part_bytes() -> String {
+/// Format 22 has neither the file of a scene nor its dormant values.
+fn remote_part_bytes(is_format_22: bool) -> String {
+    let (cup, dormant) = if is_format_22 {
+        (CUP.replace("e803 00 00", "e803"), "")
+    } else {
+        (CUP.to_owned(), "00")
+    };
     let lists = "01                   # is destination
                  01  01 61  05        # operations
                  01  01 70  01 73  01 # scenes: parent, spawner scene, nodes\n";
@@ -140,8 +147,9 @@ fn remote_part_bytes() -> String {
         "01",
         IDENTITY,
         lists,
-        CUP,
+        &cup,
         "01 04 01 62  01 01 00 # part, is owned, is gift, is hidden\n",
+        dormant,
         "01",
         &section_bytes(),
         "01 00 # sections: values\n",
@@ -261,7 +269,7 @@ fn each_record_matches_golden_bytes() {
     ];
     assert_frame(
         &prepare_in_home(),
-        &(prepare.concat() + &remote_part_bytes()),
+        &(prepare.concat() + &remote_part_bytes(false)),
     );
     let role = RoomRole::Participant {
         rooms: vec![GroupId(9)],
@@ -367,7 +375,10 @@ fn each_message_between_rooms_matches_golden_bytes() {
         rooms: vec![GroupId(9)],
     };
     let bodies = [
-        (prepare, &*["00", &remote_part_bytes(), "01 09"].concat()),
+        (
+            prepare,
+            &*["00", &remote_part_bytes(true), "01 09"].concat(),
+        ),
         (
             MessageBody::Vote(Vote::Yes(vec![NodeId(5)])),
             "01  00  01 05",

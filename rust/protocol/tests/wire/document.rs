@@ -39,6 +39,8 @@ fn every_limit_in_the_specification_matches_the_code() {
         limits::MAX_LIVE_VALUE_BYTES,
         limits::MAX_VALUE_DEPTH,
         limits::MAX_PROPERTIES,
+        limits::MAX_DORMANT_VALUES,
+        limits::MAX_LEVEL_NAMES_BYTES,
         limits::MAX_NAME_BYTES,
         limits::MAX_GAME_BYTES,
         limits::MAX_TOKEN_BYTES,

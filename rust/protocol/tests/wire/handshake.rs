@@ -10,6 +10,7 @@ use synced_protocol::{
         ServerMessage, SignedToken, TokenFault, Welcome,
     },
     room::RoomRequest,
+    scene_file::WorldFiles,
     short_text::Reason,
     sketch::Epsilon,
     time::Micros,
@@ -133,6 +134,10 @@ fn a_welcome_matches_golden_bytes() {
         last_between_rooms: Some(ClientSeq(9)),
         has_all_in_range: true,
         is_absent: true,
+        files: WorldFiles {
+            levels: vec![crate::mutations::level_name()],
+            has_fixed_scenes: true,
+        },
     };
     assert_frame(
         &ServerMessage::Welcome(welcome),
@@ -152,7 +157,8 @@ fn a_welcome_matches_golden_bytes() {
          01                                      # has all in range
          1e                                      # epsilon
          01                                      # is absent
-         01 02 fb2c01                            # release",
+         01 02 fb2c01                            # release
+         01  01 61 07 09  01                     # files: levels, has fixed scenes",
     );
 }
 

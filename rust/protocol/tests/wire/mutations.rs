@@ -1,12 +1,14 @@
 //! Golden bytes of mutations.
 
 use synced_protocol::{
-    id::{LogIndex, NodeId, PlayerId, PropertyId, SpawnerId},
+    dormant::DormantValue,
+    id::{LogIndex, NodeId, PathHash, PlayerId, PropertyId, SpawnerId},
     message::ClientMessage,
     mutation::{
         Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertyShape,
         PropertySpec, Receivers, Reshape, Spawn, Transfer,
     },
+    scene_file::{LevelName, SceneFile},
     short_text::Role,
     simulation::{SimulationClaim, TouchTime},
     time::Micros,
@@ -19,13 +21,13 @@ use crate::golden::{PROPOSE, assert_frame, assert_no_tag, propose};
 pub(crate) fn cup() -> Spawn {
     Spawn {
         node: NodeId(0x1_0000_0002),
-        origin: Origin::Scene {
-            spawner: SpawnerId {
+        origin: Origin::listed(
+            SpawnerId {
                 within: NodeId(8),
                 spawner: NodeId(9),
             },
-            scene: 1000,
-        },
+            1000,
+        ),
         parent: ParentRef {
             anchor: NodeId::ROOT,
             path: "Main".to_owned(),
@@ -48,13 +50,34 @@ pub(crate) fn cup() -> Spawn {
 
 pub(crate) const CUP: &str = "
     fd 0200000001000000     # node
-    01 08 09 fb e803        # origin: scene, within, spawner, index
+    01 08 09 fb e803 00 00  # origin: scene, within, spawner, index, UID, path
     00 04 4d61696e          # parent: anchor, path
     03 437570               # name
     00 01 01 00             # policy: write, call, transfer, flags
     01                      # owner
     00 # properties
 ";
+
+const FILE: SceneFile = SceneFile {
+    uid: 7,
+    path: PathHash(9),
+};
+
+pub(crate) fn dormant() -> DormantValue {
+    DormantValue {
+        path: "a".to_owned(),
+        value: Value::Nil,
+        is_saved: true,
+        is_owner_only: false,
+    }
+}
+
+pub(crate) fn level_name() -> LevelName {
+    LevelName {
+        name: "a".to_owned(),
+        file: FILE,
+    }
+}
 
 fn assert_mutation(mutation: Mutation, golden: &str) {
     assert_frame(&propose(mutation), &[PROPOSE, golden].concat());
@@ -115,9 +138,10 @@ fn each_mutation_matches_golden_bytes() {
         );
     }
     assert_mutation(Mutation::EndScene { nodes }, "07 02  05  fb fb00");
-    let shape = |path: &str, lane, value| PropertyShape {
+    let shape = |path: &str, lane, value: Option<Value>| PropertyShape {
         path: path.to_owned(),
         lane,
+        is_typed: value.is_some(),
         value,
     };
     let reshape = Reshape {
@@ -127,14 +151,21 @@ fn each_mutation_matches_golden_bytes() {
             shape("a", Lane::Live, None),
             shape("b", Lane::Confirmed, Some(Value::Nil)),
         ],
+        file: FILE,
     };
     assert_mutation(
         Mutation::Reshape(reshape),
-        "08 05  00 01 00 00  02  01 61 01 00  01 62 00 01 01 00",
+        "08 05  00 01 00 00  02  01 61 01 00 00  01 62 00 01 01 00 01  07 09",
     );
+    let values = vec![dormant()];
+    assert_mutation(
+        Mutation::SetDormant { node, values },
+        "16 05  01  01 61  01 00  01 00",
+    );
+    assert_mutation(Mutation::NameLevel(level_name()), "17  01 61  07 09");
     let player = Some(PlayerId(7));
     assert_mutation(Mutation::Unban { player }, "11 01 07");
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "16"].concat());
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "18"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.
@@ -161,14 +192,25 @@ fn each_origin_matches_golden_bytes() {
     let origins = [
         (Origin::Authored, "00"),
         (
-            Origin::Scene {
-                spawner: SpawnerId {
+            Origin::listed(
+                SpawnerId {
                     within: NodeId::ROOT,
                     spawner: NodeId(250),
                 },
-                scene: 251,
+                251,
+            ),
+            "01 00 fa fb fb00 00 00",
+        ),
+        (
+            Origin::Scene {
+                spawner: SpawnerId {
+                    within: NodeId::ROOT,
+                    spawner: NodeId(3),
+                },
+                scene: 1,
+                file: FILE,
             },
-            "01 00 fa fb fb00",
+            "01 00 03 01 07 09",
         ),
         (Origin::Part, "02"),
         (Origin::PlayerData, "03"),

@@ -13,8 +13,8 @@ use synced_protocol::{
     },
     moderation::{ClientMarks, Departure, KnownPlayer, ModerationRecord, Mute, Rank, RoomBan},
     replica::{
-        self, AgreementMessage, ExchangeStep, LiveSnapshot, PlayerRecord, ReplicaError,
-        ReplicaPart, WantedState,
+        self, AgreementMessage, DormantNode, ExchangeStep, LiveSnapshot, PlayerRecord,
+        ReplicaError, ReplicaPart, WantedState,
     },
     sketch::{Correction, Epsilon, SketchCells, SketchKey, SketchRequest},
     time::Micros,
@@ -186,6 +186,26 @@ fn each_replica_part_matches_golden_bytes() {
         &ReplicaPart::Bans(vec![ban]),
         "06  01  00 00 08  01 02  09 00  07 00",
     );
+}
+
+#[test]
+fn the_parts_of_format_24_match_golden_bytes() {
+    let values = vec![crate::mutations::dormant()];
+    let dormant = ReplicaPart::Dormant(vec![DormantNode {
+        node: NodeId(5),
+        values,
+    }]);
+    let names = ReplicaPart::LevelNames(vec![crate::mutations::level_name()]);
+    for (part, golden) in [
+        (dormant, "08  01  05  01  01 61  01 00  01 00"),
+        (names, "09  01  01 61  07 09"),
+    ] {
+        let (format, golden) = (Format::try_from(24).unwrap(), hex(golden));
+        assert_eq!(
+            dump(&replica::encode(format, &part).unwrap()[1..]),
+            dump(&golden)
+        );
+    }
 }
 
 #[test]

@@ -348,15 +348,16 @@ fn a_policy_has_a_visibility_only_if_its_flag_says_so() {
                 ..Default::default()
             },
             properties: Vec::new(),
+            file: Default::default(),
         }))
     };
     assert_frame(
         &reshape(Visibility::OPEN),
-        &[PROPOSE, "08 03  00 01 00 00  00"].concat(),
+        &[PROPOSE, "08 03  00 01 00 00  00  00 00"].concat(),
     );
     assert_frame(
         &reshape(visibility()),
-        &[PROPOSE, "08 03  00 01 00 02 ", VISIBILITY, "00"].concat(),
+        &[PROPOSE, "08 03  00 01 00 02 ", VISIBILITY, "00  00 00"].concat(),
     );
 }
 
@@ -461,11 +462,12 @@ fn a_node_goes_with_its_maker_or_its_owner_but_not_with_both() {
         node: NODE,
         policy,
         properties: Vec::new(),
+        file: Default::default(),
     };
     assert_frame(
         &propose(Mutation::Reshape(reshape)),
-        &[PROPOSE, "08 03  00 01 00 10  00"].concat(),
+        &[PROPOSE, "08 03  00 01 00 10  00  00 00"].concat(),
     );
-    let both = hex(&[PROPOSE, "08 03  00 01 00 11  00"].concat());
+    let both = hex(&[PROPOSE, "08 03  00 01 00 11  00  00 00"].concat());
     assert!(control::decode::<ClientMessage>(&both).is_err());
 }

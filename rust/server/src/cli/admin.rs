@@ -106,6 +106,16 @@ pub(crate) struct Respawn {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct DeleteDormant {
+    /// Delete only the node, level or spawner that the game had at this path, such as Main/Shelf,
+    /// with all nodes below it. Only a server with --scene-rules can check that it is dormant
+    #[arg(value_name = "PATH")]
+    pub(crate) path: Option<String>,
+    #[command(flatten)]
+    pub(crate) room: RoomSelector,
+}
+
+#[derive(Debug, Args)]
 pub(crate) struct Despawn {
     #[command(flatten)]
     pub(crate) selector: PlayerSelector,

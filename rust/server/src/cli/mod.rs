@@ -18,7 +18,9 @@ use clap::{Parser, Subcommand};
 use synced_events::RoomName;
 
 pub(crate) use self::{
-    admin::{Despawn, Kick, PlayerSelector, Respawn, Status, TargetDirectory, Unban},
+    admin::{
+        DeleteDormant, Despawn, Kick, PlayerSelector, Respawn, Status, TargetDirectory, Unban,
+    },
     backup::{AuthorityFlags, Backup, CheckUpdate, RestoreRoom},
     cluster::{
         Add, ClusterCommand, Drain, Init, MoveServer, NewCluster, Recover, RecoveryFlags, Remove,

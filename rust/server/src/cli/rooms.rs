@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 use super::{
-    admin::{Despawn, Respawn, TargetDirectory},
+    admin::{DeleteDormant, Despawn, Respawn, TargetDirectory},
     backup::{Backup, CheckUpdate, RestoreRoom},
     cluster::RecoveryFlags,
     recording::{Record, State},
@@ -98,6 +98,12 @@ pub(crate) enum RoomsCommand {
     /// Despawn all nodes that a player spawned, even if the player has left. The session continues.
     #[command(after_help = exit::HELP)]
     Despawn(Despawn),
+    /// Delete the state that updates of the game have left dormant, for good.
+    ///
+    /// These are the values of removed properties. A server with --scene-rules also deletes the
+    /// scenes that their spawners no longer list, and the removed parts of spawned scenes.
+    #[command(after_help = exit::HELP)]
+    DeleteDormant(DeleteDormant),
     /// Show what a new version of the game would change in saved worlds. Changes nothing.
     ///
     /// Compares a backup, or each room in the folder of a stopped server, with the new version's

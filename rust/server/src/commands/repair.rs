@@ -1,4 +1,5 @@
-//! `synced rooms respawn` and `synced rooms despawn`: undoes damage that players did to the world.
+//! `synced rooms respawn`, `despawn` and `delete-dormant`: undoes damage that players did to the
+//! world, and removes what updates have left in it.
 
 use synced_server_core::{
     ServerStats,
@@ -7,7 +8,7 @@ use synced_server_core::{
 
 use super::{players, target::Target};
 use crate::{
-    cli::{Despawn, Respawn, TargetDirectory},
+    cli::{DeleteDormant, Despawn, Respawn, TargetDirectory},
     exit::Failure,
     output,
 };
@@ -34,6 +35,23 @@ pub(crate) fn despawn(options: &Despawn, target_dir: &TargetDirectory) -> Result
     let target = Target::find(target_dir)?;
     let nodes = target.client().ask(&request)?.nodes;
     output::print(&format!("despawned {}\n", counted(nodes, "node")))
+}
+
+/// Deletes dormant state.
+///
+/// # Errors
+/// Fails if the path has no dormant node, or if there is no leader.
+pub(crate) fn delete_dormant(
+    options: &DeleteDormant,
+    target_dir: &TargetDirectory,
+) -> Result<(), Failure> {
+    let path = options.path.clone();
+    let request = InRoom::new(options.room.code(), requests::DeleteDormant { path });
+    let nodes = Target::find(target_dir)?.client().ask(&request)?.nodes;
+    output::print(&format!(
+        "deleted the dormant state of {}\n",
+        counted(nodes, "node")
+    ))
 }
 
 /// Returns the note of `synced status` about despawned nodes, or an empty string.

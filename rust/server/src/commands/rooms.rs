@@ -85,6 +85,7 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         RoomsCommand::Record(options) => recording::record(&options, target_dir),
         RoomsCommand::State(options) => recording::show(&options, target_dir),
         RoomsCommand::Set(options) => stored_data::set(options, target_dir),
+        RoomsCommand::DeleteDormant(options) => repair::delete_dormant(&options, target_dir),
         RoomsCommand::Respawn(options) => repair::respawn(&options, target_dir),
         RoomsCommand::Despawn(options) => repair::despawn(&options, target_dir),
         RoomsCommand::CheckUpdate(options) => check_update::run(&options, target_dir),

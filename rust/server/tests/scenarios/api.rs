@@ -248,6 +248,7 @@ fn real_requests_and_responses_match_the_openapi_description() {
     call("POST /v1/rooms/{room}/move", json!({"to": [2]}), 422);
     call("POST /v1/rooms/{room}/transfer", json!({"to": 2}), 422);
     call("POST /v1/rooms/{room}/ticket", none(), 200);
+    call("POST /v1/rooms/{room}/delete-dormant", json!({}), 200);
     call(
         "POST /v1/rooms/{room}/respawn",
         json!({"below": "Main"}),

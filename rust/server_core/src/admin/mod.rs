@@ -2,6 +2,7 @@
 
 pub(crate) mod backup;
 mod cuts;
+mod dormant;
 mod maintenance;
 mod players;
 mod recent;
@@ -227,6 +228,11 @@ impl Admin {
             Request::Despawn(request) => answer(request, |Repair { room, key, body }| {
                 as_leader(&room, confirmed, held, io, |room, io| {
                     repair::despawn(key, &body.who, room, io)
+                })
+            }),
+            Request::DeleteDormant(request) => answer(request, |Repair { room, key, body }| {
+                as_leader(&room, confirmed, held, io, |room, io| {
+                    dormant::delete(key, body.path.as_deref(), room, io)
                 })
             }),
             Request::Service(request) => answer(request, |_| backup::describe_service(io)),

@@ -23,7 +23,10 @@ use super::{
     servers::{AddServers, Drain, ListMembers, Member, RemoveServers, ServerIds},
     status::{GetStatus, ServerStatus, Versions},
     stored_data::{Assigned, EraseIdentity, FindIdentity, IdentityData, SetValue},
-    worlds::{BackupParts, Despawn, GetBackupParts, NodeCount, Repair, Respawn, RestorePart},
+    worlds::{
+        BackupParts, DeleteDormant, Despawn, GetBackupParts, NodeCount, Repair, Respawn,
+        RestorePart,
+    },
 };
 
 /// A request that one server executes.
@@ -85,6 +88,7 @@ requests! {
     EraseIdentity(EraseIdentity) -> Empty,
     Respawn(Repair<Respawn>) -> NodeCount,
     Despawn(Repair<Despawn>) -> NodeCount,
+    DeleteDormant(Repair<DeleteDormant>) -> NodeCount,
     Backup(GetBackupParts) -> BackupParts,
     Restore(RestorePart) -> Empty,
     Service(GetService) -> Service,
@@ -108,7 +112,7 @@ requests! {
 const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
     reports, report, report_voice, ban_reported, dismiss_report, forget_reporter, \
     unban_in_room, current_rooms, find_identity, erase_identity, respawn, despawn, \
-    service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
+    delete_dormant, service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
     backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
     maintenance, announce, cancel_maintenance, finalize, drain, add or remove";
 

@@ -24,7 +24,17 @@ pub struct Despawn {
     pub who: Who,
 }
 
-/// A [`Respawn`] or a [`Despawn`], which succeeds when it is repeated after the commit.
+/// Deletes state that the running game does not know.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct DeleteDormant {
+    /// Deletes only the nodes at and below this path, or the scenes of the spawner there.
+    pub path: Option<String>,
+}
+
+/// A [`Respawn`], a [`Despawn`] or a [`DeleteDormant`], which succeeds when it is repeated after
+/// the commit.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Repair<T> {
@@ -41,7 +51,7 @@ pub struct Repair<T> {
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NodeCount {
-    /// The number of nodes that were restored or despawned.
+    /// The number of nodes that were restored, despawned or freed of dormant values.
     pub nodes: u64,
 }
 

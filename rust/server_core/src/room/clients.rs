@@ -311,10 +311,13 @@ impl Room {
             io.gateway.set_state(id, ConnectionState::Joining(player));
             return self.join_snapshots.add(id);
         };
-        if self
-            .players
-            .welcome(id, player, Start::Resume, &self.world, io)
-        {
+        if self.players.welcome(
+            id,
+            player,
+            Start::Resume,
+            (&self.world, self.rules.scene_rules().is_some()),
+            io,
+        ) {
             self.views.open(id, player, Start::Resume, &self.world, io);
             // The player may come from a replica that gave it a wrong world.
             if (self.views.has_ranges() || self.agreement.has_seen_mismatch())
@@ -332,9 +335,13 @@ impl Room {
             let mut players = Vec::new();
             receivers.retain(|&id| match io.gateway.state(id) {
                 Some(ConnectionState::Joining(player))
-                    if self
-                        .players
-                        .welcome(id, player, Start::Snapshot, &self.world, io) =>
+                    if self.players.welcome(
+                        id,
+                        player,
+                        Start::Snapshot,
+                        (&self.world, self.rules.scene_rules().is_some()),
+                        io,
+                    ) =>
                 {
                     self.views
                         .open(id, player, Start::Snapshot, &self.world, io);

@@ -130,6 +130,9 @@ impl Room {
     pub(super) fn replace_world(&mut self, world: World, time: HlcTimestamp, io: &mut RoomIo<'_>) {
         report(io, || FeedItem::World(Arc::new(world.clone()), time));
         self.world = world;
+        if let Some(feed) = &mut self.save_feed {
+            feed.on_replaced(&self.world);
+        }
         self.log.restart_at(self.world.log_index(), time);
         self.publisher.restart_at(self.world.log_index());
         self.views = Views::new(&self.world);
@@ -214,6 +217,9 @@ impl Room {
                 _ => self.apply(commit, proposal, io),
             }
         });
+        if let Some(feed) = &mut self.save_feed {
+            feed.on_committed(&self.effects, &self.world);
+        }
         if let Some(network) = payer {
             let work = work + price::effort(effort, self.world.effort());
             io.gateway.ledger().charge(io.now, network, work);
@@ -225,6 +231,9 @@ impl Room {
             self.as_leader(io, |leader, context| leader.on_player_data(node, context));
         }
         self.log.on_applied(hlc, io);
+        if self.rules.was_checked_before(io.cluster.format()) {
+            self.update_world(io);
+        }
     }
 
     /// Returns the network that pays for applying a change.

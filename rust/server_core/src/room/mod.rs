@@ -24,6 +24,7 @@ mod proposals;
 mod publish;
 mod reports;
 pub(crate) mod rules;
+pub(crate) mod save_feed;
 mod start;
 pub(crate) mod tally;
 mod touch_check;
@@ -60,6 +61,7 @@ use self::{
         game_rules::RuleSet,
         scene_rules::{SceneDescription, SceneRules},
     },
+    save_feed::{SaveFeed, SaveSupplement},
     tally::Tally,
     views::Views,
     voice::VoiceRelay,
@@ -99,6 +101,8 @@ pub(crate) struct Room {
     voice: VoiceRelay,
     reports: ReportDesk,
     tally: Tally,
+    /// Present in a hosting game.
+    save_feed: Option<SaveFeed>,
     /// Whether this replica has stopped applying the log, because it would diverge if it continued.
     has_failed: bool,
 }
@@ -127,6 +131,7 @@ impl Room {
             voice: VoiceRelay::default(),
             reports: ReportDesk::new(secret),
             tally: Tally::default(),
+            save_feed: None,
             has_failed: false,
         }
     }
@@ -243,6 +248,12 @@ impl Room {
         descriptions: std::sync::mpsc::Receiver<SceneDescription>,
     ) {
         self.rules.follow_host(descriptions);
+    }
+
+    pub(crate) fn supplement_saves(&mut self) -> SaveSupplement {
+        let (feed, supplement) = SaveFeed::new(&self.world);
+        self.save_feed = Some(feed);
+        supplement
     }
 
     pub(crate) fn set_rules(&mut self, now: Micros, rules: RuleSet) {

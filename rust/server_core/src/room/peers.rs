@@ -112,7 +112,8 @@ impl Room {
     /// handled, so that joining players see the result.
     pub(super) fn update_world(&mut self, io: &mut RoomIo<'_>) {
         if self.leader.is_some() {
-            let transactions = self.rules.update_world(self.log.latest_world(&self.world));
+            let world = self.log.latest_world(&self.world);
+            let transactions = self.rules.update_world(world, io.cluster.format());
             self.as_leader(io, |leader, context| {
                 leader.append_as_server(transactions, context)
             });
@@ -121,7 +122,10 @@ impl Room {
 
     /// Sends a request to the leader, which may be this server. If there is no leader, the request
     /// is dropped, and [`Self::repeat_requests`] resends it later.
-    pub(super) fn ask_leader(&mut self, request: LeaderRequest, io: &mut RoomIo<'_>) {
+    pub(super) fn ask_leader(&mut self, mut request: LeaderRequest, io: &mut RoomIo<'_>) {
+        if let LeaderRequest::Propose(proposal) = &mut request {
+            proposal.transaction.restrict_to(io.cluster.format());
+        }
         if matches!(request, LeaderRequest::Join { .. }) && self.is_restoring(io.now) {
             return;
         }

@@ -7,7 +7,7 @@ use synced_protocol::{
     player_data::{RECORD_DATA, record_id},
     value::Value,
 };
-use synced_world::{Node, Property, World};
+use synced_world::{Node, World};
 
 use super::json_value::{key_text, to_json};
 use crate::requests::{FoundValue, IdentityData, IdentityText};
@@ -29,7 +29,8 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
     for node in stored_nodes(world) {
         if is_record_of(identity, node) {
             if let Some(property) = node.property(RECORD_DATA) {
-                let entry = search.describe(node, Some(property), property.value());
+                let entry =
+                    search.describe(node, Some(json::property_name(property)), property.value());
                 search.found.entries.extend(entry);
             }
             continue;
@@ -40,7 +41,10 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
             }
         }
         for property in node.properties() {
-            search.visit(node, Some(property), property.value());
+            search.visit(node, Some(json::property_name(property)), property.value());
+        }
+        for kept in node.dormant() {
+            search.visit(node, Some(&kept.path), &kept.value);
         }
     }
     let player = world.players().find(|(_, player)| {
@@ -73,7 +77,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn visit(&mut self, node: &Node, property: Option<&Property>, value: &Value) {
+    fn visit(&mut self, node: &Node, property: Option<&str>, value: &Value) {
         if self.found.truncated || !contains(value, self.identity) {
             return;
         }
@@ -112,13 +116,13 @@ impl Search<'_> {
     fn describe(
         &mut self,
         node: &Node,
-        property: Option<&Property>,
+        property: Option<&str>,
         value: &Value,
     ) -> Option<FoundValue> {
         let found = FoundValue {
             node: json::Hex(node.id().0).to_string(),
             path: json::path(self.world, node.id()),
-            property: property.map(|property| json::property_name(property).to_owned()),
+            property: property.map(str::to_owned),
             keys: self.keys.clone(),
             value: to_json(value),
         };
@@ -153,7 +157,17 @@ pub(super) fn plan_erasure(identity: &IdentityText, world: &World) -> Vec<Transa
                 Mutation::SetProperties { node, properties }.into()
             })
         });
-    transactions.take(ERASED_PROPERTIES_MAX).collect()
+    let dormant = world.dormant_nodes().filter_map(|node| {
+        let (node, mut values) = (node.id(), node.dormant().to_vec());
+        let erased = values
+            .iter_mut()
+            .map(|kept| erase(&mut kept.value, identity));
+        (erased.sum::<usize>() > 0).then(|| Mutation::SetDormant { node, values }.into())
+    });
+    transactions
+        .chain(dormant)
+        .take(ERASED_PROPERTIES_MAX)
+        .collect()
 }
 
 /// Returns the number of removed entries.

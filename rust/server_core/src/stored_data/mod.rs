@@ -7,6 +7,7 @@ mod json_value;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    limits::MAX_TRANSACTION_STEPS,
     mutation::{Mutation, Transaction},
 };
 use synced_world::World;
@@ -24,6 +25,8 @@ pub(crate) enum OperatorEdit {
     Unban(PlayerId),
     /// Removes spawned scenes and tombstones.
     End(Vec<NodeId>),
+    /// Removes the first nodes, and the dormant values of the second ones.
+    DeleteDormant(Vec<NodeId>, Vec<NodeId>),
 }
 
 impl OperatorEdit {
@@ -35,6 +38,7 @@ impl OperatorEdit {
             Self::Erase(identity) => Ok(identity::plan_erasure(identity, world)),
             Self::Unban(id) => Ok(vec![Mutation::Unban { player: Some(*id) }.into()]),
             Self::End(nodes) => Ok(plan_end(nodes, world)),
+            Self::DeleteDormant(nodes, holders) => Ok(plan_deletion(nodes, holders, world)),
         }
     }
 }
@@ -48,4 +52,27 @@ fn plan_end(nodes: &[NodeId], world: &World) -> Vec<Transaction> {
     chunks
         .map(|nodes| Mutation::EndScene { nodes }.into())
         .collect()
+}
+
+fn plan_deletion(nodes: &[NodeId], holders: &[NodeId], world: &World) -> Vec<Transaction> {
+    let has_values = |id: &&NodeId| {
+        world
+            .node(**id)
+            .is_some_and(|node| !node.dormant().is_empty())
+    };
+    let empty = |&node| Mutation::SetDormant {
+        node,
+        values: Vec::new(),
+    };
+    let steps = Vec::from_iter(holders.iter().filter(has_values).map(empty));
+    let emptied = steps
+        .chunks(MAX_TRANSACTION_STEPS)
+        .map(|steps| Transaction {
+            guards: Vec::new(),
+            steps: steps.to_vec(),
+        });
+    let left = Vec::from_iter(nodes.iter().copied().filter(|id| world.node(*id).is_some()));
+    let chunks = left.chunks(NODES_PER_ENTRY).map(<[_]>::to_vec);
+    let ended = chunks.map(|nodes| Mutation::EndScene { nodes }.into());
+    emptied.chain(ended).collect()
 }

@@ -371,6 +371,7 @@ fn the_host_cannot_reveal_a_players_secrets_by_reshaping_them() {
             node,
             policy: Default::default(),
             properties: Vec::new(),
+            file: Default::default(),
         };
         assert!(try_to(&mut net, host, Mutation::Reshape(reshape)).is_some());
     }
@@ -692,12 +693,14 @@ fn reshaping_a_large_node_is_rate_limited() {
         path: spec.path.clone(),
         lane: spec.lane,
         value: None,
+        is_typed: false,
     };
     let reshape = |node, _| {
         Mutation::Reshape(Reshape {
             node,
             policy: large.policy,
             properties: large.properties.iter().map(kept).collect(),
+            file: Default::default(),
         })
     };
     assert!(

@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{NodeId, SpawnerId},
     link::ConnectionId,
     mutation::{Access, Mutation, Policy, Rejection, Spawn},
+    scene_file::SceneFile,
     value::Value,
 };
 use synced_server_core::scene_rules::{SceneDescription, SceneRulesFile, SpawnerPolicy};
@@ -161,7 +162,12 @@ fn an_earlier_spawn_gets_the_values_of_its_scene_or_is_despawned() {
     game.session
         .propose(game.guest, steps([root, face].map(Mutation::Spawn)));
     let (forged, _) = spawn_with(&mut game.session, game.guest, 2, (spawner, 0));
-    game.describe(SceneDescription::Scene(spawner.spawner, 0, rules));
+    game.describe(SceneDescription::Scene(
+        spawner.spawner,
+        0,
+        SceneFile::new(1, "coin"),
+        rules,
+    ));
     assert_eq!(
         ids.map(|id| game.state(id).unwrap().1),
         [Value::Bool(true), Value::Nil]

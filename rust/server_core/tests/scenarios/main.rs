@@ -32,6 +32,7 @@ mod restore;
 mod resume;
 mod rules;
 mod saved_worlds;
+mod scene_files;
 mod scene_rules;
 mod tokens;
 mod touches;

@@ -32,7 +32,7 @@ fn ask(session: &mut TestSession, request: &Value) -> Value {
 }
 
 /// Sends a request with a new key, and repeats it after the commit.
-fn repair(session: &mut TestSession, mut request: Value) -> Value {
+pub(crate) fn repair(session: &mut TestSession, mut request: Value) -> Value {
     request["key"] = session.log_index().0.into();
     assert!(ask(session, &request)["error"].is_string());
     ask(session, &request)

@@ -46,10 +46,7 @@ fn load_older_world() -> TestSession {
     );
     for counter in 1..=COINS {
         let coin = Spawn {
-            origin: Origin::Scene {
-                spawner: SpawnerId::opened("Main/Spawner"),
-                scene: 0,
-            },
+            origin: Origin::listed(SpawnerId::opened("Main/Spawner"), 0),
             name: format!("Coin_1_{counter}"),
             properties: vec![property("value", Lane::Spawn, Value::Int(5))],
             ..scene_instance(NodeId::spawned(me, counter), me)
@@ -80,7 +77,7 @@ fn a_saved_world_is_updated_before_the_first_player_joins() {
             r#"Coin/Face: "state" is new and gets its default (128 instances)"#,
             "Coin/Face: the new write_access takes effect (128 instances)",
             r#"Coin: "state" is new and gets its default (128 instances)"#,
-            r#"Door: "creaks" was removed and is dropped"#,
+            r#"Door: "creaks" was removed, and its value stays dormant"#,
             "Door: the new write_access takes effect",
         ]
     );
@@ -137,6 +134,7 @@ fn scene_rules_refuse_a_reshape_even_from_the_host() {
             node,
             policy: Policy::default(),
             properties: Vec::new(),
+            file: Default::default(),
         }),
     );
     assert_eq!(

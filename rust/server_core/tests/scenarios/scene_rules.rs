@@ -291,10 +291,7 @@ fn a_spawned_scene_gets_the_rules_listed_by_its_spawner() {
     let ann = session.join("Ann");
     let me = session.player(ann);
     let mut coin = instance(me, 1);
-    coin.origin = Origin::Scene {
-        spawner: SpawnerId::opened("Main/Spawner"),
-        scene: 0,
-    };
+    coin.origin = Origin::listed(SpawnerId::opened("Main/Spawner"), 0);
     coin.policy = OPEN_TO_ALL;
     // The second property is set once, and not replicated afterwards.
     coin.properties = vec![state(true), state(true)];
@@ -331,7 +328,7 @@ pub(crate) fn part(scene: NodeId, path: &str) -> Spawn {
 pub(crate) fn coin(player: PlayerId, counter: u32) -> Spawn {
     let spawner = SpawnerId::opened("Main/Spawner");
     Spawn {
-        origin: Origin::Scene { spawner, scene: 0 },
+        origin: Origin::listed(spawner, 0),
         properties: vec![state(true)],
         ..instance(player, counter)
     }
@@ -407,7 +404,7 @@ pub(crate) fn spawn_with(
     (spawner, scene): (SpawnerId, u16),
 ) -> (NodeId, Option<Rejection>) {
     let mut spawn = instance(session.player(by), counter);
-    spawn.origin = Origin::Scene { spawner, scene };
+    spawn.origin = Origin::listed(spawner, scene);
     spawn.policy = OPEN_TO_ALL;
     spawn.properties = vec![state(true)];
     let id = spawn.node;
@@ -473,7 +470,7 @@ fn one_forbidden_spawn_rejects_the_whole_transaction() {
     let me = session.player(ann);
     let spawner = SpawnerId::opened("Main/ServerSpawner");
     let forbidden = Spawn {
-        origin: Origin::Scene { spawner, scene: 0 },
+        origin: Origin::listed(spawner, 0),
         ..instance(me, 2)
     };
     let both = [instance(me, 1), forbidden].map(Mutation::Spawn);

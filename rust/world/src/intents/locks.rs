@@ -29,6 +29,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             Mutation::SetProperties { node, .. }
             | Mutation::TransferOwnership { node, .. }
             | Mutation::Reshape(Reshape { node, .. })
+            | Mutation::SetDormant { node, .. }
             | Mutation::Attach { node, .. }
             | Mutation::Detach { node, .. }
             | Mutation::SetVisibility { node, .. }
@@ -49,6 +50,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::NameLevel(_)
             | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::InRoom(_) => {}

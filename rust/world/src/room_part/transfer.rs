@@ -97,8 +97,12 @@ pub fn export_scenes(
 /// The player could read in another room what this one withholds.
 fn check_sight(world: &World, player: PlayerId, scenes: &[ExportedScene]) -> Result<(), Rejection> {
     let is_withheld = |exported: &ExportedNode| {
-        world.node(exported.spawn.node).is_some()
-            && world.sight(player, exported.spawn.node) != Sight::Full
+        let has_secret = |node: &Node| {
+            node.dormant().iter().any(|kept| kept.is_owner_only) && !world.owns(player, node)
+        };
+        world
+            .node(exported.spawn.node)
+            .is_some_and(|node| world.sight(player, node.id()) != Sight::Full || has_secret(node))
     };
     match (0..)
         .zip(scenes)
@@ -136,6 +140,7 @@ fn in_spawn_order(
         is_owned: node.owner() == player,
         is_gift: node.owner() == player && node.is_gift(),
         is_hidden: node.policy().visibility.is_public && !node.visibility().is_public,
+        dormant: node.dormant().to_vec(),
     };
     let mut left: BTreeMap<_, _> = nodes.iter().map(|node| (node.id(), *node)).collect();
     let mut exported = Vec::new();
@@ -151,8 +156,22 @@ fn in_spawn_order(
             let node = left.remove(&NodeId::derived(part.scene, &part.path));
             exported.extend(node.map(|node| export(node, Some(part.clone()))));
         }
+        for (id, part) in Vec::from_iter(left.values().filter_map(|node| dormant_part(scene, node)))
+        {
+            exported.extend(left.remove(&id).map(|node| export(node, Some(part))));
+        }
     }
     (left.is_empty() && exported.first()?.spawn.node == nodes.first()?.id()).then_some(exported)
+}
+
+/// Finds the path of a part that the game lacks, if its `SyncedNode` has the default name.
+fn dormant_part(scene: &Node, node: &Node) -> Option<(NodeId, PartPath)> {
+    if node.origin() != Origin::Part || node.home() != scene.id() {
+        return None;
+    }
+    let path = format!("{}/{}/SyncedNode", node.parent().path, node.name());
+    let (scene, path) = (scene.id(), path.trim_start_matches('/').to_owned());
+    (NodeId::derived(scene, &path) == node.id()).then_some((node.id(), PartPath { scene, path }))
 }
 
 /// The new ids of transferred nodes.
@@ -212,7 +231,16 @@ pub fn import_scenes(
                 node: spawn.node,
                 change: VisibilityChange::Public(false),
             };
+            let mut values = node.dormant.clone();
+            for kept in &mut values {
+                renumber_references(&mut kept.value, &ids);
+            }
+            let dormant = (!values.is_empty()).then_some(Mutation::SetDormant {
+                node: spawn.node,
+                values,
+            });
             transaction.steps.push(Mutation::Spawn(spawn));
+            transaction.steps.extend(dormant);
             transaction.steps.extend(node.is_hidden.then_some(hide));
         }
     }

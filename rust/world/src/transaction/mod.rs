@@ -15,6 +15,7 @@ use synced_protocol::{
         Guard, Lane, Limit, Mutation, Origin, ParentRef, Receivers, Rejection, Reshape, Spawn,
         Transaction,
     },
+    scene_file::SceneFile,
     simulation::{SimulationClaim, Simulator},
     value::Value,
     view::{Audience, Location, Sight, Team, VisibilityChange},
@@ -94,8 +95,12 @@ impl<'a> TransactionExecutor<'a> {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
         // Each of many short reports would publish the last one, which may be long.
-        let is_report =
-            |step: &Mutation| matches!(step, Mutation::SetWhereabouts(_) | Mutation::EndRound(_));
+        let is_report = |step: &Mutation| {
+            matches!(
+                step,
+                Mutation::SetWhereabouts(_) | Mutation::EndRound(_) | Mutation::NameLevel(_)
+            )
+        };
         if steps.len() > 1 && steps.iter().any(is_report) {
             return Err(Rejection::TooLarge(Limit::Steps));
         }
@@ -212,6 +217,12 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Simulate { nodes, claim } => self.simulate(nodes, *claim),
             Mutation::EndScene { nodes } => self.end_scene(nodes),
             Mutation::Reshape(reshape) => self.reshape(reshape),
+            Mutation::SetDormant { node, values } => self.tree.set_dormant(*node, values.clone()),
+            // The caller records the name, after a search of the root's children.
+            Mutation::NameLevel(level) => {
+                check_name(&level.name)?;
+                self.tree.visit(self.tree.children(NodeId::ROOT).count())
+            }
             Mutation::SetVisibility { node, change } => self.set_visibility(*node, *change),
             Mutation::SetTeam { player, team } => self.check_team(*player, *team),
             Mutation::SetMuted { player, .. } => self.check_muted(*player),
@@ -256,7 +267,11 @@ impl<'a> TransactionExecutor<'a> {
         }
 
         let versions = iter::repeat(self.version);
-        let mut node = Node::build(spawn.clone(), versions, self.tree.scratch())?;
+        let mut stored = spawn.clone();
+        if !self.tree.format().includes(24) {
+            stored.origin.set_file(SceneFile::UNKNOWN);
+        }
+        let mut node = Node::build(stored, versions, self.tree.scratch())?;
         if is_gift {
             node.set_owner(spawn.owner, is_gift);
         }
@@ -412,7 +427,8 @@ impl<'a> TransactionExecutor<'a> {
 
     fn reshape(&mut self, reshape: &Reshape) -> Result<(), Rejection> {
         let node = reshape.node;
-        self.tree.reshape(reshape, self.version)?;
+        let may_reveal = self.proposer.sees_secrets_of(self.tree.get(node)?);
+        self.tree.reshape(reshape, self.version, may_reveal)?;
         self.effects.push(Effect::Reshaped { node });
         // The node may no longer be a body, or its simulator may have lost access.
         change_simulator(self.tree, node, Simulator::default(), self.effects)

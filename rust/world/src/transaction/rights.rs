@@ -78,7 +78,13 @@ impl TransactionExecutor<'_> {
                 nodes.first().copied().unwrap_or(NodeId::ROOT),
             )),
             Mutation::EndRound(round) => self.authorize_end(round),
-            Mutation::SetWhereabouts(_) => Ok(()),
+            Mutation::SetWhereabouts(_) | Mutation::NameLevel(_) => Ok(()),
+            // Servers write the steps of an arrival, from the nodes that have left the other room.
+            Mutation::SetDormant { node, .. } => match proposer.player {
+                PlayerId::SERVER => Ok(()),
+                PlayerId::VISITOR if self.has_spawned(node) => Ok(()),
+                _ => Err(Rejection::ServerOnly(node)),
+            },
             Mutation::SetTeam { .. } => proposer.may_use(Access::Server, NodeId::ROOT),
             // Searching the departures is not worth it for a player who outranks nobody.
             Mutation::Kick { .. } if proposer.rank() == Rank::Player => {

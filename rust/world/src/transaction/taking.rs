@@ -107,6 +107,10 @@ impl TransactionExecutor<'_> {
         }
         self.tree.check_unused(id)?;
         let mut node = Node::from_entry(entry, self.tree.scratch())?;
+        node.set_dormant(
+            self.tree.get(former)?.dormant().to_vec(),
+            self.tree.scratch(),
+        )?;
         // Each round can yield another scene, so it counts toward the quota of its taker.
         node.set_creator(self.proposer.network);
         self.tree.insert(node)?;

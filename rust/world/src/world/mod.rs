@@ -2,8 +2,10 @@
 
 mod bans;
 mod between_rooms;
+mod dormant;
 mod former_digest;
 mod host_role;
+mod level_names;
 mod levels;
 mod moderation;
 mod patch;
@@ -25,6 +27,7 @@ use synced_protocol::{
     },
     moderation::RoomBan,
     mutation::{Access, Lane, Limit, Mutation, Origin, Policy, Rejection, Transaction},
+    scene_file::LevelName,
     simulation::Simulator,
     time::Micros,
     value::Value,
@@ -68,6 +71,7 @@ pub struct World {
     intents: Intents,
     bans: Arc<[RoomBan]>,
     moderation: Moderation,
+    level_names: Arc<Vec<LevelName>>,
 }
 
 impl World {
@@ -700,6 +704,7 @@ impl World {
                     reason,
                     ban_s,
                 } => self.record_kick(now, author, player, reason, ban_s),
+                Mutation::NameLevel(ref level) => self.name_level(author, level),
                 Mutation::Unban { player } => self.lift_bans(author, player),
                 Mutation::SetMuted { player, is_muted } => {
                     self.set_muted(now, author, player, is_muted)

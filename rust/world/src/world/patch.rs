@@ -181,6 +181,7 @@ impl PatchReader {
     pub fn new(base: &World) -> Self {
         let mut world = base.clone();
         world.tree.limit_touched(None);
+        world.forget_dormant();
         // A value may exceed its creator's quota as of now, although it did not when it was set.
         world.tree.set_waives_quotas(true);
         Self { world }

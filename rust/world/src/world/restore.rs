@@ -148,6 +148,7 @@ impl World {
         let creators = self.creators(NodeId::ROOT, usize::MAX);
         let (uninvited, bans) = (self.uninvited(), std::mem::take(&mut self.bans));
         let moderation = std::mem::take(&mut self.moderation);
+        let (dormant, level_names) = (self.dormant(), Arc::clone(&self.level_names));
         let mut reader = SnapshotReader::default();
         for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), MAX_FRAME_BYTES / 2) {
             part.log_index = log_index;
@@ -165,6 +166,10 @@ impl World {
             world.tree.restore_creator(node, creator);
         }
         world.restore_uninvited(&uninvited);
+        world
+            .restore_dormant(dormant)
+            .map_err(|_| SnapshotError::Dormant)?;
+        world.level_names = level_names;
         world.last_player = last_player;
         world.intents = previous.intents.clone();
         world.bans = bans;
@@ -248,7 +253,10 @@ impl World {
         let records = digest::hash_records(totals, self.player_records());
         let shares = digest::hash_shares(self.tree.shares_in(format));
         let digest = self.digest_in(format).wrapping_add(records);
-        digest
+        self.dormant_nodes()
+            .map(Node::dormant_hash)
+            .fold(digest, u64::wrapping_add)
+            .wrapping_add(digest::hash_level_names(&self.level_names))
             .wrapping_add(shares)
             .wrapping_add(digest::hash_bans(&self.bans))
             .wrapping_add(digest::hash_moderation(self.moderation.records()))
@@ -265,6 +273,9 @@ pub enum ReplicaMismatch {
     /// A creator entry refers to a node that is not in the world.
     #[error("{0} has a creator record but is not in the world")]
     Node(NodeId),
+    /// A node with dormant values is not in the world, or has no space for them.
+    #[error("{0} cannot get its dormant values")]
+    Dormant(NodeId),
     /// The digests differ.
     #[error("digest mismatch: expected {expected:016x}, found {found:016x}")]
     Digest {

@@ -232,6 +232,8 @@ impl StatedChanges {
                 Mutation::TransferOwnership { .. }
                 | Mutation::Simulate { .. }
                 | Mutation::Reshape(_)
+                | Mutation::SetDormant { .. }
+                | Mutation::NameLevel(_)
                 | Mutation::InRoom(_)
                 | Mutation::Add(_)
                 | Mutation::SetVisibility { .. }

@@ -159,6 +159,9 @@ pub enum SnapshotError {
     /// A level has an impossible round, or there are too many levels.
     #[error("the snapshot has an invalid level")]
     Level,
+    /// The dormant values do not fit the nodes.
+    #[error("the nodes have no space for their dormant values")]
+    Dormant,
     /// A node is invalid.
     #[error("invalid {node} in the snapshot: {reason}")]
     Node {

@@ -344,7 +344,7 @@ impl World {
             effects.push(Effect::Spawned { node });
             return Ok(());
         };
-        if (before.origin(), before.name()) != (entry.spawn.origin, &entry.spawn.name) {
+        if !before.origin().is_like(entry.spawn.origin) || before.name() != entry.spawn.name {
             return Err(Rejection::NodeExists(node));
         }
         if *before.parent() != entry.spawn.parent {

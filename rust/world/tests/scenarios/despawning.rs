@@ -144,7 +144,7 @@ fn despawning_nested_ancestors_detaches_each_node_once() {
     let hand = add_below(&mut session, A, avatar, hand);
     let spawner = SpawnerId::part(avatar, "avatar.tscn", "Spawner");
     let gun = Spawn {
-        origin: Origin::Scene { spawner, scene: 0 },
+        origin: Origin::listed(spawner, 0),
         ..instance(A, 3, OWNED)
     };
     let gun = add(&mut session, A, gun);

@@ -30,6 +30,7 @@ fn replica_of(world: &World) -> World {
         .player_records()
         .for_each(|entry| replica.restore_player(entry).unwrap());
     replica.restore_moderation(world.moderation().records().collect());
+    replica.restore_dormant(world.dormant()).unwrap();
     let restored = replica.finish_restore(
         world.last_player(),
         world.touched_until(),

@@ -247,10 +247,7 @@ fn a_world_is_limited_in_size() {
     let big = |counter| {
         Mutation::Spawn(Spawn {
             properties: vec![property(value_of(MAX_VALUE_BYTES)); 2],
-            origin: Origin::Scene {
-                spawner: SpawnerId::opened("Spawner"),
-                scene: 0,
-            },
+            origin: Origin::listed(SpawnerId::opened("Spawner"), 0),
             ..instance(A, counter, OPEN)
         })
     };

@@ -15,6 +15,7 @@ mod body_values;
 mod consent;
 mod contacts;
 mod despawning;
+mod dormant;
 mod final_values;
 mod histories;
 mod host_role;

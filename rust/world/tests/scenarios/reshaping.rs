@@ -30,7 +30,13 @@ fn plan(
         .properties()
         .iter()
         .map(|property| (property.path(), property.lane(), property.value()));
-    plan_reshape(id, node.policy(), stored, policy, scene.iter().copied())
+    plan_reshape(
+        (id, None),
+        node.policy(),
+        stored,
+        policy,
+        scene.iter().copied(),
+    )
 }
 
 #[test]
@@ -76,8 +82,8 @@ fn properties_are_matched_by_path() {
             ShapeChange::Setting("write_access"),
             ShapeChange::Lane("kept".into()),
             ShapeChange::Added("new".into()),
-            ShapeChange::Reset("retyped".into()),
-            ShapeChange::Dropped("gone".into())
+            ShapeChange::Removed("gone".into()),
+            ShapeChange::Retyped("retyped".into())
         ]
     );
     session.must(HOST, Mutation::Reshape(reshape));

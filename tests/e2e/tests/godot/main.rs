@@ -29,6 +29,7 @@ mod freeing;
 mod freeing_by_scripts;
 mod game_logic_guide;
 mod game_servers;
+mod game_updates;
 mod grabbing;
 mod growing;
 mod guests;

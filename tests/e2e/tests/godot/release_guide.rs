@@ -60,7 +60,7 @@ fn a_room_keeps_its_name_and_values_through_a_release_and_a_rollback() -> Outcom
         run_step(&cluster, "cancel", version)?;
         ann.until(&format!("not {NOTICE}.visible"))?;
     }
-    let loss = "\"color\" was removed and is dropped";
+    let loss = "\"color\" was removed, and its value stays dormant";
     let files = fs::read_dir(&folder).map_err(Failure::of("list the logs"))?;
     let logs: String = files
         .filter_map(|file| fs::read_to_string(file.ok()?.path()).ok())

@@ -46,7 +46,7 @@ assert(await SyncedSession.world_saved == OK)"#;
 const HAS_SAVED_STATE: &str = "player.get_node(\"Vault/Bell\").label == \"rung\" and \
     player.get_node(\"Vault/Door\").label == \"locked\" and labelled(\"coin\").size() == 1 and \
     one(\"coin\").value == 7 and one(\"coin\").position.x == 3";
-const RESET: &str = r#"Vault/Door: "label" has another type and is reset"#;
+const RESET: &str = r#"Vault/Door: "label" has another type"#;
 
 #[test]
 fn a_saved_world_survives_an_update_when_hosted_and_on_dedicated_servers() -> Outcome {

@@ -204,8 +204,9 @@ fn assert_only_the_owner_writes_nested_spawns(
 ) -> Outcome {
     changed.run(&unindented(
         "var press: Node = player.get_node(\"Vault/Presses\").spawn(\"res://things/press.tscn\")
-        press.get_node(\"Tray\").spawnable_scenes = [\"res://things/open_thing.tscn\"]
-        press.get_node(\"Tray\").spawn(\"res://things/open_thing.tscn\", {label = \"pressed\"})",
+        var changed: PackedScene = load(\"res://things/open_thing.tscn\")
+        changed.take_over_path(\"res://things/thing.tscn\")
+        press.get_node(\"Tray\").spawn(\"res://things/thing.tscn\", {label = \"pressed\"})",
     ))?;
     honest.until("labelled(\"pressed\").size() == 1")?;
     honest.run(

@@ -253,7 +253,7 @@ pub(super) async fn move_a_released_body(attacker: &Attacker) -> Outcome<Ending>
 
 fn make_avatar(spawn: &mut Spawn) {
     let spawner = SpawnerId::opened("Avatars");
-    spawn.origin = Origin::Scene { spawner, scene: 0 };
+    spawn.origin = Origin::listed(spawner, 0);
     spawn.properties = vec![property("gems", Lane::Confirmed, Value::Int(999))];
 }
 

@@ -30,10 +30,7 @@ pub fn spawn_own(
 ) -> Spawn {
     Spawn {
         node,
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened(name),
-            scene: 0,
-        },
+        origin: Origin::listed(SpawnerId::opened(name), 0),
         parent: ParentRef {
             anchor: NodeId::ROOT,
             path: String::new(),

@@ -72,7 +72,7 @@ impl Kind {
     pub(super) fn of(node: &Node) -> Option<Self> {
         Self::ALL
             .into_iter()
-            .find(|kind| kind.origin() == node.origin())
+            .find(|kind| kind.origin().is_like(node.origin()))
     }
 
     /// Returns a scene of this kind that a player has spawned and still owns.
@@ -87,7 +87,7 @@ impl Kind {
 
     pub(super) fn origin(self) -> Origin {
         let spawner = SpawnerId::opened(self.spawner_path());
-        Origin::Scene { spawner, scene: 0 }
+        Origin::listed(spawner, 0)
     }
 
     pub(super) fn policy(self) -> SpawnerPolicy {
@@ -202,10 +202,10 @@ pub(super) fn scene_rules() -> SceneRules {
         (
             name.clone(),
             SceneEntry {
-                player_data: Vec::new(),
                 name,
                 nodes: nodes.to_vec(),
                 spawners,
+                ..SceneEntry::default()
             },
         )
     };

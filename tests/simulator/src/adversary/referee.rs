@@ -483,7 +483,7 @@ impl Actor<'_> {
         if let Some(kind) = Kind::of(node) {
             let policy = kind.policy();
             let own = world.nodes().filter(|other| {
-                other.origin() == node.origin() && other.id().spawner() == Some(self.player)
+                other.origin().is_like(node.origin()) && other.id().spawner() == Some(self.player)
             });
             let is_within_limit =
                 is_arrival || !(1..own.count()).contains(&(policy.limit_per_player as usize));

@@ -62,10 +62,7 @@ pub fn cup(node: NodeId, owner: PlayerId) -> Spawn {
         origin: if node.is_derived() {
             Origin::Authored
         } else {
-            Origin::Scene {
-                spawner: SpawnerId::opened("Spawner"),
-                scene: 0,
-            }
+            Origin::listed(SpawnerId::opened("Spawner"), 0)
         },
         parent: root(),
         name: "Cup".into(),

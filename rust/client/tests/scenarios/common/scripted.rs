@@ -220,6 +220,7 @@ pub fn welcome(player: PlayerId, log_index: u64) -> Welcome {
         room: None,
         last_between_rooms: None,
         has_all_in_range: false,
+        files: Default::default(),
     }
 }
 

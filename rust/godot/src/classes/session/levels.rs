@@ -11,7 +11,7 @@ use super::{SyncedSession, players::read_player};
 use crate::{
     classes::context,
     engine::{error_log, level_list},
-    scene::{levels, parts::SyncedParts},
+    scene::levels,
     send::written,
 };
 
@@ -91,11 +91,6 @@ impl SyncedSession {
         let Some(scene) = session.with(|state| state.roots.set_world_root(root)) else {
             return;
         };
-        let parts = SyncedParts::of(&session, &scene);
-        parts.nodes.iter().for_each(|node| node.class().derive_id());
-        parts
-            .spawners
-            .iter()
-            .for_each(|spawner| spawner.class().derive_id());
+        levels::derive_ids(&session, &scene);
     }
 }

@@ -123,7 +123,12 @@ impl SyncedSpawner {
         written::begin_operation(&session, written::Subject::Node(None));
         let skipped = session.with(|state| {
             let (me, is_hosting) = (state.connection.me(), state.connection.is_hosting());
-            let mut spawned: Vec<_> = state.replicated.spawned_by(spawner).collect();
+            let is_known = |id: &NodeId| {
+                let origin = state.replicated.get(*id).map(|node| node.spawn().origin);
+                origin.is_some_and(|origin| this.bind().find_scene(origin).is_some())
+            };
+            // Only an operator deletes a dormant scene.
+            let mut spawned = Vec::from_iter(state.replicated.spawned_by(spawner).filter(is_known));
             let may_despawn = |id: &mut NodeId| {
                 is_hosting || me != PlayerId::SERVER && state.is_authority(*id, me)
             };
@@ -172,7 +177,12 @@ impl SyncedSpawner {
             return false;
         };
         departure::run_if_final(&context::session());
-        context::session().with(|state| state.own_spawns(spawner).next().is_some())
+        context::session().with(|state| {
+            let mut own = state
+                .own_spawns(spawner)
+                .filter_map(|id| state.replicated.get(id));
+            own.any(|node| this.bind().find_scene(node.spawn().origin).is_some())
+        })
     }
 
     #[func(gd_self, rename = _instantiate_waiting)]

@@ -8,7 +8,7 @@ use godot::{
     classes::{Node, PackedScene},
     prelude::*,
 };
-use synced_protocol::id::SpawnerId;
+use synced_protocol::{id::SpawnerId, mutation::Origin, scene_file::SceneFile};
 use synced_server_core::scene_rules::SpawnerPolicy;
 
 use super::{
@@ -18,13 +18,14 @@ use super::{
 use crate::engine::{
     level_list::file_of,
     property_path::PropertyPath,
+    scene_file,
     spawnable_scene::{self, SceneFault},
 };
 
 /// Spawns scenes for every player in the session, including those who join later.
 ///
-/// Add the scenes to [member spawnable_scenes]. The list must be the same for all players. Each
-/// scene needs a [SyncedNode] whose root is the scene's root.
+/// Add the scenes to [member spawnable_scenes], in any order. All players must list the same ones.
+/// Each scene needs a [SyncedNode] whose root is the scene's root.
 ///
 /// The spawning player owns a scene by default. One that players pick up, with a [SyncedGrab] or XR
 /// Tools, becomes unowned at the end of that frame. It stays owned if the player grabs or requests
@@ -108,8 +109,8 @@ pub(crate) struct SyncedSpawner {
     #[init(val = Callable::invalid())]
     spawn_function: Callable,
 
-    /// A cache of the scenes that have been spawned, by list index.
-    loaded: HashMap<u16, Gd<PackedScene>>,
+    /// A cache of the scenes that have been spawned, by their entries in the list.
+    loaded: HashMap<String, Gd<PackedScene>>,
     /// Set before the spawner enters the tree if it is part of a spawned scene.
     spawned: Option<SpawnerId>,
     /// `None` while the node is outside the tree.
@@ -182,16 +183,17 @@ impl SyncedSpawner {
     pub(crate) fn load_scene(this: &Gd<Self>, index: u16) -> Result<Gd<PackedScene>, SceneFault> {
         let path = {
             let spawner = this.bind();
-            if let Some(scene) = spawner.loaded.get(&index) {
+            let path = spawner.spawnable_scenes.get(usize::from(index));
+            let path = path.ok_or(SceneFault::NotListed(index))?.to_string();
+            if let Some(scene) = spawner.loaded.get(&path) {
                 return Ok(scene.clone());
             }
-            let path = spawner.spawnable_scenes.get(usize::from(index));
-            path.ok_or(SceneFault::NotListed(index))?.to_string()
+            path
         };
         let scene = spawnable_scene::load(&path)?;
         // Loading runs the static initializers of scripts.
         if this.is_instance_valid() {
-            this.clone().bind_mut().loaded.insert(index, scene.clone());
+            this.clone().bind_mut().loaded.insert(path, scene.clone());
         }
         Ok(scene)
     }
@@ -221,10 +223,25 @@ impl SyncedSpawner {
         listed.map(|path| file_of(&path.to_string())).collect()
     }
 
-    /// The file path of the scene at a list index.
-    pub(crate) fn listed_scene(&self, index: u16) -> String {
+    /// The file of the scene at a list index.
+    pub(crate) fn listed_file(&self, index: u16) -> SceneFile {
         let listed = self.spawnable_scenes.get(usize::from(index));
-        listed.map_or_else(String::new, |path| file_of(&path.to_string()))
+        listed.map_or(SceneFile::UNKNOWN, |path| {
+            scene_file::identify(&path.to_string())
+        })
+    }
+
+    /// The present list index of a spawned scene, or `None` if its file is no longer listed.
+    pub(crate) fn find_scene(&self, origin: Origin) -> Option<u16> {
+        let Origin::Scene { scene, file, .. } = origin else {
+            return None;
+        };
+        if !origin.is_listed() || file == SceneFile::UNKNOWN || file == self.listed_file(scene) {
+            return Some(scene);
+        }
+        let listed = self.spawnable_scenes.as_slice().iter();
+        let files = listed.map(|path| scene_file::identify(&path.to_string()));
+        file.find(scene, &Vec::from_iter(files))
     }
 
     pub(crate) fn scene_index(&self, path: &str) -> Option<u16> {

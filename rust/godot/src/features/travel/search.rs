@@ -86,7 +86,8 @@ impl LevelSearch {
     }
 
     fn examine(&mut self, session: &SessionHandle, scene: &Gd<PackedScene>) {
-        let name = level_list::name_in(scene);
+        let saved = session.with(|state| state.roots.files().levels.clone());
+        let name = level_list::name_in(scene, &saved);
         let is_wanted = session.with(|state| {
             self.wanted
                 .iter()

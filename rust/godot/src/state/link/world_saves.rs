@@ -1,9 +1,13 @@
 //! The scenes and the saved world of a hosting game.
 
-use std::{collections::HashSet, sync::mpsc::Sender, thread::JoinHandle};
+use std::{
+    collections::HashSet,
+    sync::{Arc, Mutex, mpsc::Sender},
+    thread::JoinHandle,
+};
 
 use synced_protocol::{id::NodeId, moderation::RoomBan};
-use synced_server_core::scene_rules::SceneDescription;
+use synced_server_core::{SaveSupplement, scene_rules::SceneDescription};
 
 /// What a hosting game has told its server about its scenes.
 #[derive(Debug, Default)]
@@ -69,6 +73,8 @@ pub(crate) struct HostedWorld {
     pub scenes: Option<Sender<SceneDescription>>,
     /// The bans of the saved world and of this game, which the client's copy of the world lacks.
     pub bans: Vec<RoomBan>,
+    /// The rest of what that copy lacks. Only the threads that save lock it, one after the other.
+    pub supplement: Arc<Mutex<SaveSupplement>>,
 }
 
 /// The save in progress, if any. It may outlast its session.

@@ -3,6 +3,8 @@
 use godot::{classes::PackedScene, prelude::*};
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId, SpawnerId},
+    mutation::Origin,
+    scene_file::SceneFile,
     value::Value,
     view::{Audience, VisibilityChange},
 };
@@ -91,8 +93,10 @@ pub(crate) trait SpawnerClass {
     fn listed_scenes(&self) -> Vec<String>;
     /// `spawn_path` without unique names.
     fn plain_spawn_path(&self) -> String;
-    /// The file at an index of `spawnable_scenes`; empty if the index is out of range.
-    fn listed_scene(&self, index: u16) -> String;
+    /// The file at an index of `spawnable_scenes`; unknown if the index is out of range.
+    fn listed_file(&self, index: u16) -> SceneFile;
+    /// The present index of a spawned scene, or `None` if its file is no longer listed.
+    fn find_scene(&self, origin: Origin) -> Option<u16>;
     /// The index of a scene file or UID in `spawnable_scenes`.
     fn scene_index(&self, path: &str) -> Option<u16>;
 }

@@ -217,6 +217,8 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         } => write!(text, "mutes {player}"),
         Mutation::SetMuted { player, .. } => write!(text, "unmutes {player}"),
         Mutation::Kick { player, .. } => write!(text, "kicks {player}"),
+        Mutation::SetDormant { node, .. } => write!(text, "sets dormant values of {}", name(*node)),
+        Mutation::NameLevel(level) => write!(text, "names the level {:?}", level.name),
         Mutation::Unban { .. } => write!(text, "lifts bans"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),
         Mutation::Attach { node, .. } => write!(text, "attaches {}", name(*node)),

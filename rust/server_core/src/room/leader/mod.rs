@@ -49,6 +49,7 @@ use super::{
 };
 use crate::{
     config::{APPEND_QUEUE_MAX, JOIN_WAIT_MAX, NETWORK_PLAYERS_MIN},
+    room::rules::scene_rules::check_reshapes,
     timers::{Timers, earliest},
 };
 
@@ -532,6 +533,7 @@ impl LeaderState {
             .and_then(|()| resolve_additions(world, player, &mut transaction))
             .and_then(|()| rules.check_ending(world, player, &mut transaction, is_persistent))
             .and_then(|()| self.touches.decide(now, world, player, &mut transaction))
+            .and_then(|()| check_reshapes(world, player, &transaction, context.io.cluster.format()))
             .and_then(|()| rules.admit(now, world, queued, player, seq.0, &mut transaction))
             .and_then(|()| reserve_growth(player, network, &transaction, context))
         {

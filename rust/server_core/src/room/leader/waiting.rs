@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
-    intent::{Rights, TransactionId},
+    intent::{ExportedNode, Rights, TransactionId},
     mutation::Transaction,
     replica::LeaderRequest,
     room_part::Operation,
@@ -68,7 +68,7 @@ impl Request {
                     .flatten();
                 let nodes = part.scenes.iter().flat_map(|scene| &scene.nodes);
                 nodes
-                    .map(|node| node.spawn.memory_bytes())
+                    .map(ExportedNode::memory_bytes)
                     .chain(part.operations.iter().map(Operation::memory_bytes))
                     .chain(values.map(|value| value.memory_bytes()))
                     .sum()

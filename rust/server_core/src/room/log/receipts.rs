@@ -23,7 +23,7 @@ pub(crate) enum EditReceipt {
 struct Edit {
     key: ClientSeq,
     receipt: Option<EditReceipt>,
-    /// The number of nodes that the committed entries have ended.
+    /// The number of nodes that the committed entries have ended, or freed of dormant values.
     ended: usize,
 }
 
@@ -44,12 +44,14 @@ impl EditReceipts {
     }
 
     pub(crate) fn set_applied(&mut self, key: ClientSeq, index: LogIndex, change: &Change) {
-        let ended = if let Change::Transaction { transaction, .. } = change
-            && let [Mutation::EndScene { nodes }] = transaction.steps.as_slice()
-        {
-            nodes.len()
-        } else {
-            0
+        let count = |step: &Mutation| match step {
+            Mutation::EndScene { nodes } => nodes.len(),
+            Mutation::SetDormant { .. } => 1,
+            _ => 0,
+        };
+        let ended = match change {
+            Change::Transaction { transaction, .. } => transaction.steps.iter().map(count).sum(),
+            _ => 0,
         };
         self.record(key, EditReceipt::Applied(index), ended);
     }

@@ -134,6 +134,7 @@ impl SnapshotContent {
         world.forget_uninvited();
         world.restore_bans(&[]);
         world.forget_moderation();
+        world.restore_level_names(Vec::new());
         Self {
             world: Some(world),
             hlc,
@@ -188,6 +189,14 @@ impl SnapshotContent {
             ReplicaPart::Moderation(records) => {
                 let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
                 world.restore_moderation(records);
+            }
+            ReplicaPart::Dormant(nodes) => {
+                let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
+                world.restore_dormant(nodes)?;
+            }
+            ReplicaPart::LevelNames(names) => {
+                let world = self.world.as_mut().ok_or(RestoreError::Incomplete)?;
+                world.restore_level_names(names);
             }
             ReplicaPart::End {
                 last_player,

@@ -6,11 +6,13 @@ use std::{mem, vec};
 
 use bytes::Bytes;
 use synced_protocol::{
+    dormant::DormantValue,
     error::DecodeError,
     hlc::HlcTimestamp,
     id::NodeId,
     intent::StoredIntent,
-    replica::{self, PlayerRecord, ReplicaPart},
+    memory::frame_weight,
+    replica::{self, DormantNode, PlayerRecord, ReplicaPart},
     versions::{Format, Release},
 };
 use synced_world::{SnapshotWriter, World};
@@ -90,7 +92,7 @@ impl Iterator for ReplicaParts {
 }
 
 /// Returns the player records, the intents, the uninvited nodes, the bans, the departures, the
-/// mutes and the final part.
+/// mutes, the dormant values, the names of levels and the final part.
 pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let ledger: Vec<PlayerRecord> = world.player_records().collect();
     let ledgers = ledger.chunks(LEDGER_PART_PLAYERS).map(|players| {
@@ -119,12 +121,35 @@ pub(crate) fn ledger_and_end(world: &World) -> vec::IntoIter<ReplicaPart> {
     let moderation = moderation
         .chunks(MODERATION_PART_RECORDS)
         .map(|records| ReplicaPart::Moderation(records.to_vec()));
+    let names = world.level_names();
     let parts: Vec<_> = ledgers
         .chain(intents)
         .chain(uninvited)
         .chain((!world.bans().is_empty()).then(|| ReplicaPart::Bans(world.bans().to_vec())))
         .chain(moderation)
+        .chain(dormant_parts(world))
+        .chain((!names.is_empty()).then(|| ReplicaPart::LevelNames(names.to_vec())))
         .chain([end])
         .collect();
     parts.into_iter()
+}
+
+/// Only a part with a single node exceeds the usual size.
+fn dormant_parts(world: &World) -> impl Iterator<Item = ReplicaPart> {
+    let (mut parts, mut bytes) = (Vec::<Vec<_>>::new(), 0);
+    for node in world.dormant_nodes() {
+        let (id, values) = (node.id(), node.dormant().to_vec());
+        let encoded_bytes = size_of::<DormantNode>() + node.dormant_bytes();
+        let weight = frame_weight(encoded_bytes, DormantValue::memory_bytes(&values));
+        let entry = DormantNode { node: id, values };
+        bytes += weight;
+        match parts.last_mut() {
+            Some(part) if bytes <= LOG_SNAPSHOT_PART_BYTES => part.push(entry),
+            _ => {
+                parts.push(vec![entry]);
+                bytes = weight;
+            }
+        }
+    }
+    parts.into_iter().map(ReplicaPart::Dormant)
 }

@@ -10,6 +10,7 @@ use synced_protocol::{
     message::Change,
     mutation::{Lane, Mutation, PropertyShape, Reshape, Transaction},
     player_data::RECORD_USED_UNTIL,
+    scene_file::SceneFile,
     time::Micros,
     value::Value,
 };
@@ -83,6 +84,7 @@ fn date_undated(world: &World, until: Micros) -> Option<Transaction> {
         path: path.to_owned(),
         lane: Lane::Confirmed,
         value,
+        is_typed: true,
     };
     let date = |record: &Node| {
         let time = Value::Int(until.0.cast_signed());
@@ -90,6 +92,7 @@ fn date_undated(world: &World, until: Micros) -> Option<Transaction> {
             node: record.id(),
             policy: record.policy(),
             properties: vec![shape(DATA_PATH, None), shape(USED_UNTIL_PATH, Some(time))],
+            file: SceneFile::UNKNOWN,
         })
     };
     let steps: Vec<_> = world

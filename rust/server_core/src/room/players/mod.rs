@@ -22,6 +22,7 @@ use synced_protocol::{
     presence::AwayReport,
     replica::LeaderRequest,
     room::{RoomInfo, RoomRefusal},
+    scene_file::WorldFiles,
     time::Micros,
     versions::Release,
 };
@@ -596,7 +597,7 @@ impl Players {
         id: ConnectionId,
         player: PlayerId,
         start: Start,
-        world: &World,
+        (world, has_scene_rules): (&World, bool),
         io: &mut RoomIo<'_>,
     ) -> bool {
         let resumed = start == Start::Resume;
@@ -607,6 +608,10 @@ impl Players {
         };
         let welcome = Welcome {
             release: Release::OURS,
+            files: WorldFiles {
+                levels: world.level_names().to_vec(),
+                has_fixed_scenes: has_scene_rules || !io.cluster.format().includes(24),
+            },
             player,
             incarnation: self.sessions.incarnation(player),
             token,

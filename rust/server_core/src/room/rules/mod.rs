@@ -10,7 +10,7 @@ use std::sync::mpsc::Receiver;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    intent::TransactionId,
+    intent::{ExportedScene, TransactionId},
     limits::{MAX_MUTATION_MEMORY_BYTES, MAX_NODE_BYTES},
     message::NetworkHash,
     mutation::{Guard, Limit, Mutation, Rejection, Transaction},
@@ -37,8 +37,8 @@ pub(super) struct ActiveRules {
     hosted: Option<Box<HostedScenes>>,
     game_rules: RuleSet,
     next_tick_at: Option<Micros>,
-    /// Whether the world was compared with the scene rules in this term.
-    is_world_checked: bool,
+    /// The cluster's format when the world was compared with the scene rules in this term.
+    checked_in: Option<Format>,
     /// The transactions that were open at that time, and may bring scenes of another version.
     open_at_check: Vec<TransactionId>,
     secret: Secret,
@@ -53,7 +53,7 @@ impl ActiveRules {
             hosted: None,
             game_rules: RuleSet::new(),
             next_tick_at: None,
-            is_world_checked: false,
+            checked_in: None,
             open_at_check: Vec::new(),
             secret,
             last_counter: 0,
@@ -66,7 +66,7 @@ impl ActiveRules {
 
     pub(super) fn set_scene_rules(&mut self, scenes: SceneRules) {
         self.scenes = Some(scenes);
-        self.is_world_checked = false;
+        self.checked_in = None;
     }
 
     pub(super) fn clear_scene_rules(&mut self) {
@@ -76,15 +76,20 @@ impl ActiveRules {
     /// Makes the next [`Self::update_world`] check the world again. The previous leader may have
     /// had other scene rules.
     pub(super) const fn begin_term(&mut self) {
-        self.is_world_checked = false;
+        self.checked_in = None;
     }
 
-    /// Returns the transactions that update outdated nodes to the scene rules, once per term and
-    /// set of rules, and again after the transactions that were open then. Only the leader may call
-    /// this.
-    pub(super) fn update_world(&mut self, world: &World) -> Vec<Transaction> {
+    /// Whether the last [`Self::update_world`] was limited to an earlier format.
+    pub(super) fn was_checked_before(&self, format: Format) -> bool {
+        self.checked_in.is_some_and(|checked| checked < format)
+    }
+
+    /// Returns the transactions that update outdated nodes to the scene rules, once per term, set
+    /// of rules and format, and again after the transactions that were open then. Only the leader
+    /// may call this.
+    pub(super) fn update_world(&mut self, world: &World, format: Format) -> Vec<Transaction> {
         let open = &mut self.open_at_check;
-        let is_due = if std::mem::replace(&mut self.is_world_checked, true) {
+        let is_due = if self.checked_in.replace(format) == Some(format) {
             let were_open = !open.is_empty();
             open.retain(|id| world.intents().get(*id).is_some());
             were_open && open.is_empty()
@@ -92,10 +97,20 @@ impl ActiveRules {
             *open = world.intents().open().map(|intent| intent.id).collect();
             true
         };
-        let scenes = self.scenes.as_ref().filter(|_| is_due);
+        let scenes = self.scenes.as_mut().filter(|_| is_due);
         scenes.map_or_else(Vec::new, |scenes| {
-            WorldUpdate::plan(scenes, world).carry_out()
+            scenes.adapt_to(world);
+            WorldUpdate::plan_in(format, scenes, world).carry_out()
         })
+    }
+
+    /// Prepares the rules for scenes from another room, which may be older than a move of their
+    /// files.
+    pub(super) fn expect_arrivals(&mut self, arrivals: &[ExportedScene]) {
+        if let Some(scenes) = &mut self.scenes {
+            let nodes = arrivals.iter().flat_map(|scene| &scene.nodes);
+            nodes.for_each(|node| scenes.follow_move(node.spawn.origin.file()));
+        }
     }
 
     pub(super) fn follow_host(&mut self, descriptions: Receiver<SceneDescription>) {

@@ -159,6 +159,7 @@ fn intent_for(
         return Err(Obstacle::Wait(Some(blocker)));
     }
     let arrivals = arrivals?;
+    context.rules.expect_arrivals(scenes);
     if let Some(rules) = context.rules.scene_rules()
         && let Some((index, _)) = (0..).zip(scenes).find(|(_, scene)| {
             !scene

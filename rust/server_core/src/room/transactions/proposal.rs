@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{ClientSeq, GroupId, NodeId, PlayerId},
-    intent::{Abort, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole},
+    intent::{Abort, ExportedNode, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole},
     limits::{MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_ROOMS},
     message::NetworkHash,
     mutation::{Limit, Mutation, Rejection, Transaction},
@@ -187,10 +187,7 @@ fn check_memory(proposal: &Transaction, parts: &[RemotePart]) -> Result<(), Reje
         .iter()
         .flat_map(|part| &part.scenes)
         .flat_map(|scene| &scene.nodes);
-    if proposal.memory_bytes()
-        + exported
-            .map(|node| node.spawn.memory_bytes())
-            .sum::<usize>()
+    if proposal.memory_bytes() + exported.map(ExportedNode::memory_bytes).sum::<usize>()
         > MAX_MUTATION_MEMORY_BYTES
     {
         return Err(Rejection::TooLarge(Limit::MutationBytes));
@@ -240,6 +237,8 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::SetDormant { .. }
+            | Mutation::NameLevel(_)
             | Mutation::EndRound(_)
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_) => {

@@ -152,7 +152,9 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         | Mutation::EndRound(_)
         | Mutation::SetMuted { .. }
         | Mutation::Kick { .. }
-        | Mutation::Unban { .. } => {}
+        | Mutation::Unban { .. }
+        | Mutation::SetDormant { .. }
+        | Mutation::NameLevel(_) => {}
     }
 }
 
@@ -331,17 +333,19 @@ fn reshape((like, keeps_values): (Spawn, bool)) -> Mutation {
         path: spec.path,
         lane: spec.lane,
         value: (!keeps_values).then_some(spec.value),
+        is_typed: false,
     });
     Mutation::Reshape(Reshape {
         node: like.node,
         policy: like.policy,
         properties: properties.collect(),
+        file: Default::default(),
     })
 }
 
 fn spawn() -> impl Strategy<Value = Spawn> {
     let spawner = (node(), node()).prop_map(|(within, spawner)| SpawnerId { within, spawner });
-    let scene = spawner.prop_map(|spawner| Origin::Scene { spawner, scene: 1 });
+    let scene = spawner.prop_map(|spawner| Origin::listed(spawner, 1));
     let origin = prop_oneof![
         3 => scene,
         2 => Just(Origin::Authored),

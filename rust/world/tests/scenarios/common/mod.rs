@@ -11,7 +11,7 @@ use synced_protocol::view::Visibility;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, GroupId, LogIndex, NodeId, PlayerId, PropertyId, SpawnerId, Term},
-    intent::{Intent, LocalPart, Outcome, Record, RoomRole, TransactionId},
+    intent::{Intent, LocalPart, Outcome, Record, Rights, RoomRole, TransactionId},
     message::{Change, JoinKeyHash, LogEntry, NetworkHash, PlayerEntry},
     mutation::{
         Access, Lane, Mutation, OnOwnerLeft, Origin, Policy, PropertySpec, Rejection, Spawn,
@@ -186,14 +186,18 @@ impl Session {
         player: PlayerId,
         transaction: impl Into<Transaction>,
     ) -> TransactionId {
+        self.promise_with(self.world.rights(player).unwrap(), transaction.into())
+    }
+
+    pub fn promise_with(&mut self, rights: Rights, transaction: Transaction) -> TransactionId {
         let id = TransactionId {
             started: HlcTimestamp(self.last.0),
             home: GroupId(9),
             term: Term(1),
         };
         let part = LocalPart {
-            rights: self.world.rights(player).unwrap(),
-            transaction: transaction.into(),
+            rights,
+            transaction,
         };
         let role = RoomRole::Participant {
             rooms: Vec::new(),
@@ -256,7 +260,7 @@ pub fn spawn(node: NodeId, policy: Policy) -> Spawn {
 pub fn instance(player: PlayerId, counter: u32, policy: Policy) -> Spawn {
     let spawner = SpawnerId::opened("Spawner");
     Spawn {
-        origin: Origin::Scene { spawner, scene: 0 },
+        origin: Origin::listed(spawner, 0),
         owner: player,
         ..spawn(NodeId::spawned(player, counter), policy)
     }

@@ -263,7 +263,7 @@ impl Arbitrary {
             }
             2 => {
                 let spawner = SpawnerId::opened(&self.name(PATHS));
-                spawn.origin = Origin::Scene { spawner, scene };
+                spawn.origin = Origin::listed(spawner, scene);
             }
             _ => {}
         }

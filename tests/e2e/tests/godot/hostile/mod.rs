@@ -171,10 +171,7 @@ fn property(path: &str, value: Value) -> PropertySpec {
 fn spawn(node: NodeId, scene: u16, properties: Vec<PropertySpec>) -> Spawn {
     Spawn {
         node,
-        origin: Origin::Scene {
-            spawner: SpawnerId::opened("Player/World/SyncedSpawner"),
-            scene,
-        },
+        origin: Origin::listed(SpawnerId::opened("Player/World/SyncedSpawner"), scene),
         parent: ParentRef {
             anchor: scene_node(""),
             path: String::new(),

@@ -104,6 +104,7 @@ impl HostileServer {
             is_absent: false,
             leader: Leader::standalone(),
             room: None,
+            files: Default::default(),
         });
         self.send_frame(control::encode_first(&welcome).map_err(failure)?)
     }

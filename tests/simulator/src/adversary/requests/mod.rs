@@ -298,6 +298,7 @@ impl<'a> Requests<'a> {
                 node,
                 policy: self.policy(),
                 properties: Vec::new(),
+                file: Default::default(),
             }),
             2 => Mutation::SetTeam {
                 player: self.player(),
@@ -390,7 +391,7 @@ impl<'a> Requests<'a> {
                 (spawn.parent, spawn.name) = (below(NodeId::ROOT, parent), name.to_owned());
             }
             6 => {
-                if let Origin::Scene { spawner, scene } = &mut spawn.origin {
+                if let Origin::Scene { spawner, scene, .. } = &mut spawn.origin {
                     *spawner = self
                         .random
                         .pick(&[*spawner, SpawnerId::opened("Main/Other")]);

@@ -231,7 +231,7 @@ impl TreeGame {
             }
             self.objects[root].has_traveled = false;
             self.objects[root].name = format!("Thing{}", id.0);
-            scenes.push((id, Origin::Scene { spawner, scene }, nodes));
+            scenes.push((id, Origin::listed(spawner, scene), nodes));
         }
         let parent = self.objects.find(level, FOLDERS[0]).unwrap_or(level);
         self.add_child(parent, top);

@@ -50,6 +50,8 @@ impl Corrector<'_> {
             match parts.iter().find(|(id, _)| *id == part.node) {
                 Some((_, rules)) => self.part(part, rules)?,
                 None if rules.is_empty() => self.unknown(part, part.policy)?,
+                // The other room has checked this part against the rules of an earlier version.
+                None if self.player == PlayerId::VISITOR => {}
                 // In a transfer, a crafted path could give such a part the id of a protected one.
                 None => {
                     return Err(Rejection::against_rules(

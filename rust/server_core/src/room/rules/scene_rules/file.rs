@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::PROTOCOL_VERSION,
     mutation::{Access, Lane, Policy, PropertySpec},
+    scene_file::SceneFile,
     value::Value,
 };
 use synced_world::SceneProperty;
@@ -15,7 +16,7 @@ use super::spawners::SpawnerPolicy;
 const FIRST_RELEASED_PROTOCOL: u16 = 22;
 
 /// The settings of the synced nodes in a game's scenes.
-#[derive(Debug, PartialEq, Deserialize)]
+#[derive(Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SceneRulesFile {
     /// The [`PROTOCOL_VERSION`] of the exporting addon, which determines the encoding of values.
@@ -47,6 +48,12 @@ pub struct SceneEntry {
     /// The name of the scene's root.
     #[serde(default)]
     pub name: String,
+    /// The scene's own file, if the scene is a level inside another one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub file: String,
+    /// The number of the file's UID in decimal, because Godot would round a JSON number.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub uid: String,
     /// The scene's `SyncedNode`s, in spawn order.
     pub nodes: Vec<NodeRules>,
     /// The scene's `SyncedSpawner`s.
@@ -136,6 +143,15 @@ pub struct SpawnerRules {
 }
 
 impl SceneRulesFile {
+    /// Returns the identity of the scene with this key. Earlier addons have exported no UIDs.
+    pub(super) fn identify(&self, key: &str) -> SceneFile {
+        let entry = self.scenes.get(key);
+        let uid = entry.and_then(|entry| entry.uid.parse().ok());
+        let file = entry.map(|entry| entry.file.as_str());
+        let path = file.filter(|file| !file.is_empty()).unwrap_or(key);
+        SceneFile::new(uid.unwrap_or_default(), path)
+    }
+
     /// Parses the JSON text of the file.
     ///
     /// # Errors
@@ -284,10 +300,10 @@ mod tests {
             spawn_path: "..".to_owned(),
         };
         let entry = SceneEntry {
-            player_data: Vec::new(),
             name: "Main".to_owned(),
             nodes: vec![node],
             spawners: vec![spawner],
+            ..SceneEntry::default()
         };
         let scene = serde_json::to_string(&entry).unwrap();
         assert!(scene.contains("\"value\":\"0101\""), "{scene}");

@@ -13,11 +13,15 @@ use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
     limits::MAX_NODES,
     mutation::{Mutation, Origin, ParentRef, Rejection, Spawn, Transaction},
+    scene_file::SceneFile,
     time::Micros,
 };
 use synced_world::{Node, Player, World};
 
-use super::{Corrector, DeclaredNode, NodeRules, SceneRules, SceneRulesFile, SpawnerPolicy, join};
+use super::{
+    Corrector, DeclaredNode, ListedScene, NodeRules, SceneRules, SceneRulesFile, SpawnerPolicy,
+    join,
+};
 
 /// What a hosting game tells its server about its scenes.
 #[derive(Debug)]
@@ -33,8 +37,8 @@ pub enum SceneDescription {
     },
     /// A spawner, by its [id](synced_protocol::id::SpawnerId::spawner).
     Spawner(NodeId, SpawnerPolicy),
-    /// The nodes of the scene at an index of a spawner's list.
-    Scene(NodeId, u16, Vec<NodeRules>),
+    /// The file and the nodes of the scene at an index of a spawner's list.
+    Scene(NodeId, u16, SceneFile, Vec<NodeRules>),
 }
 
 /// A declaration by a guest that the host's own scene has yet to confirm.
@@ -107,9 +111,8 @@ impl HostedScenes {
                 let entry = self.declared.entry(id);
                 entry.or_insert(Provisional { player, is_renewal });
             }
-            Origin::Scene { spawner, scene }
-                if self.rules.spawnable(spawner.spawner, scene).is_none()
-                    && id.spawner() == Some(player) =>
+            Origin::Scene { spawner, .. }
+                if self.rules.spawnable(spawn.origin).is_none() && id.spawner() == Some(player) =>
             {
                 self.spawned.insert((spawner.spawner, id));
             }
@@ -122,7 +125,7 @@ impl HostedScenes {
         let mut steps = Vec::new();
         while let Ok(description) = self.descriptions.try_recv() {
             match description {
-                SceneDescription::File(text) => self.load(&text),
+                SceneDescription::File(text) => self.load(&text, world),
                 SceneDescription::Node {
                     spawn,
                     is_continued,
@@ -137,11 +140,14 @@ impl HostedScenes {
                     self.rules.spawner_policies.set(spawner, policy);
                     steps.extend(self.review_spawns(world, spawner));
                 }
-                SceneDescription::Scene(spawner, index, nodes) => {
+                SceneDescription::Scene(spawner, index, file, nodes) => {
                     let all = Arc::make_mut(&mut self.rules.spawners);
-                    let (scenes, index) = (all.entry(spawner).or_default(), usize::from(index));
-                    scenes.resize(scenes.len().max(index + 1), None);
-                    scenes[index] = Some(nodes.into());
+                    all.entry(spawner).or_default().set(ListedScene {
+                        index,
+                        file,
+                        nodes: Some(nodes.into()),
+                        has_spawners: false,
+                    });
                     steps.extend(self.review_spawns(world, spawner));
                 }
             }
@@ -149,12 +155,14 @@ impl HostedScenes {
         steps.into_iter().map(Transaction::from).collect()
     }
 
-    fn load(&mut self, text: &[u8]) {
+    fn load(&mut self, text: &[u8], world: &World) {
         match SceneRulesFile::parse(&String::from_utf8_lossy(text)) {
             Ok(mut file) => {
                 // Balances and players' data are features of dedicated servers.
                 file.balances.clear();
-                self.rules = partial(SceneRules::new(file));
+                let mut rules = SceneRules::new(file);
+                rules.adapt_to(world);
+                self.rules = partial(rules);
                 self.rules.sections = Arc::default();
             }
             Err(fault) => tracing::warn!("the game's scene rules are not used: {fault}"),
@@ -250,7 +258,7 @@ impl HostedScenes {
 
     /// Returns `None` while the scene is permitted, and its rules are still unknown.
     fn review_scene(&self, world: &World, root: &Node) -> Option<Vec<Mutation>> {
-        let (Origin::Scene { spawner, scene }, id) = (root.origin(), root.id()) else {
+        let (Origin::Scene { spawner, file, .. }, id) = (root.origin(), root.id()) else {
             return None;
         };
         let player = id.spawner()?;
@@ -258,7 +266,10 @@ impl HostedScenes {
         if !self.rules.spawner_policies.allows(spawner.spawner, roles) {
             return Some(vec![end(id)]);
         }
-        let rules = self.rules.spawnable(spawner.spawner, scene)?;
+        let listed = self.rules.listed(root.origin())?;
+        let rules = listed.nodes.as_deref()?;
+        // The UID could be that of a scene which the host has yet to describe.
+        let is_other_file = ![SceneFile::UNKNOWN, listed.file].contains(&file);
         let parts = world.children(id).filter(|child| child.is_part());
         let nodes = Vec::from_iter(parts.filter_map(|part| world.node(part)));
         let mut wanted = root.entry().spawn;
@@ -280,7 +291,7 @@ impl HostedScenes {
         let fits = |(node, wanted): &(&Node, Spawn)| {
             node.policy() == wanted.policy && node.properties().len() == wanted.properties.len()
         };
-        if corrected.is_err() || !pairs.iter().all(fits) {
+        if is_other_file || corrected.is_err() || !pairs.iter().all(fits) {
             tracing::warn!(
                 player = player.0,
                 "{} is despawned, because its settings or spawn properties differ from the host's \

@@ -4,14 +4,15 @@
 mod balances;
 mod correction;
 mod file;
+mod former_names;
 mod hosted;
 mod instance;
+mod scene_list;
 mod spawners;
 mod update;
 
 use std::{
     collections::{HashMap, hash_map::Entry},
-    mem,
     sync::Arc,
 };
 
@@ -25,11 +26,13 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_world::{ExportedNodes, Player, World};
+use synced_world::{ExportedNodes, Node, Player, World};
 
+pub(in crate::room) use self::update::check_reshapes;
 pub(super) use self::{balances::Balances, hosted::HostedScenes, update::log_proposed};
 use self::{
     correction::{Corrector, default_policy},
+    scene_list::{ListedScene, SceneList},
     spawners::SpawnerPolicies,
 };
 pub use self::{
@@ -53,12 +56,19 @@ pub const UNKNOWN_NODES_MAX: usize = 4_096;
 /// The rules of a game's scenes, indexed by node id.
 #[derive(Debug, Default)]
 pub struct SceneRules {
+    /// The file, for a world in which a level has another name.
+    source: Arc<SceneRulesFile>,
+    renames: Arc<Renames>,
+    /// The key of each scene file with a UID.
+    keys_by_uid: Arc<HashMap<u64, String>>,
+    /// The nodes of each scene, by its key.
+    spawnable: Arc<HashMap<String, Arc<[NodeRules]>>>,
     declared: Arc<HashMap<NodeId, DeclaredNode>>,
     /// The declared nodes, by the paths of their `SyncedNode`s and of their roots.
     by_path: Arc<HashMap<String, Vec<NodeId>>>,
     /// The spawnable scenes of each spawner. A spawner inside a spawned scene has one entry for all
     /// instances.
-    spawners: Arc<HashMap<NodeId, Vec<SpawnableScene>>>,
+    spawners: Arc<HashMap<NodeId, SceneList>>,
     /// The spawners of opened scenes, by path relative to `/root`.
     opened_spawners: Arc<HashMap<String, OpenedSpawner>>,
     /// The sections of a player's data.
@@ -76,6 +86,10 @@ pub struct SceneRules {
 impl Clone for SceneRules {
     fn clone(&self) -> Self {
         Self {
+            source: Arc::clone(&self.source),
+            renames: Arc::clone(&self.renames),
+            keys_by_uid: Arc::clone(&self.keys_by_uid),
+            spawnable: Arc::clone(&self.spawnable),
             declared: Arc::clone(&self.declared),
             by_path: Arc::clone(&self.by_path),
             spawners: Arc::clone(&self.spawners),
@@ -88,8 +102,8 @@ impl Clone for SceneRules {
     }
 }
 
-/// `None` for a scene that is not in the file.
-type SpawnableScene = Option<Arc<[NodeRules]>>;
+/// The world's name of each level that has another one in the scene rules.
+type Renames = HashMap<String, String>;
 
 /// A node of a scene that players open.
 #[derive(Debug, Clone)]
@@ -104,6 +118,7 @@ struct DeclaredNode {
 /// A spawner that mods can use.
 #[derive(Debug, Clone)]
 struct OpenedSpawner {
+    id: SpawnerId,
     parent: ParentRef,
     /// The file of each spawnable scene, and the name of its root.
     scenes: Vec<(String, String)>,
@@ -114,30 +129,45 @@ impl SceneRules {
     #[must_use]
     pub fn new(mut file: SceneRulesFile) -> Self {
         save_balances(&mut file);
-        let spawnable: HashMap<_, Arc<[NodeRules]>> = file
-            .scenes
-            .iter()
-            .map(|(name, scene)| (name.clone(), scene.nodes.as_slice().into()))
-            .collect();
+        Self::index(Arc::new(file), Renames::new())
+    }
+
+    fn index(file: Arc<SceneRulesFile>, renames: Renames) -> Self {
+        let scenes = || file.scenes.iter();
+        let spawnable = scenes().map(|(key, scene)| (key.clone(), scene.nodes.as_slice().into()));
+        let uids = scenes()
+            .filter(|(_, scene)| scene.file.is_empty())
+            .map(|(key, _)| (file.identify(key).uid, key.clone()));
+        let sections = scenes().flat_map(|(_, scene)| scene.player_data.iter().cloned());
         let mut rules = Self {
-            balances: Balances::new(mem::take(&mut file.balances)),
-            sections: file
-                .scenes
-                .values_mut()
-                .flat_map(|scene| mem::take(&mut scene.player_data))
-                .collect(),
+            source: Arc::clone(&file),
+            renames: Arc::new(renames),
+            keys_by_uid: Arc::new(uids.filter(|(uid, _)| *uid != 0).collect()),
+            spawnable: Arc::new(spawnable.collect()),
+            balances: Balances::new(file.balances.clone()),
+            sections: sections.collect(),
             ..Self::default()
         };
         for (name, scene) in &file.scenes {
             for spawner in &scene.spawners {
                 let id = SpawnerId::part(NodeId::ROOT, name, &spawner.path);
-                rules.add_spawner(id.spawner, spawner, &spawnable);
+                rules.add_spawner(id.spawner, spawner);
             }
         }
-        let opened = file
-            .opened
-            .iter()
-            .filter_map(|opened| Some((&opened.path, file.scenes.get(&opened.scene)?)));
+        let opened = file.opened.iter().filter_map(|opened| {
+            Some((
+                rename(&rules.renames, &opened.path),
+                file.scenes.get(&opened.scene)?,
+            ))
+        });
+        rules.add_opened(&Vec::from_iter(opened));
+        rules.add_present_paths();
+        rules
+    }
+
+    /// Adds the nodes and spawners of the scenes that the game opens at these paths.
+    fn add_opened(&mut self, opened: &[(String, &SceneEntry)]) {
+        let opened = opened.iter().map(|(path, entry)| (path, *entry));
         // The first scene at a path comes last, so that it wins.
         let anchors: HashMap<_, _> = opened
             .clone()
@@ -162,18 +192,17 @@ impl SceneRules {
                     parent: anchored(parent, anchor_at),
                     root,
                 };
-                rules.add_declared(join(path, &node.path), declared);
+                self.add_declared(join(path, &node.path), declared);
             }
             for spawner in &entry.spawners {
                 let path = join(path, &spawner.path);
-                rules.add_spawner(SpawnerId::opened(&path).spawner, spawner, &spawnable);
-                rules.add_opened_spawner(path, spawner, &file);
+                self.add_spawner(SpawnerId::opened(&path).spawner, spawner);
+                self.add_opened_spawner(path, spawner);
             }
         }
-        for spawner in Arc::make_mut(&mut rules.opened_spawners).values_mut() {
+        for spawner in Arc::make_mut(&mut self.opened_spawners).values_mut() {
             spawner.parent = anchored(&spawner.parent.path, |above| anchors.get(above).copied());
         }
-        rules
     }
 
     /// Adds the `SyncedNode` at a path, unless an earlier scene has one there.
@@ -190,12 +219,17 @@ impl SceneRules {
         }
     }
 
-    fn add_opened_spawner(&mut self, path: String, spawner: &SpawnerRules, file: &SceneRulesFile) {
+    fn add_opened_spawner(&mut self, path: String, spawner: &SpawnerRules) {
         let named = |scene: &String| {
-            let name = file.scenes.get(scene).map(|scene| scene.name.clone());
+            let name = self
+                .source
+                .scenes
+                .get(scene)
+                .map(|scene| scene.name.clone());
             (scene.clone(), name.unwrap_or_default())
         };
         let opened = OpenedSpawner {
+            id: SpawnerId::opened(&path),
             parent: ParentRef {
                 anchor: NodeId::ROOT,
                 path: resolve(&path, &spawner.spawn_path),
@@ -207,18 +241,22 @@ impl SceneRules {
             .or_insert(opened);
     }
 
-    fn add_spawner(
-        &mut self,
-        id: NodeId,
-        rules: &SpawnerRules,
-        spawnable: &HashMap<String, Arc<[NodeRules]>>,
-    ) {
-        if let Entry::Vacant(entry) = Arc::make_mut(&mut self.spawners).entry(id) {
-            let scenes = rules.scenes.iter();
-            let scenes = scenes.map(|scene| spawnable.get(scene).cloned());
-            entry.insert(scenes.collect());
-            self.spawner_policies.set(id, rules.policy);
+    fn add_spawner(&mut self, id: NodeId, rules: &SpawnerRules) {
+        if self.spawners.contains_key(&id) {
+            return;
         }
+        let mut list = SceneList::default();
+        for (index, key) in (0..u16::MAX).zip(&rules.scenes) {
+            let entry = self.source.scenes.get(key);
+            list.set(ListedScene {
+                index,
+                file: self.source.identify(key),
+                nodes: self.spawnable.get(key).cloned(),
+                has_spawners: entry.is_some_and(|entry| !entry.spawners.is_empty()),
+            });
+        }
+        Arc::make_mut(&mut self.spawners).insert(id, list);
+        self.spawner_policies.set(id, rules.policy);
     }
 
     /// Returns the nodes of opened scenes at and below a path, which is relative to `/root`.
@@ -261,6 +299,12 @@ impl SceneRules {
             match step {
                 // The scene rules determine the shape of a node, even against the host.
                 Mutation::Reshape(reshape) => return Err(Rejection::ServerOnly(reshape.node)),
+                Mutation::NameLevel(level) if !self.is_partial && count == 1 => {
+                    match self.levels().find(|known| known.name == level.name) {
+                        Some(known) => *level = known,
+                        None => *step = Mutation::Locate { nodes: Vec::new() },
+                    }
+                }
                 Mutation::SetProperties { node, properties } if node.is_mirror() => {
                     self.check_mirror_types(world, *node, properties)?
                 }
@@ -285,7 +329,7 @@ impl SceneRules {
             let Mutation::Spawn(root) = step else {
                 continue;
             };
-            let Origin::Scene { spawner, scene } = root.origin else {
+            let Origin::Scene { spawner, file, .. } = root.origin else {
                 return Err(Rejection::ForeignId(root.node));
             };
             if !self.can_spawn(root.origin) && !corrector.is_trusted() && !self.is_partial {
@@ -294,7 +338,21 @@ impl SceneRules {
                      them again",
                 ));
             }
-            let rules = self.spawnable(spawner.spawner, scene).unwrap_or_default();
+            // Games must find the scene whose rules are applied, by its UID as by its path.
+            if let Some(listed) = self.listed(root.origin) {
+                let file = if corrector.is_trusted() {
+                    file.updated(listed.file, listed.has_spawners)
+                } else {
+                    listed.file
+                };
+                let scene = listed.index;
+                root.origin = Origin::Scene {
+                    spawner,
+                    scene,
+                    file,
+                };
+            }
+            let rules = self.spawnable(root.origin).unwrap_or_default();
             comparisons += rules.len();
             if comparisons > COMPARISONS_MAX {
                 return Err(Rejection::TooLarge(Limit::Steps));
@@ -393,9 +451,13 @@ impl SceneRules {
                     .to_owned(),
             );
         }
-        let spawner = SpawnerId::opened(request.spawner);
-        let nodes = self.spawnable(spawner.spawner, scene).unwrap_or_default();
-        let origin = Origin::Scene { spawner, scene };
+        let (spawner, file) = (opened.id, self.source.identify(request.scene));
+        let origin = Origin::Scene {
+            spawner,
+            scene,
+            file,
+        };
+        let nodes = self.spawnable(origin).unwrap_or_default();
         let mut spawns =
             instance::spawns_of(nodes, id, name, origin, &opened.parent, request.owner)?;
         for (path, value) in request.properties {
@@ -411,17 +473,46 @@ impl SceneRules {
     /// Whether a node can be instantiated, because the exported scenes have its spawner and its
     /// scene.
     pub(crate) fn can_spawn(&self, origin: Origin) -> bool {
-        let Origin::Scene { spawner, scene } = origin else {
+        let Origin::Scene { spawner, scene, .. } = origin else {
             return true;
         };
         self.spawners
             .get(&spawner.spawner)
-            .is_some_and(|scenes| scene == u16::MAX || usize::from(scene) < scenes.len())
+            .is_some_and(|scenes| scene == u16::MAX || scenes.find(origin).is_some())
     }
 
-    fn spawnable(&self, spawner: NodeId, scene: u16) -> Option<&[NodeRules]> {
-        let scenes = self.spawners.get(&spawner)?;
-        scenes.get(usize::from(scene))?.as_deref()
+    /// Whether a node is a scene that its spawner no longer lists, or a part that its scene no
+    /// longer has. Scripts may build the other nodes that the rules lack.
+    pub(crate) fn is_dormant(&self, world: &World, node: &Node) -> bool {
+        match node.origin() {
+            origin @ Origin::Scene { spawner, .. } if origin.is_listed() => {
+                self.spawners.contains_key(&spawner.spawner) && self.listed(origin).is_none()
+            }
+            Origin::Part => {
+                let scene = world.node(node.home());
+                let rules = scene.and_then(|scene| self.spawnable(scene.origin()));
+                let is_it =
+                    |part: &NodeRules| NodeId::derived(node.home(), &part.path) == node.id();
+                rules.is_some_and(|parts| !parts.iter().any(is_it))
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a node is one of an opened scene, or a scene that a spawner lists.
+    pub(crate) fn describes(&self, node: &Node) -> bool {
+        self.declares(node.id()) || self.listed(node.origin()).is_some()
+    }
+
+    fn listed(&self, origin: Origin) -> Option<&ListedScene> {
+        let Origin::Scene { spawner, .. } = origin else {
+            return None;
+        };
+        self.spawners.get(&spawner.spawner)?.find(origin)
+    }
+
+    fn spawnable(&self, origin: Origin) -> Option<&[NodeRules]> {
+        self.listed(origin)?.nodes.as_deref()
     }
 
     /// The limit applies to an address, because a new player id costs nothing.
@@ -530,6 +621,12 @@ fn anchors_of(path: &str, scene: &SceneEntry) -> impl Iterator<Item = (String, N
             NodeId::derived(NodeId::ROOT, &join(path, &node.path)),
         )
     })
+}
+
+/// Replaces the level's name in a path.
+fn rename(renames: &Renames, path: &str) -> String {
+    let (level, rest) = path.split_at(path.find('/').unwrap_or(path.len()));
+    format!("{}{rest}", renames.get(level).map_or(level, String::as_str))
 }
 
 /// Joins two node paths, either of which may be empty.

@@ -1,19 +1,25 @@
 //! Updates a saved world to the scenes of a newer version of the game.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId},
     limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_STEPS},
     message::{Change, LogEntry},
-    mutation::{Limit, Mutation, Origin, Rejection, Reshape, Transaction},
+    mutation::{Limit, Mutation, OnOwnerLeft, Origin, Rejection, Reshape, Transaction},
     replica,
+    scene_file::{LevelName, SceneFile},
     versions::Format,
+    view::Sight,
 };
 use synced_world::{Node, ShapeChange, World, plan_reshape};
 
 use super::{NodeRules, PropertyRules, SceneRules};
+
+/// Why an update waits while the servers write a format without dormant values.
+const NOT_FINALIZED: &str =
+    "the update would lose values until the operator runs `synced maintenance finalize`";
 
 /// What it takes to give the nodes of a world the settings and properties of their scenes.
 #[derive(Debug, Default)]
@@ -24,21 +30,32 @@ pub struct WorldUpdate {
     /// The number of nodes that each line applies to, by the line and whether it is a warning.
     lines: BTreeMap<(String, bool), usize>,
     unknown: usize,
+    format: Format,
 }
 
 impl WorldUpdate {
     /// Compares each node of `world` with its scene.
     #[must_use]
     pub fn plan(scenes: &SceneRules, world: &World) -> Self {
+        let mut scenes = scenes.clone();
+        scenes.adapt_to(world);
+        Self::plan_in(Format::NEWEST, &scenes, world)
+    }
+
+    /// Like [`Self::plan`], for servers that write `format`. The rules must be
+    /// [adapted](SceneRules::adapt_to) to the world.
+    pub(crate) fn plan_in(format: Format, scenes: &SceneRules, world: &World) -> Self {
         let mut update = Self {
             unknown: world.nodes().len(),
+            format,
             ..Self::default()
         };
         let mut trial = None;
         let mut compare = |id: NodeId, rules: &NodeRules| {
             let Some(node) = world.node(id) else { return };
             update.unknown = update.unknown.saturating_sub(1);
-            if let Some(reshape) = reshape_of(node, rules) {
+            let new_file = new_file(node, scenes).filter(|_| format.includes(24));
+            if let Some(reshape) = reshape_of(node, new_file, rules) {
                 update.add(node, reshape, trial.get_or_insert_with(|| world.clone()));
             }
         };
@@ -61,8 +78,8 @@ impl WorldUpdate {
                         compare(now, &scenes.declared[&former].rules);
                     }
                 }
-                Origin::Scene { spawner, scene } => {
-                    if let Some([root, parts @ ..]) = scenes.spawnable(spawner.spawner, scene) {
+                origin @ Origin::Scene { .. } => {
+                    if let Some([root, parts @ ..]) = scenes.spawnable(origin) {
                         compare(id, root);
                         for part in parts {
                             compare(NodeId::derived(id, &part.path), part);
@@ -72,7 +89,30 @@ impl WorldUpdate {
                 Origin::Part | Origin::PlayerData => {}
             }
         }
+        for node in world.nodes().filter(|node| scenes.is_dormant(world, node)) {
+            let line = format!("{}: was removed, and stays dormant", label(world, node));
+            update.count(line, true);
+        }
+        if format.includes(24) {
+            update.name_levels(scenes, world);
+        }
         update
+    }
+
+    /// Records the files of the levels that have nodes, before a later version can rename them.
+    fn name_levels(&mut self, scenes: &SceneRules, world: &World) {
+        let mut used = BTreeSet::from_iter(world.used_level_names());
+        for level in scenes
+            .levels()
+            .filter(|level| used.remove(level.name.as_str()))
+        {
+            let has_file = |known: &LevelName| {
+                known.name == level.name && known.file.updated(level.file, false) == known.file
+            };
+            if !world.level_names().iter().any(has_file) {
+                self.transactions.push(Mutation::NameLevel(level).into());
+            }
+        }
     }
 
     /// Returns one line for each change. The instances of a spawned scene share their lines.
@@ -101,6 +141,9 @@ impl WorldUpdate {
     /// transaction too.
     fn add(&mut self, node: &Node, reshape: Reshape, trial: &mut World) {
         let (label, changes) = (label(trial, node), ShapeChange::list(node, &reshape));
+        if would_lose_values(&changes, self.format) {
+            return self.count(format!("{label}: {NOT_FINALIZED}"), true);
+        }
         let step = Mutation::Reshape(reshape);
         let (bytes, memory_bytes) = match try_step(&step, trial) {
             Ok(size) => size,
@@ -109,7 +152,7 @@ impl WorldUpdate {
             }
         };
         for change in changes {
-            self.count(format!("{label}: {change}"), change.is_loss());
+            self.count(format!("{label}: {change}"), change.displaces_value());
         }
         let total = (self.last_size.0 + bytes, self.last_size.1 + memory_bytes);
         match self.transactions.last_mut() {
@@ -129,6 +172,31 @@ impl WorldUpdate {
     }
 }
 
+/// Refuses the reshapes that would drop a value, because `format` has no dormant ones.
+pub(in crate::room) fn check_reshapes(
+    world: &World,
+    player: PlayerId,
+    transaction: &Transaction,
+    format: Format,
+) -> Result<(), Rejection> {
+    for step in transaction.steps.iter().filter(|_| !format.includes(24)) {
+        if let Mutation::Reshape(reshape) = step
+            && world.acts_as_server(player)
+            && let Some(node) = world.node(reshape.node)
+            && world.sight(player, reshape.node) != Sight::Hidden
+            && would_lose_values(&ShapeChange::list(node, reshape), format)
+        {
+            log(&format!("{}: {NOT_FINALIZED}", label(world, node)), true);
+            return Err(Rejection::against_rules(NOT_FINALIZED));
+        }
+    }
+    Ok(())
+}
+
+fn would_lose_values(changes: &[ShapeChange], format: Format) -> bool {
+    !format.includes(24) && changes.iter().any(ShapeChange::displaces_value)
+}
+
 /// Logs the changes of the reshapes that a player with the server's rights has proposed.
 pub(crate) fn log_proposed(world: &World, player: PlayerId, transaction: &Transaction) {
     for step in &transaction.steps {
@@ -139,7 +207,7 @@ pub(crate) fn log_proposed(world: &World, player: PlayerId, transaction: &Transa
             for change in ShapeChange::list(node, reshape) {
                 log(
                     &format!("{}: {change}", label(world, node)),
-                    change.is_loss(),
+                    change.displaces_value(),
                 );
             }
         }
@@ -154,13 +222,28 @@ fn log(line: &str, is_warning: bool) {
     }
 }
 
-fn reshape_of(node: &Node, rules: &NodeRules) -> Option<Reshape> {
+/// Returns the file that a spawned scene must record. One that ends with a player is never saved.
+fn new_file(node: &Node, scenes: &SceneRules) -> Option<SceneFile> {
+    let (listed, stored) = (scenes.listed(node.origin())?, node.origin().file());
+    let file = stored.updated(listed.file, listed.has_spawners);
+    let lasts =
+        node.policy().on_owner_left == OnOwnerLeft::Release || node.owner() == PlayerId::SERVER;
+    (lasts && file != stored).then_some(file)
+}
+
+fn reshape_of(node: &Node, new_file: Option<SceneFile>, rules: &NodeRules) -> Option<Reshape> {
     let stored = node
         .properties()
         .iter()
         .map(|property| (property.path(), property.lane(), property.value()));
     let scene = rules.properties.iter().map(PropertyRules::in_scene);
-    plan_reshape(node.id(), node.policy(), stored, rules.policy, scene)
+    plan_reshape(
+        (node.id(), new_file),
+        node.policy(),
+        stored,
+        rules.policy,
+        scene,
+    )
 }
 
 /// Applies a step to `trial`. Returns its encoded size and its memory, in bytes.
