@@ -17,6 +17,7 @@ use synced_protocol::{
     message::PlayerEntry,
     moderation::{ClientMarks, ModerationRecord},
     mutation::{Lane, Mutation, Origin, Policy, Spawn},
+    scene_file::SceneFile,
     store::StoredGroup,
     whereabouts::{Round, SceneKey},
 };
@@ -234,6 +235,9 @@ impl Dump {
                 );
             }
         }
+        for level in world.level_names() {
+            put!(self, "level {} is in {:?}", level.name, level.file);
+        }
         let mut nodes: Vec<_> = world.nodes().collect();
         nodes.sort_by_cached_key(|node| (json::path(world, node.id()), node.id()));
         for node in nodes {
@@ -303,6 +307,9 @@ impl Dump {
         ]);
         let level = level_name(world, entry.round.level);
         put!(self, "    versions {versions:?}, {round} of {level}{flags}");
+        for dormant in node.dormant() {
+            put!(self, "    {dormant:?}");
+        }
         if let Some(home) = entry.moved_from {
             put!(self, "    moved from {home}");
         }
@@ -345,6 +352,9 @@ impl Dump {
             spawn.node,
             spawn.owner.0
         );
+        if spawn.origin.file() != SceneFile::UNKNOWN {
+            put!(self, "    {:?}", spawn.origin.file());
+        }
         self.policy(spawn.policy);
         for property in &spawn.properties {
             let lane = match property.lane {

@@ -18,6 +18,7 @@ use synced_protocol::{
     presence::AwayReport,
     room::{Password, RoomRequest},
     room_part::{Action, Operation, RoomPart, SceneTransfer},
+    scene_file::{LevelName, SceneFile},
     short_text::ShortText,
     simulation::SimulationClaim,
     value::{BodyState, Value},
@@ -243,8 +244,8 @@ impl Play {
 
     fn change_things(&mut self) -> Outcome {
         let (ann, ben) = (&mut self.ann, self.ben.player());
-        let [chest, pebble, secret, ball, purse] =
-            ["Chest", "Pebble", "Secret", "Ball", "Purse"].map(|name| find(ann, name));
+        let [chest, pebble, secret, ball, purse, key] =
+            ["Chest", "Pebble", "Secret", "Ball", "Purse", "Key"].map(|name| find(ann, name));
         ann.set_live(chest, HEIGHT, Value::Float(1.5));
         ann.confirm(Transaction {
             guards: vec![Guard::Exists { node: pebble }],
@@ -254,14 +255,24 @@ impl Play {
             path: path.to_owned(),
             lane: Lane::Confirmed,
             value,
+            is_typed: true,
         };
-        ann.confirm(Mutation::Reshape(Reshape {
-            node: purse,
-            policy: Policy {
-                write: Access::Anyone,
-                ..Policy::default()
-            },
-            properties: vec![shape("coins", None), shape("notes", Some(notes()))],
+        // The key's coins become dormant.
+        for (node, kept) in [(purse, Some("coins")), (key, None)] {
+            let kept = kept.map(|path| shape(path, None));
+            ann.confirm(Mutation::Reshape(Reshape {
+                node,
+                policy: Policy {
+                    write: Access::Anyone,
+                    ..Policy::default()
+                },
+                properties: Vec::from_iter(kept.into_iter().chain([shape("notes", Some(notes()))])),
+                file: SceneFile::new(7, "res://bag.tscn"),
+            }))?;
+        }
+        ann.confirm(Mutation::NameLevel(LevelName {
+            name: "Forest".to_owned(),
+            file: SceneFile::new(8, "res://Forest.tscn"),
         }))?;
         let (since, team) = (LogIndex::ZERO, Team(2));
         for step in [
