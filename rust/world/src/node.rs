@@ -280,11 +280,11 @@ impl Node {
         Ok(())
     }
 
-    /// Whether both nodes have the same origin and policy, and the same list of paths and lanes.
+    /// Whether both nodes have the same policy, and the same paths and lanes in the same order.
     #[must_use]
     pub fn has_shape_of(&self, other: &Self) -> bool {
         let mut pairs = self.properties.iter().zip(&other.properties);
-        (self.origin, self.policy) == (other.origin, other.policy)
+        self.policy == other.policy
             && self.properties.len() == other.properties.len()
             && pairs.all(|(one, other)| (&one.path, one.lane) == (&other.path, other.lane))
     }

@@ -303,7 +303,8 @@ fn the_nearest_keeps_its_detail_in_a_crowd_that_exceeds_the_budget_at_any_lod() 
         .collect();
     let mut scene = Scene::new(1, 8_000, &places);
     scene.play(2_000, 0.0);
-    let (seen, bytes) = scene.play(2_000, 0.0);
+    // The farthest hands have their turn a little less often than every two seconds.
+    let (seen, bytes) = scene.play(3_000, 0.0);
     assert!(bytes < 8_000, "{bytes}");
     assert!(
         seen[0].error_m < 0.01 && seen[0].delay < Micros::from_millis(100),

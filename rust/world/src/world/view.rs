@@ -528,6 +528,7 @@ pub fn push_differences(before: &Node, now: &Node, live: LiveData, effects: &mut
     );
     if live == LiveData::Void
         || !before.has_shape_of(now)
+        || before.origin().file() != now.origin().file()
         || before.round().is_vacant() != now.round().is_vacant()
     {
         return effects.push(Effect::Reshaped { node });

@@ -196,6 +196,11 @@ impl Referee {
             "{actor:?} has come back during a ban"
         );
         for step in &transaction.steps {
+            ensure!(
+                !matches!(step, Mutation::SetDormant { .. }),
+                Authorization,
+                "{actor:?} has set dormant values"
+            );
             if matches!(step, Mutation::Unban { .. }) {
                 ensure!(
                     actor.has_host_rights,

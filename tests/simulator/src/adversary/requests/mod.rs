@@ -16,6 +16,7 @@ use synced_protocol::{
     },
     room::RoomCode,
     room_part::{Action, Comparison, Operation, PartPath, RoomPart, SceneTransfer},
+    scene_file::{LevelName, SceneFile},
     short_text::Reason,
     simulation::{SimulationClaim, TouchTime},
     time::Micros,
@@ -292,7 +293,7 @@ impl<'a> Requests<'a> {
     }
 
     fn rare_step(&mut self, node: NodeId) -> Mutation {
-        match self.random.below(6) {
+        match self.random.below(8) {
             0 => Mutation::EndScene { nodes: vec![node] },
             1 => Mutation::Reshape(Reshape {
                 node,
@@ -311,6 +312,14 @@ impl<'a> Requests<'a> {
                 }
             }
             4 => self.kick(),
+            5 => Mutation::SetDormant {
+                node,
+                values: Vec::new(),
+            },
+            6 => Mutation::NameLevel(LevelName {
+                name: "Main~other".to_owned(),
+                file: SceneFile::new(0, "Main"),
+            }),
             _ => Mutation::Locate {
                 nodes: vec![(node, Location::At([self.place(); 3]))],
             },
