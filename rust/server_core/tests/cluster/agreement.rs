@@ -27,6 +27,7 @@ const CUPS: u32 = 1_000;
 /// The kind of an [`AgreementMessage`], and the size of the header that precedes it.
 const KIND: u8 = 12;
 const HEADER_BYTES: usize = 15;
+const FORMAT_OFFSET: usize = 10;
 const FORGED: Value = Value::Int(-666);
 /// The only player of most tests.
 const ANN: usize = 0;
@@ -118,6 +119,7 @@ fn steps_sent(net: &Net, id: ServerId) -> impl Iterator<Item = ExchangeStep> {
 fn forge(net: &mut Net, from: ServerId, to: ServerId, message: &AgreementMessage) {
     let mut bytes = vec![0; HEADER_BYTES];
     bytes[..2].copy_from_slice(&[1, KIND]);
+    bytes[FORMAT_OFFSET] = Format::NEWEST.number();
     bytes.extend(replica::encode(Format::NEWEST, message).unwrap());
     net.handle_peer(to, ConnectionLane::Frame.peer_event(from, bytes.into()));
 }
