@@ -28,7 +28,11 @@ const SECONDS: u64 = 5;
 
 /// Runs a plan with an injected bug until one of the expected invariants is violated.
 fn assert_found(plan: &str, bug: InjectedBug, expected: &[Invariant]) {
-    let reports = (1..=SEEDS).map(|seed| run_with(plan, seed, SECONDS, Some(bug)));
+    assert_found_within(SECONDS, plan, bug, expected);
+}
+
+fn assert_found_within(seconds: u64, plan: &str, bug: InjectedBug, expected: &[Invariant]) {
+    let reports = (1..=SEEDS).map(|seed| run_with(plan, seed, seconds, Some(bug)));
     let mut others = Vec::new();
     for violation in reports.filter_map(|report| report.violation) {
         if expected.contains(&violation.invariant) {
@@ -107,7 +111,13 @@ fn a_hit_that_ignores_the_defender_is_unfair() {
 
 #[test]
 fn a_ball_that_only_the_engine_bounces_misses_a_fast_bat() {
-    assert_found("duel", InjectedBug::UnsweptBat, &[Invariant::FairContacts]);
+    // One round in fourteen has a bat, and the engine misses it in few phases of its ticks.
+    assert_found_within(
+        20,
+        "duel",
+        InjectedBug::UnsweptBat,
+        &[Invariant::FairContacts],
+    );
 }
 
 #[test]
