@@ -195,11 +195,11 @@ impl Sender {
             samples.fill(0.0);
             return None;
         }
-        let speech_dbfs = self
-            .settings
-            .noise_suppression
-            .then(|| self.speech_level.dbfs());
-        let detection = self.suppressor.as_mut()?.apply(samples, speech_dbfs);
+        let (speech_dbfs, is_enabled) = (self.speech_level.dbfs(), self.settings.noise_suppression);
+        let detection = self
+            .suppressor
+            .as_mut()?
+            .apply(samples, speech_dbfs, is_enabled);
         if !self.canceller.as_ref().is_some_and(Canceller::may_leak) {
             self.speech_level.hear(detection);
         }

@@ -62,12 +62,13 @@ impl Suppressor {
         }
     }
 
-    /// Suppresses the noise that would disturb speech of this level. Without a level, the frame is
-    /// only delayed and examined.
+    /// Suppresses the noise that would disturb speech of this level. Unless `is_enabled`, the frame
+    /// is only delayed and examined.
     pub(super) fn apply(
         &mut self,
         frame: &mut FrameSamples,
-        speech_dbfs: Option<f32>,
+        speech_dbfs: f32,
+        is_enabled: bool,
     ) -> Detection {
         let dbfs = loudness::dbfs(frame);
         let steady_dbfs = self.noise.follow_floor(dbfs) + ABOVE_FLOOR_DB;
@@ -75,9 +76,7 @@ impl Suppressor {
         let probability = self.denoise(&mut denoised);
         frame.rotate_right(DELAY_SAMPLES);
         frame[..DELAY_SAMPLES].swap_with_slice(&mut self.delayed);
-        if let Some(speech_dbfs) = speech_dbfs
-            && probability >= CERTAIN_PROBABILITY
-        {
+        if probability >= CERTAIN_PROBABILITY {
             self.noise.compare_speech(frame, &denoised, speech_dbfs);
         }
         let mut is_noisy = false;
@@ -87,9 +86,10 @@ impl Suppressor {
         {
             self.noise.compare(block, denoised);
             let noise_dbfs = self.noise.disturbance_dbfs();
-            let noise_db = speech_dbfs.map_or(QUIET_DB, |speech| noise_dbfs - speech);
+            let noise_db = noise_dbfs - speech_dbfs;
             let rest = loudness::amplitude(STEADY_REST_DB + (steady_dbfs - noise_dbfs).min(0.0));
             let strength = ((noise_db - QUIET_DB) / (NOISY_DB - QUIET_DB)).clamp(0.0, 1.0 - rest);
+            let strength = if is_enabled { strength } else { 0.0 };
             is_noisy = noise_db >= NOISY_DB;
             mix(block, denoised, self.strength, strength);
             self.strength = strength;
