@@ -245,7 +245,10 @@ pub enum RoomFault {
     )]
     CannotSpawn(u8),
     /// The player has no identity under which its data could be stored.
-    #[error("a player without an identity has no data on a server: remove `identity = false`")]
+    #[error(
+        "a player without an identity has no data on a server: remove `identity = false`, or \
+         follow the warning about the device key"
+    )]
     NoIdentity,
 }
 

@@ -9,7 +9,7 @@
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io::{self, Read as _, Write as _},
+    io::{self, Read as _, Seek as _, Write as _},
     path::Path,
     sync::{Arc, Mutex, OnceLock, PoisonError, Weak},
 };
@@ -129,7 +129,8 @@ fn read_or_create(folder: &Path) -> io::Result<[u8; KEY_BYTES]> {
     let locked = fs::create_dir_all(folder).and_then(|()| file::lock(&folder.join("device_key")));
     let (mut file, mut bytes) = (locked.map_err(unwritable)?, Vec::new());
     file.read_to_end(&mut bytes)?;
-    if bytes.is_empty() {
+    // A power cut before the first flush can leave zeros, which many devices would share.
+    if bytes.is_empty() || bytes == [0; KEY_BYTES] {
         return create(&mut file, folder).map_err(|error| {
             _ = file.set_len(0);
             unwritable(error)
@@ -148,6 +149,7 @@ fn read_or_create(folder: &Path) -> io::Result<[u8; KEY_BYTES]> {
 fn create(file: &mut File, folder: &Path) -> io::Result<[u8; KEY_BYTES]> {
     let mut key = [0; KEY_BYTES];
     getrandom::fill(&mut key).map_err(|error| io::Error::other(error.to_string()))?;
+    file.rewind()?;
     file.write_all(&key)?;
     file.sync_all()?;
     file::flush_folder(folder)?;
@@ -180,6 +182,18 @@ mod tests {
         assert_eq!(pinned("a.example", "1"), pinned("b.example", "1"));
         assert_ne!(pinned("a.example", "1"), pinned("a.example", "2"));
         assert_ne!(pinned("a.example", "1"), key("a.example"));
+    }
+
+    #[test]
+    fn devices_whose_keys_never_reached_the_disk_get_different_ones() {
+        let keys = [(); 2].map(|()| {
+            let folder = tempfile::tempdir().unwrap();
+            fs::write(folder.path().join("device_key"), [0; KEY_BYTES]).unwrap();
+            let key = source(folder.path(), "a.example").key().unwrap();
+            assert_eq!(source(folder.path(), "a.example").key(), Some(key));
+            key
+        });
+        assert_ne!(keys[0], keys[1]);
     }
 
     #[test]
