@@ -37,8 +37,8 @@ pub enum StorageError {
     InUse(PathBuf),
     /// A different version of this program wrote the folder, in an incompatible format.
     #[error(
-        "{0} was written by another version of this program, in an incompatible format: \
-         run that version, or delete the folder to start without its data"
+        "{0} has an unknown layout: name the folder that contains `replica-0`, or run the \
+         version of this program that wrote it"
     )]
     OtherLayout(PathBuf),
     /// Another release wrote the data, in a format that this one cannot read.

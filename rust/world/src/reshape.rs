@@ -229,7 +229,10 @@ impl fmt::Display for ShapeChange {
             Self::Added(path) => write!(f, "{path:?} is new and gets its default"),
             Self::Removed(path) => write!(f, "{path:?} was removed, and its value stays dormant"),
             Self::Retyped(path) => {
-                write!(f, "{path:?} has another type, and its value stays dormant")
+                write!(
+                    f,
+                    "{path:?} has another type, and its former value stays dormant"
+                )
             }
             Self::Returned(path) => write!(f, "{path:?} gets its dormant value back"),
             Self::Lane(path) => write!(f, "{path:?} is synced in another way and keeps its value"),

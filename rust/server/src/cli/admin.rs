@@ -108,9 +108,12 @@ pub(crate) struct Respawn {
 #[derive(Debug, Args)]
 pub(crate) struct DeleteDormant {
     /// Delete only the node, level or spawner that the game had at this path, such as Main/Shelf,
-    /// with all nodes below it. Only a server with --scene-rules can check that it is dormant
+    /// with all nodes below it
     #[arg(value_name = "PATH")]
     pub(crate) path: Option<String>,
+    /// Delete PATH on a server without --scene-rules, which cannot check that it is dormant
+    #[arg(long, requires = "path")]
+    pub(crate) force: bool,
     #[command(flatten)]
     pub(crate) room: RoomSelector,
 }

@@ -45,8 +45,8 @@ pub(crate) fn delete_dormant(
     options: &DeleteDormant,
     target_dir: &TargetDirectory,
 ) -> Result<(), Failure> {
-    let path = options.path.clone();
-    let request = InRoom::new(options.room.code(), requests::DeleteDormant { path });
+    let (path, force) = (options.path.clone(), options.force);
+    let request = InRoom::new(options.room.code(), requests::DeleteDormant { path, force });
     let nodes = Target::find(target_dir)?.client().ask(&request)?.nodes;
     output::print(&format!(
         "deleted the dormant state of {}\n",

@@ -265,7 +265,8 @@ fn ensure_room(
     options: &RestoreRoom,
 ) -> Result<(), Failure> {
     let code = code.to_string();
-    if let Some(room) = all_rooms(client)?.iter().find(|room| room.code == code) {
+    let rooms = all_rooms(client)?;
+    if let Some(room) = rooms.iter().find(|room| room.code == code) {
         if options.password.is_some() {
             return Err(Failure::configuration(format_args!(
                 "--password: room {code} exists and keeps its password; close it first, or omit \
@@ -299,13 +300,19 @@ fn ensure_room(
     // A copy under another code must neither replace the players' data, nor get the players who
     // look for the original.
     let is_original = saved.code == code;
+    let has_name = |room: &&Room| (&room.name, &room.game) == (&saved.name, &saved.game);
+    let successor = (rooms.iter().find(has_name)).filter(|_| is_original && !saved.name.is_empty());
+    if let Some(Room { code, name, .. }) = successor {
+        eprintln!("warning: room {code} is called {name:?} now, so this one gets no name");
+    }
+    let is_named = is_original && successor.is_none();
     let version = options.game_version.clone();
     let settings = NewRoom {
         game: Some(saved.game),
         game_version: Some(version.map_or(saved.game_version, |version| version.0)),
         code: Some(code),
-        name: is_original.then_some(saved.name),
-        public: Some(saved.public && is_original),
+        name: is_named.then_some(saved.name),
+        public: Some(saved.public && is_named),
         password: options.password.clone().map(|password| password.0),
         players_max: Some(saved.players_max),
         resume_grace_ms: saved.resume_grace_ms,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use synced_server_core::recovery::{NewReplicas, Recovery, Remains};
 use synced_storage::{Salvage, Store};
 
-use super::target::DATA_DIR;
+use crate::config::data_dir::DATA_DIR;
 use crate::{cli::TargetDirectory, config::world, exit::Failure};
 
 /// Returns the data folder of the standalone server that a command is for.

@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 use synced_protocol::{id::ServerId, peer::PeerAddress};
 
 use super::{admin_client::AdminClient, cluster::folder::ClusterFolder};
-use crate::{cli::TargetDirectory, exit::Failure, runtime::admin_file};
+use crate::{cli::TargetDirectory, config::data_dir::DATA_DIR, exit::Failure, runtime::admin_file};
 
 pub(super) const CLUSTER_DIR: &str = "synced-cluster";
-pub(super) const DATA_DIR: &str = "synced-data";
 
 pub(crate) struct Target {
     client: AdminClient,

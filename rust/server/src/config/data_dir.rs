@@ -10,6 +10,7 @@ use std::{
 
 use super::{
     settings::Settings,
+    values::FilePath,
     world::{self, KEYS_FILE},
 };
 use crate::{
@@ -17,7 +18,13 @@ use crate::{
     files::{absolute, replace_private, with_suffix},
 };
 
+/// The data folder in the working directory.
+pub(crate) const DATA_DIR: &str = "synced-data";
 const NOTE_SUFFIX: &str = ".data-dir";
+
+pub(super) fn default() -> FilePath {
+    FilePath(DATA_DIR.into())
+}
 
 /// Returns the folder that is set, or else the one that `config` was last started with. Without a
 /// note, that is an existing default folder in the working directory or beside the file, or else a

@@ -40,6 +40,7 @@ pub(crate) struct Settings {
     pub(crate) listen: ListenAddress,
     pub(crate) public_host: Option<Text<255>>,
     pub(crate) lan_name: Option<Text<MAX_ROOM_NAME_BYTES>>,
+    #[serde(default = "super::data_dir::default")]
     pub(crate) data_dir: FilePath,
     /// Whether [`Settings::load`] has found `data_dir` in a file, a variable or a flag.
     #[serde(skip)]
@@ -141,7 +142,7 @@ impl Settings {
         }));
         layers.push(Layer::flags(flags)?);
         let mut settings: Self = layers::merge(&layers)?;
-        settings.is_data_dir_set = layers[1..].iter().any(|layer| layer.sets("data_dir"));
+        settings.is_data_dir_set = layers.iter().any(|layer| layer.sets("data_dir"));
         Ok(settings)
     }
 

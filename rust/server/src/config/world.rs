@@ -46,6 +46,12 @@ fn in_data_dir(settings: &Settings) -> Result<PathBuf, Failure> {
     if is_at(&own) {
         return Ok(own);
     }
+    if data_dir.join("replica-0").is_dir() {
+        return Err(Failure::configuration(format_args!(
+            "data_dir: {} has a world that this server would not use; name it as world_dir",
+            data_dir.display()
+        )));
+    }
     for game in settings.games()? {
         let folder = default_folder(data_dir, &game.name.0);
         if is_at(&folder) {

@@ -175,12 +175,19 @@ fn a_restored_copy_gets_neither_the_name_nor_the_players_of_the_original() {
     let code = done(&folder, "rooms create --name Class --persistent --public");
     done(&folder, &format!("rooms backup class.backup --room {code}"));
     done(&folder, "rooms restore class.backup --room ZZZZZZ");
-    let rooms: Vec<Value> = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
     let settings = |code: &str| {
+        let rooms: Vec<Value> = serde_json::from_str(&done(&folder, "rooms list --json")).unwrap();
         let room = rooms.iter().find(|room| room["code"] == code).unwrap();
         json!([room["name"], room["public"]])
     };
     assert_eq!(settings(&code), json!(["Class", true]));
     assert_eq!(settings("ZZZZZZ"), json!(["", false]));
+
+    // A room that was closed does not take the name from its successor either.
+    done(&folder, &format!("rooms close {code}"));
+    let successor = done(&folder, "rooms create --name Class --persistent --public");
+    done(&folder, "rooms restore class.backup");
+    assert_eq!(settings(&successor), json!(["Class", true]));
+    assert_eq!(settings(&code), json!(["", false]));
     stop(server);
 }

@@ -11,21 +11,21 @@ use synced_world::{Node, World};
 
 use super::stored_data::{NOT_COMMITTED, rejected};
 use crate::{
-    requests::{NodeCount, RequestError},
+    requests::{DeleteDormant, NodeCount, RequestError},
     room::{Room, io::RoomIo, log::receipts::EditReceipt},
     scene_rules::SceneRules,
     stored_data::{NODES_PER_ENTRY, OperatorEdit},
 };
 
-/// Deletes all dormant values, and the nodes that the scene rules show to be dormant. With `path`,
+/// Deletes all dormant values, and the nodes that the scene rules show to be dormant. With a path,
 /// deletes only the nodes there. Returns a temporary error until all entries are committed.
 pub(super) fn delete(
     key: NonZeroU64,
-    path: Option<&str>,
+    request: &DeleteDormant,
     room: &mut Room,
     io: &mut RoomIo<'_>,
 ) -> Result<NodeCount, RequestError> {
-    let key = ClientSeq(key.get());
+    let (key, path) = (ClientSeq(key.get()), request.path.as_deref());
     let receipt = room.edit_receipt(key);
     match receipt {
         Some(EditReceipt::Rejected(reason)) => return Err(rejected(reason)),
@@ -40,6 +40,14 @@ pub(super) fn delete(
         Some(path) => (removed_at(path, world, rules)?, Vec::new()),
         None => all_dormant(world, rules),
     };
+    if path.is_some() && rules.is_none() && !request.force && !nodes.is_empty() {
+        let error = format!(
+            "without scene rules, the server cannot tell whether the game still has the {} nodes \
+             there: look at them with `synced rooms state`, and pass --force to delete them",
+            nodes.len()
+        );
+        return Err(error.into());
+    }
     if !nodes.is_empty() || !holders.is_empty() {
         room.submit_edit(key, OperatorEdit::DeleteDormant(nodes, holders), io);
         return Err(RequestError::temporary(NOT_COMMITTED));

@@ -232,7 +232,7 @@ impl Admin {
             }),
             Request::DeleteDormant(request) => answer(request, |Repair { room, key, body }| {
                 as_leader(&room, confirmed, held, io, |room, io| {
-                    dormant::delete(key, body.path.as_deref(), room, io)
+                    dormant::delete(key, &body, room, io)
                 })
             }),
             Request::Service(request) => answer(request, |_| backup::describe_service(io)),

@@ -31,6 +31,9 @@ pub struct Despawn {
 pub struct DeleteDormant {
     /// Deletes only the nodes at and below this path, or the scenes of the spawner there.
     pub path: Option<String>,
+    /// Deletes the nodes at `path` although no scene rules show that the game lacks them.
+    #[serde(default)]
+    pub force: bool,
 }
 
 /// A [`Respawn`], a [`Despawn`] or a [`DeleteDormant`], which succeeds when it is repeated after

@@ -192,17 +192,17 @@ fn dormant_state_is_in_snapshots_but_in_no_view_until_the_operator_deletes_it() 
 }
 
 #[test]
-fn without_rules_the_operator_deletes_a_removed_node_or_spawner_by_its_path() {
+fn without_rules_only_force_deletes_a_node_or_spawner_by_its_path() {
     let (mut session, _, sword) = older_world(config());
     for (path, id) in [
         ("Level~cave/Spawner", sword),
         ("/root/Level~cave/Chest", chest().node),
     ] {
+        let refused = delete_dormant(&mut session, Some(path));
+        assert!(refused["error"].as_str().unwrap().contains("--force"));
         assert!(state(&session, id).is_some());
-        assert_eq!(
-            delete_dormant(&mut session, Some(path)),
-            json!({"ok": {"nodes": 1}})
-        );
+        let forced = json!({"do": "delete_dormant", "path": path, "force": true});
+        assert_eq!(repair(&mut session, forced), json!({"ok": {"nodes": 1}}));
         assert_eq!(state(&session, id), None);
     }
 }

@@ -183,7 +183,10 @@ fn a_folder_with_a_different_layout_is_refused() {
         let refused = refused.unwrap();
         assert!(!refused.needs_new_replica());
         let text = refused.to_string();
-        assert!(text.contains("another version of this program"), "{text}");
+        assert!(
+            text.contains("version of this program that wrote it"),
+            "{text}"
+        );
     }
 }
 

@@ -14,9 +14,8 @@ use crate::{
     commands::{
         authority::Authority,
         cluster::{folder::ClusterFolder, init},
-        target::DATA_DIR,
     },
-    config::{cluster::initial_members, values::Text, world},
+    config::{cluster::initial_members, data_dir::DATA_DIR, values::Text, world},
     exit::Failure,
     new_folder, output,
     runtime::{cluster_store::new_incarnation, world_dir, world_keys},
@@ -146,7 +145,7 @@ fn warn_of_other_versions(restored: &Recovery, game: &str, served: &str) {
         if name == game && version != served {
             eprintln!(
                 "warning: some rooms have version {version:?}; configure it before you start, or \
-                 players take them to {served:?}, which drops the properties that it lacks"
+                 players take them to {served:?}"
             );
         }
     }
