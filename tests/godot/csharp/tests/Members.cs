@@ -5,8 +5,9 @@ using Godot;
 using Expression = System.Linq.Expressions.Expression;
 
 /// <summary>
-/// Reads every property of the addon's C# classes, calls their getters that need no argument, and
-/// connects and disconnects their events. A wrong name or type throws, or prints an error.
+/// Reads every property of the addon's C# classes, writes their typed arrays, calls their getters that
+/// need no argument, and connects and disconnects their events. A wrong name or type throws, or prints
+/// an error.
 /// </summary>
 public partial class Members : RefCounted
 {
@@ -27,11 +28,32 @@ public partial class Members : RefCounted
             if (type.GetProperty("Native") is { } native && type.GetConstructor([]) is { } constructor)
             {
                 var wrapper = constructor.Invoke([]);
-                used += Use(type, wrapper);
+                used += Use(type, wrapper) + WriteArrays(type, wrapper);
                 (native.GetValue(wrapper) as Node)?.Free();
             }
         }
         return used;
+    }
+
+    /// <returns>The name of the part that a hit shape has after it was made a left hand.</returns>
+    public string MakeLeftHand(AnimatableBody3D shape) =>
+        new SyncedAvatarHitShape(shape) { Part = SyncedAvatarHitShape.PartEnum.LeftHand }.Part.ToString();
+
+    // Godot silently ignores an array that has the wrong element type.
+    private static int WriteArrays(Type type, object wrapper)
+    {
+        var arrays = type.GetProperties(Public).Where(it => it.CanWrite && it.PropertyType.Name == "Array`1").ToArray();
+        foreach (var property in arrays)
+        {
+            var array = Activator.CreateInstance(property.PropertyType);
+            property.PropertyType.GetMethod("Resize").Invoke(array, [1]);
+            property.SetValue(wrapper, array);
+            if (!property.PropertyType.GetProperty("Count").GetValue(property.GetValue(wrapper)).Equals(1))
+            {
+                throw new InvalidOperationException($"{type.Name}.{property.Name} was not written");
+            }
+        }
+        return arrays.Length;
     }
 
     private static int Use(Type type, object wrapper)
