@@ -70,6 +70,7 @@ pub use feed::TrackerFeed;
 pub use held_commands::Span;
 pub use late_reporter::{FormerSession, LateReporter};
 pub use messages::{MessageQueue, OutgoingMessage, ReceivedMessage};
+pub use proposals::check_sizes;
 pub use room_browser::RoomBrowser;
 pub use session::Session;
 pub use session_channel::{NetworkSession, SessionChannel, session_channel};

@@ -44,14 +44,19 @@ pub const REMOTE_TRACKERS_MAX: usize = 4_096;
 pub const REMOTE_PLAYERS_MAX: usize = 1_024;
 /// The maximum number of proposals in flight. Further proposals are queued locally.
 pub const PROPOSALS_IN_FLIGHT_MAX: usize = synced_protocol::limits::MAX_PROPOSALS_IN_FLIGHT;
+/// The size up to which proposals are [bundled](synced_protocol::bundle), in bytes. A server of
+/// any format accepts it.
+pub const BUNDLE_BYTES_MAX: usize = 8 * 1024;
 /// The maximum number of undecided proposals, sent or unsent. Further proposals are rejected
-/// locally. Declarations of a scene's nodes are counted separately, up to the size of a world.
-pub const PROPOSALS_PENDING_MAX: usize = 4_096;
+/// locally. Declarations of a scene's nodes and despawns are counted separately, up to the size of
+/// a world.
+pub const PROPOSALS_PENDING_MAX: usize = 32_768;
 /// The maximum total size of undecided proposals, in bytes.
-pub const PROPOSALS_PENDING_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// The maximum proposal rate. Further proposals are queued. Servers accept a slightly higher rate.
+pub const PROPOSALS_PENDING_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The maximum rate of frames with proposals. Further proposals are queued. Servers accept a
+/// slightly higher rate.
 pub const PROPOSALS_PER_SECOND_MAX: u32 = 800;
-/// The maximum burst of proposals. Servers accept this burst in addition to all proposals in
+/// The maximum burst of those frames. Servers accept this burst in addition to all frames in
 /// flight, which the network may deliver at the same time.
 pub const PROPOSAL_BURST_MAX: u32 = 400;
 /// The maximum bandwidth for proposals, in bytes per second. Further proposals are queued. Servers

@@ -4,9 +4,13 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use synced_protocol::{
+    bundle::{self, Company, MAX_BUNDLED},
     control::{decode, encode},
     id::ClientSeq,
-    limits::{MAX_MUTATION_BYTES, MAX_NODES, MAX_WORLD_BYTES},
+    limits::{
+        MAX_MUTATION_BYTES, MAX_NODES, MAX_PROPOSAL_BYTES_IN_FLIGHT, MAX_PROPOSAL_FRAMES_IN_FLIGHT,
+        MAX_WORLD_BYTES,
+    },
     message::ClientMessage,
     mutation::{Limit, Mutation, Origin, Rejection, Transaction},
     rate_limit::{RateLimit, TokenBucket},
@@ -15,7 +19,7 @@ use synced_protocol::{
 
 use crate::{
     limits::{
-        PLAYER_DATA_LINGER_MAX, PROPOSAL_BURST_BYTES_MAX, PROPOSAL_BURST_MAX,
+        BUNDLE_BYTES_MAX, PLAYER_DATA_LINGER_MAX, PROPOSAL_BURST_BYTES_MAX, PROPOSAL_BURST_MAX,
         PROPOSAL_BYTES_PER_SECOND_MAX, PROPOSALS_IN_FLIGHT_MAX, PROPOSALS_PENDING_BYTES_MAX,
         PROPOSALS_PENDING_MAX, PROPOSALS_PER_SECOND_MAX,
     },
@@ -39,10 +43,48 @@ pub(crate) struct PendingProposal {
     pub(crate) is_between_rooms: bool,
     wire_seq: ClientSeq,
     frame: Bytes,
-    is_declaration: bool,
+    kind: Kind,
+    /// `None` if the proposal is never bundled.
+    company: Option<Company>,
+    /// Whether the proposal was the last one of its frame.
+    ends_frame: bool,
     writes_player_data: bool,
     /// The size with which the proposal counts in its backlog.
     bytes: usize,
+}
+
+/// Which backlog a proposal counts in. Only the size of a world limits declarations and despawns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Declaration,
+    Despawn,
+    Other,
+}
+
+impl Kind {
+    fn of(transaction: &Transaction) -> Self {
+        match &transaction.steps[..] {
+            [Mutation::Spawn(spawn), ..] if spawn.origin == Origin::Authored => Self::Declaration,
+            [Mutation::Despawn { .. }] if transaction.guards.is_empty() => Self::Despawn,
+            _ => Self::Other,
+        }
+    }
+}
+
+impl PendingProposal {
+    /// Returns a despawn that was refused only for the moment. The game has freed the node, which
+    /// would otherwise return.
+    pub(crate) fn to_repeat(&self, reason: Rejection) -> Option<Transaction> {
+        let is_passing = matches!(reason, Rejection::TooMany | Rejection::Exhausted(_));
+        (self.kind == Kind::Despawn && is_passing).then(|| self.transaction())?
+    }
+
+    fn transaction(&self) -> Option<Transaction> {
+        match decode(&self.frame) {
+            Ok(ClientMessage::Propose { transaction, .. }) => Some(transaction),
+            _ => None,
+        }
+    }
 }
 
 /// The number and the total size of undecided proposals, and their limits.
@@ -79,6 +121,26 @@ impl Backlog {
     }
 }
 
+/// Checks the sizes of a transaction, as the session does before it sends one.
+///
+/// # Errors
+/// Returns the rejection that the transaction would get.
+pub fn check_sizes(transaction: &Transaction) -> Result<(), Rejection> {
+    validation::check_transaction(transaction)?;
+    // Nothing is larger encoded than in memory.
+    if transaction.memory_bytes() > MAX_MUTATION_BYTES {
+        let (seq, transaction) = (ClientSeq(u64::MAX), transaction.clone());
+        encode_proposal(&ClientMessage::Propose { seq, transaction })?;
+    }
+    Ok(())
+}
+
+fn encode_proposal(message: &ClientMessage) -> Result<Bytes, Rejection> {
+    let frame = encode(message).ok();
+    let frame = frame.filter(|frame| frame.len() <= MAX_MUTATION_BYTES + PROPOSE_OVERHEAD_BYTES);
+    frame.ok_or(Rejection::TooLarge(Limit::MutationBytes))
+}
+
 /// The server referred to a proposal that was never sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct NeverSent;
@@ -96,9 +158,11 @@ struct BetweenRooms {
 pub(crate) struct Proposals {
     queue: VecDeque<PendingProposal>,
     sent: usize,
-    /// A level declares all of its nodes at once, and must leave room for the game's own changes.
-    declarations: Backlog,
-    others: Backlog,
+    /// The number of frames in flight, and the bytes of their proposals.
+    in_flight: (usize, usize),
+    /// One for each [`Kind`]. A level declares all of its nodes at once, and must leave room for
+    /// the game's own changes.
+    backlogs: [Backlog; 3],
     last_wire_seq: ClientSeq,
     /// The highest sequence number that was sent on any connection.
     last_sent: ClientSeq,
@@ -115,8 +179,12 @@ impl Default for Proposals {
         Self {
             queue: VecDeque::new(),
             sent: 0,
-            declarations: Backlog::new(MAX_NODES, MAX_WORLD_BYTES),
-            others: Backlog::new(PROPOSALS_PENDING_MAX, PROPOSALS_PENDING_BYTES_MAX),
+            in_flight: (0, 0),
+            backlogs: [
+                Backlog::new(MAX_NODES, MAX_WORLD_BYTES),
+                Backlog::new(MAX_NODES + PROPOSALS_PENDING_MAX, MAX_WORLD_BYTES),
+                Backlog::new(PROPOSALS_PENDING_MAX, PROPOSALS_PENDING_BYTES_MAX),
+            ],
             last_wire_seq: ClientSeq(0),
             last_sent: ClientSeq(0),
             between_rooms: None,
@@ -147,21 +215,15 @@ impl Proposals {
             .steps
             .iter()
             .any(|step| step.written_mirror().is_some());
-        let is_declaration = matches!(
-            transaction.steps.first(),
-            Some(Mutation::Spawn(spawn)) if spawn.origin == Origin::Authored
-        );
+        let (kind, company) = (Kind::of(&transaction), Company::of(&transaction));
         let wire_seq = self.last_wire_seq.next();
         let message = ClientMessage::Propose {
             seq: wire_seq,
             transaction,
         };
-        let frame = encode(&message)
-            .ok()
-            .filter(|frame| frame.len() <= MAX_MUTATION_BYTES + PROPOSE_OVERHEAD_BYTES)
-            .ok_or(Rejection::TooLarge(Limit::MutationBytes))?;
+        let frame = encode_proposal(&message)?;
         let bytes = frame.len();
-        self.backlog(is_declaration).add(bytes)?;
+        self.backlogs[kind as usize].add(bytes)?;
         self.last_wire_seq = wire_seq;
         self.queue.push_back(PendingProposal {
             seq,
@@ -170,7 +232,9 @@ impl Proposals {
             is_between_rooms,
             wire_seq,
             frame,
-            is_declaration,
+            kind,
+            company,
+            ends_frame: false,
             writes_player_data,
             bytes,
         });
@@ -230,18 +294,57 @@ impl Proposals {
         if !self.rate_limit.has(now, 1) || !self.byte_rate_limit.has(now, next.frame.len()) {
             return None;
         }
-        let (frame, wire_seq) = (next.frame.clone(), next.wire_seq);
         if next.is_between_rooms {
+            let wire_seq = next.wire_seq;
             self.between_rooms.get_or_insert(BetweenRooms {
                 wire_seq,
                 is_decision_reported: false,
             });
         }
+        let (count, frame) = self
+            .bundle()
+            .unwrap_or_else(|| (1, self.queue[self.sent].frame.clone()));
+        for (left, pending) in (0..count).rev().zip(self.queue.range_mut(self.sent..)) {
+            pending.ends_frame = left == 0;
+            self.in_flight.1 += pending.frame.len();
+            self.last_sent = self.last_sent.max(pending.wire_seq);
+        }
+        self.in_flight.0 += 1;
+        self.sent += count;
         self.rate_limit.take(now, 1);
-        self.byte_rate_limit.take(now, frame.len());
-        self.last_sent = self.last_sent.max(wire_seq);
-        self.sent += 1;
+        self.byte_rate_limit.overdraw(now, frame.len());
         Some(frame)
+    }
+
+    /// Returns the number of the next proposals and their frame, if several can travel together.
+    fn bundle(&self) -> Option<(usize, Bytes)> {
+        let (mut company, mut bytes) = (Company::Any, 0);
+        let unsent = self.queue.range(self.sent..);
+        let unsent = unsent.take(MAX_BUNDLED.min(PROPOSALS_IN_FLIGHT_MAX - self.sent));
+        let bundled = unsent.take_while(|next| {
+            bytes += next.frame.len();
+            let both = next.company.and_then(|own| company.with(own));
+            let both = both.filter(|_| bytes <= BUNDLE_BYTES_MAX);
+            both.inspect(|both| company = *both).is_some()
+        });
+        let count = Some(bundled.count()).filter(|count| *count > 1)?;
+        let bundled = self.queue.range(self.sent..self.sent + count);
+        let message = ClientMessage::Propose {
+            seq: self.queue[self.sent + count - 1].wire_seq,
+            transaction: bundle::join(company, bundled.filter_map(PendingProposal::transaction)),
+        };
+        Some((count, encode(&message).ok()?))
+    }
+
+    /// Removes the oldest proposal that shares its log entry with the one numbered `wire_seq`. The
+    /// server has sent the rejections of all earlier proposals before that entry.
+    pub(crate) fn pop_covered(&mut self, wire_seq: ClientSeq) -> Option<PendingProposal> {
+        let earlier = self.queue.range(..self.index_of(wire_seq)?);
+        let index = earlier
+            .take(2)
+            .position(|pending| !pending.is_between_rooms)?;
+        self.queue[index].company?;
+        self.remove(index)
     }
 
     /// Returns the time at which the next frame may be sent, or a leaving player stops waiting.
@@ -305,6 +408,9 @@ impl Proposals {
     /// later proposals are resent.
     pub(crate) fn resume(&mut self, last_wire_seq: ClientSeq) {
         self.sent = self.decided_up_to(last_wire_seq);
+        let sent = || self.queue.range(..self.sent);
+        let frames = sent().filter(|pending| pending.ends_frame).count();
+        self.in_flight = (frames, sent().map(|pending| pending.frame.len()).sum());
     }
 
     /// Removes the oldest proposal that is not between rooms, if its number is at most
@@ -324,21 +430,17 @@ impl Proposals {
         }
     }
 
-    const fn backlog(&mut self, is_declaration: bool) -> &mut Backlog {
-        if is_declaration {
-            &mut self.declarations
-        } else {
-            &mut self.others
-        }
-    }
-
     fn next(&self) -> Option<&PendingProposal> {
         let next = self.queue.get(self.sent)?;
         let is_second = next.is_between_rooms
             && self
                 .between_rooms()
                 .is_some_and(|first| first != next.wire_seq);
-        (self.sent < PROPOSALS_IN_FLIGHT_MAX && !is_second).then_some(next)
+        let (frames, bytes) = self.in_flight;
+        let has_room = self.sent < PROPOSALS_IN_FLIGHT_MAX
+            && frames < MAX_PROPOSAL_FRAMES_IN_FLIGHT
+            && bytes + next.frame.len().max(BUNDLE_BYTES_MAX) <= MAX_PROPOSAL_BYTES_IN_FLIGHT;
+        (has_room && !is_second).then_some(next)
     }
 
     fn decided_up_to(&self, wire_seq: ClientSeq) -> usize {
@@ -355,10 +457,14 @@ impl Proposals {
 
     fn remove(&mut self, index: usize) -> Option<PendingProposal> {
         let pending = self.queue.remove(index)?;
-        self.backlog(pending.is_declaration).remove(pending.bytes);
+        self.backlogs[pending.kind as usize].remove(pending.bytes);
         self.between_rooms
             .take_if(|sent| sent.wire_seq == pending.wire_seq);
-        self.sent -= usize::from(index < self.sent);
+        if index < self.sent {
+            self.sent -= 1;
+            self.in_flight.0 -= usize::from(pending.ends_frame);
+            self.in_flight.1 -= pending.frame.len();
+        }
         Some(pending)
     }
 }
@@ -375,8 +481,9 @@ mod tests {
 
     use super::*;
 
-    fn despawn() -> Transaction {
-        Mutation::Despawn { node: NodeId(1) }.into()
+    /// A proposal that is never bundled.
+    fn alone() -> Transaction {
+        Mutation::NOTHING.into()
     }
 
     fn setting(values: Vec<Value>) -> Transaction {
@@ -395,26 +502,57 @@ mod tests {
     }
 
     fn add_many(proposals: &mut Proposals, count: usize) -> Result<(), Rejection> {
-        (0..count).try_for_each(|_| proposals.add(Micros::ZERO, ClientSeq(1), despawn()))
+        (0..count).try_for_each(|_| proposals.add(Micros::ZERO, ClientSeq(1), alone()))
     }
 
     #[test]
     fn the_window_limits_proposals_in_flight_and_a_decision_admits_the_next() {
         let mut proposals = Proposals::default();
-        add_many(&mut proposals, PROPOSALS_IN_FLIGHT_MAX + 2).unwrap();
-        assert_eq!(wire_seqs(&mut proposals).len(), PROPOSALS_IN_FLIGHT_MAX);
+        add_many(&mut proposals, MAX_PROPOSAL_FRAMES_IN_FLIGHT + 2).unwrap();
+        assert_eq!(
+            wire_seqs(&mut proposals).len(),
+            MAX_PROPOSAL_FRAMES_IN_FLIGHT
+        );
         assert!(proposals.resolve(ClientSeq(1)).unwrap().is_some());
         assert_eq!(
             wire_seqs(&mut proposals),
-            [PROPOSALS_IN_FLIGHT_MAX as u64 + 1]
+            [MAX_PROPOSAL_FRAMES_IN_FLIGHT as u64 + 1]
         );
+    }
+
+    #[test]
+    fn waiting_writes_share_frames_up_to_the_window_and_a_commit_covers_the_earlier_ones() {
+        let mut proposals = Proposals::default();
+        for seq in 1..=10_000 {
+            let write = setting(vec![Value::Int(0)]);
+            proposals.add(Micros::ZERO, ClientSeq(seq), write).unwrap();
+        }
+        let bundles = (MAX_BUNDLED..=PROPOSALS_IN_FLIGHT_MAX).step_by(MAX_BUNDLED);
+        assert_eq!(
+            wire_seqs(&mut proposals),
+            Vec::from_iter(bundles.map(|seq| seq as u64))
+        );
+        let covered = std::iter::from_fn(|| proposals.pop_covered(ClientSeq(3)));
+        assert_eq!(Vec::from_iter(covered.map(|pending| pending.seq.0)), [1, 2]);
+    }
+
+    #[test]
+    fn a_despawn_passes_a_full_backlog_and_is_repeated_after_a_passing_refusal() {
+        let mut proposals = Proposals::default();
+        add_many(&mut proposals, PROPOSALS_PENDING_MAX).unwrap();
+        let despawn = Transaction::from(Mutation::Despawn { node: NodeId(1) });
+        proposals
+            .add(Micros::ZERO, ClientSeq(1), despawn.clone())
+            .unwrap();
+        let pending = proposals.queue.back().unwrap();
+        assert_eq!(pending.to_repeat(Rejection::TooMany), Some(despawn));
+        assert_eq!(pending.to_repeat(Rejection::NodeMissing(NodeId(1))), None);
     }
 
     #[test]
     fn proposals_and_their_bytes_are_rate_limited() {
         let mut proposals = Proposals::default();
-        let bytes =
-            |large| Value::PackedByteArray(vec![0; if large { MAX_VALUE_BYTES - 8 } else { 0 }]);
+        let bytes = |large| Value::PackedByteArray(vec![0; if large { 16 * 1024 } else { 0 }]);
         let (mut now, mut count, mut bytes_sent) = (Micros::ZERO, 0, 0);
         let allowed = |per_second: u32, burst: u32, now: Micros| {
             f64::from(per_second) * now.as_secs_f64() + f64::from(burst) + 1.0
@@ -448,16 +586,11 @@ mod tests {
         assert_eq!(add_many(&mut proposals, 1), Err(Rejection::TooMany));
 
         let mut proposals = Proposals::default();
-        let large = || {
-            setting(vec![
-                Value::PackedByteArray(vec![0; MAX_VALUE_BYTES - 8]);
-                2
-            ])
-        };
+        let large = || setting(vec![Value::PackedByteArray(vec![0; MAX_VALUE_BYTES - 8])]);
         let refused = (0..PROPOSALS_PENDING_MAX)
             .find_map(|_| proposals.add(Micros::ZERO, ClientSeq(1), large()).err());
         assert_eq!(refused, Some(Rejection::TooMany));
-        assert!(proposals.others.bytes <= PROPOSALS_PENDING_BYTES_MAX);
+        assert!(proposals.backlogs[Kind::Other as usize].bytes <= PROPOSALS_PENDING_BYTES_MAX);
     }
 
     #[test]
@@ -477,7 +610,14 @@ mod tests {
             proposals.resolve(ClientSeq(decided)).unwrap().unwrap();
         }
         assert_eq!(decided, 10_000 + PROPOSALS_PENDING_MAX as u64);
-        assert_eq!(proposals.declarations.bytes + proposals.others.bytes, 0);
+        assert_eq!(
+            proposals
+                .backlogs
+                .iter()
+                .map(|backlog| backlog.bytes)
+                .sum::<usize>(),
+            0
+        );
     }
 
     #[test]
@@ -488,7 +628,7 @@ mod tests {
         let deep = (0..=MAX_VALUE_DEPTH).fold(Value::Nil, |inner, _| Value::Array(vec![inner]));
         let half = Value::PackedByteArray(vec![0; MAX_VALUE_BYTES - 8]);
 
-        assert_eq!(add(1, despawn()), Ok(()));
+        assert_eq!(add(1, alone()), Ok(()));
         assert_eq!(
             add(2, setting(vec![half; 3])),
             too_large(Limit::MutationBytes)
@@ -496,7 +636,7 @@ mod tests {
         let over = Value::String("x".repeat(MAX_VALUE_BYTES + 1));
         assert_eq!(add(3, setting(vec![over])), too_large(Limit::ValueBytes));
         assert_eq!(add(4, setting(vec![deep])), too_large(Limit::ValueDepth));
-        assert_eq!(add(5, despawn()), Ok(()));
+        assert_eq!(add(5, alone()), Ok(()));
         assert_eq!(wire_seqs(&mut proposals), [1, 2]);
         assert_eq!(
             proposals.find(ClientSeq(2)).unwrap().unwrap().seq,

@@ -424,6 +424,12 @@ impl SessionChannel {
         !self.is_commit_open && !self.commit.is_empty()
     }
 
+    /// Whether the last event that was returned is part of a commit of this player's proposal.
+    #[must_use]
+    pub fn is_within_own_commit(&self) -> bool {
+        matches!(self.commit.back(), Some(SessionEvent::CommitEnd(end)) if end.own.is_some())
+    }
+
     /// Returns how many events are left of a commit that removes a player or ends a round. Unlike
     /// other commits, it can have an event for every node in the world. Returns 0 for all others.
     #[must_use]

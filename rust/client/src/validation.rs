@@ -7,51 +7,14 @@ use synced_protocol::{
         MAX_VALUE_MEMORY_BYTES,
     },
     mutation::{Limit, Mutation, Rejection, Transaction},
-    room_part::{Operation, RoomFault},
+    room_part::RoomFault,
     value::Value,
 };
 
 /// Checks all values of a transaction, its number of rooms, and its memory.
 pub(crate) fn check_transaction(transaction: &Transaction) -> Result<(), Rejection> {
-    transaction.steps.iter().try_for_each(|step| match step {
-        Mutation::Spawn(spawn) => spawn
-            .properties
-            .iter()
-            .try_for_each(|property| check_value(&property.value)),
-        Mutation::SetProperties { properties, .. } => properties
-            .iter()
-            .try_for_each(|(_, value)| check_value(value)),
-        Mutation::Reshape(reshape) => reshape
-            .properties
-            .iter()
-            .filter_map(|shape| shape.value.as_ref())
-            .try_for_each(check_value),
-        Mutation::Call { arguments, .. } => arguments.iter().try_for_each(check_value),
-        Mutation::Add(addition) => check_value(&addition.amount),
-        Mutation::InRoom(part) => part
-            .operations
-            .iter()
-            .flat_map(Operation::values)
-            .try_for_each(check_value),
-        Mutation::Despawn { .. }
-        | Mutation::Reparent { .. }
-        | Mutation::TransferOwnership { .. }
-        | Mutation::Simulate { .. }
-        | Mutation::SetVisibility { .. }
-        | Mutation::SetTeam { .. }
-        | Mutation::SetWhereabouts(_)
-        | Mutation::EndRound(_)
-        | Mutation::SetMuted { .. }
-        | Mutation::Kick { .. }
-        | Mutation::Unban { .. }
-        | Mutation::SetDormant { .. }
-        | Mutation::NameLevel(_)
-        | Mutation::Attach { .. }
-        | Mutation::Detach { .. }
-        | Mutation::Contact(_)
-        | Mutation::Locate { .. }
-        | Mutation::EndScene { .. } => Ok(()),
-    })?;
+    let mut values = transaction.steps.iter().flat_map(Mutation::values);
+    values.try_for_each(check_value)?;
     // Only the server knows whether one of the parts names the player's own room.
     let is_part = |step: &&Mutation| matches!(step, Mutation::InRoom(_));
     if transaction.steps.iter().filter(is_part).count() > MAX_TRANSACTION_ROOMS {
@@ -79,7 +42,7 @@ mod tests {
     use super::*;
 
     fn of_bytes(count: usize) -> Value {
-        const KIND_AND_COUNT: usize = 1 + 2;
+        const KIND_AND_COUNT: usize = 1 + 3;
         Value::PackedByteArray(vec![0; count - KIND_AND_COUNT])
     }
 
@@ -103,13 +66,13 @@ mod tests {
     #[test]
     fn many_small_items_are_limited_by_their_memory_use() {
         let nulls = |count| Value::Array(vec![Value::Nil; count]);
-        assert_eq!(check_value(&nulls(6_000)), Ok(()));
-        assert!(nulls(7_000).encoded_len() < MAX_VALUE_BYTES);
+        assert_eq!(check_value(&nulls(48_000)), Ok(()));
+        assert!(nulls(56_000).encoded_len() < MAX_VALUE_BYTES);
         let refused = Err(Rejection::TooLarge(Limit::ValueBytes));
-        assert_eq!(check_value(&nulls(7_000)), refused);
+        assert_eq!(check_value(&nulls(56_000)), refused);
         let three = Mutation::SetProperties {
             node: synced_protocol::id::NodeId(1),
-            properties: vec![(synced_protocol::id::PropertyId(0), nulls(6_000)); 3],
+            properties: vec![(synced_protocol::id::PropertyId(0), nulls(48_000)); 3],
         };
         let refused = Err(Rejection::TooLarge(Limit::MutationBytes));
         assert_eq!(check_transaction(&three.into()), refused);

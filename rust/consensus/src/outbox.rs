@@ -7,7 +7,7 @@ use synced_protocol::{id::ServerId, time::Micros};
 
 use crate::{
     codec::{HEARTBEAT_BYTES_MAX, Header, Heartbeat, HeartbeatBatch, MAX_HEARTBEATS, Message},
-    output::{MAX_HEARTBEAT_BYTES, MAX_MESSAGE_BYTES, PeerLane, RaftOutput},
+    output::{FILLED_BYTES_MAX, MAX_HEARTBEAT_BYTES, PeerLane, RaftOutput},
 };
 
 /// The number of heartbeats that is guaranteed to fit in a datagram.
@@ -82,13 +82,14 @@ impl FrameBatch {
         message: &Message,
         out: &mut SendQueue,
     ) {
-        if self.header != Some(header) {
+        let is_first = self.header != Some(header);
+        if is_first {
             self.pack(to, out);
             self.start(header);
         }
         let before = self.bytes.len();
         message.put(&mut self.bytes);
-        if self.bytes.len() > MAX_MESSAGE_BYTES {
+        if self.bytes.len() > FILLED_BYTES_MAX && !is_first {
             let tail = self.bytes.split_off(before);
             self.pack(to, out);
             self.start(header);
@@ -183,7 +184,7 @@ mod tests {
     use synced_protocol::{
         bytes_io::Reader,
         id::{GroupId, LogIndex, Term},
-        limits::MAX_FRAME_BYTES,
+        limits::PART_BYTES,
         store::{EntryKind, RaftEntry},
     };
 
@@ -238,7 +239,7 @@ mod tests {
             index: LogIndex(2),
             term: Term(1),
             kind: EntryKind::Normal,
-            data: vec![1; MAX_FRAME_BYTES].into(),
+            data: vec![1; PART_BYTES].into(),
         };
         let append = AppendEntries {
             term: 1,
@@ -255,7 +256,7 @@ mod tests {
         assert!(
             out.outputs
                 .iter()
-                .all(|output| bytes(output).len() <= MAX_MESSAGE_BYTES)
+                .all(|output| bytes(output).len() <= FILLED_BYTES_MAX)
         );
     }
 

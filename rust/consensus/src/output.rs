@@ -12,6 +12,8 @@ use synced_protocol::{
 const ENVELOPE_BYTES: usize = 16;
 /// Maximum size of a message on [`PeerLane::Frame`] and [`PeerLane::Bulk`], in bytes.
 pub const MAX_MESSAGE_BYTES: usize = MAX_PEER_FRAME_BYTES - ENVELOPE_BYTES;
+/// The size up to which messages share a frame. It is the limit of releases before format 24.
+pub(crate) const FILLED_BYTES_MAX: usize = 256 * 1024 - ENVELOPE_BYTES;
 /// Maximum size of a message on [`PeerLane::Datagram`], in bytes.
 pub const MAX_HEARTBEAT_BYTES: usize = MAX_DATAGRAM_BYTES - ENVELOPE_BYTES;
 

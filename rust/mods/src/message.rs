@@ -65,6 +65,7 @@ pub(crate) const fn is_passed_to_mods(mutation: &Mutation) -> bool {
             | Mutation::EndScene { .. }
             | Mutation::Reshape(_)
             | Mutation::SetDormant { .. }
+            | Mutation::Note(_)
             | Mutation::NameLevel(_)
     )
 }
@@ -103,6 +104,7 @@ fn header(mutation: &Mutation, player: PlayerId) -> Option<(Kind, NodeId, Player
         | Mutation::EndScene { .. }
         | Mutation::Reshape(_)
         | Mutation::SetDormant { .. }
+        | Mutation::Note(_)
         | Mutation::NameLevel(_)
         | Mutation::Add(_)
         | Mutation::InRoom(_) => {

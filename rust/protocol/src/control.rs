@@ -8,7 +8,7 @@ pub use crate::versions::PROTOCOL_VERSION;
 use crate::{
     bytes_io::Reader,
     error::DecodeError,
-    limits::{MAX_FRAME_BYTES, MAX_NODE_BYTES},
+    limits::{MAX_FRAME_BYTES, PART_BYTES},
     memory,
     message::{ClientMessage, ServerMessage},
     scratch,
@@ -50,11 +50,12 @@ pub fn encode(message: &impl Message) -> Result<Bytes, DecodeError> {
 /// # Errors
 /// Returns [`DecodeError::TooLong`] if a single change exceeds the protocol's limits.
 pub fn encode_update(mut update: Update, mut each: impl FnMut(Bytes)) -> Result<(), DecodeError> {
-    if update.changes.len() > 1 && update.weight() > MAX_NODE_BYTES {
+    let part_max = PART_BYTES / 4 * 3;
+    if update.changes.len() > 1 && update.weight() > part_max {
         let (mut part, mut weight) = (ViewChanges::new(), 0);
         for change in std::mem::take(&mut update.changes) {
             weight += change.weight();
-            if weight > MAX_NODE_BYTES && !part.is_empty() {
+            if weight > part_max && !part.is_empty() {
                 let changes = std::mem::take(&mut part);
                 let part = Update {
                     changes,

@@ -1,6 +1,6 @@
 //! The limits of the protocol. Compile-time assertions check that they are consistent.
 
-use crate::time::Micros;
+use crate::{time::Micros, versions::Format};
 
 /// The maximum UDP payload size, in bytes. This corresponds to an IPv4 packet of 1228 bytes.
 pub const MAX_UDP_PAYLOAD_BYTES: usize = 1200;
@@ -10,9 +10,11 @@ pub const MAX_DATAGRAM_BYTES: usize = 1110;
 /// The bytes that IPv4, UDP and QUIC add to the contents of a packet to a player.
 pub const PACKET_OVERHEAD_BYTES: usize = 47;
 /// The maximum size of a frame on a reliable stream, in bytes, excluding its length prefix.
-pub const MAX_FRAME_BYTES: usize = 64 * 1024;
+pub const MAX_FRAME_BYTES: usize = 256 * 1024;
+/// The size to which a frame is filled with several items, in bytes. Every format allows it.
+pub const PART_BYTES: usize = 64 * 1024;
 /// The maximum size of a frame between two servers, in bytes. It is large enough for any log entry.
-pub const MAX_PEER_FRAME_BYTES: usize = 256 * 1024;
+pub const MAX_PEER_FRAME_BYTES: usize = 512 * 1024;
 /// The maximum number of servers in a cluster, including servers that are being added or removed.
 pub const MAX_SERVERS: usize = 64;
 /// The maximum number of voters in one Raft group.
@@ -28,16 +30,16 @@ pub const MAX_ROOM_PROPERTY_BYTES: usize = 512;
 /// The maximum number of rooms in a list. A list fits in one frame.
 pub const MAX_LISTED_ROOMS: usize = 80;
 /// The maximum encoded size of a mutation, in bytes. A transaction counts as one mutation.
-pub const MAX_MUTATION_BYTES: usize = 32 * 1024;
+pub const MAX_MUTATION_BYTES: usize = 224 * 1024;
 /// The maximum encoded size of a value, in bytes.
-pub const MAX_VALUE_BYTES: usize = 16 * 1024;
+pub const MAX_VALUE_BYTES: usize = 128 * 1024;
 /// The minimum encoded size of a value that is the base or the result of an
 /// [edit](crate::edit), in bytes.
 pub const MIN_EDITED_VALUE_BYTES: usize = 64;
 /// The maximum number of values that a connection keeps as bases for its client's edits.
 pub const MAX_EDIT_BASES: usize = 128;
 /// The maximum total encoded size of those values, in bytes.
-pub const MAX_EDIT_BASE_BYTES: usize = 128 * 1024;
+pub const MAX_EDIT_BASE_BYTES: usize = 256 * 1024;
 /// The maximum encoded size of a live value in a datagram, in bytes.
 pub const MAX_LIVE_VALUE_BYTES: usize = 512;
 /// The maximum nesting of arrays and dictionaries in a value.
@@ -76,7 +78,11 @@ pub const LOCK_WAIT_MAX: Micros = Micros::from_secs(4);
 /// How long a room keeps a player slot and transferred nodes for a player who changes rooms.
 pub const RESERVATION_TIME: Micros = Micros::from_secs(10);
 /// The maximum number of undecided proposals per client. The client resends them after resuming.
-pub const MAX_PROPOSALS_IN_FLIGHT: usize = 256;
+pub const MAX_PROPOSALS_IN_FLIGHT: usize = 8_192;
+/// The maximum number of frames with those proposals. A [bundle](crate::bundle) is one frame.
+pub const MAX_PROPOSAL_FRAMES_IN_FLIGHT: usize = 256;
+/// The maximum total size of those frames, in bytes.
+pub const MAX_PROPOSAL_BYTES_IN_FLIGHT: usize = 8 * 1024 * 1024;
 /// The maximum size of a reliable [message](crate::messaging), in bytes.
 pub const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;
 /// The maximum size of an unreliable message, in bytes.
@@ -85,20 +91,20 @@ pub const MAX_UNRELIABLE_MESSAGE_BYTES: usize = 256 * 1024;
 pub const MAX_CALL_ARGUMENTS: usize = 16;
 /// The maximum encoded size of a node with all its names and values, in bytes. A node must fit in
 /// one snapshot frame.
-pub const MAX_NODE_BYTES: usize = 48 * 1024;
+pub const MAX_NODE_BYTES: usize = 240 * 1024;
 /// The maximum total size of all nodes in a world, in bytes.
 pub const MAX_WORLD_BYTES: usize = 24 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of a value, in bytes.
-pub const MAX_VALUE_MEMORY_BYTES: usize = 512 * 1024;
+pub const MAX_VALUE_MEMORY_BYTES: usize = 4 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of a live value, in bytes.
 pub const MAX_LIVE_VALUE_MEMORY_BYTES: usize = 16 * 1024;
 /// The maximum [memory](crate::memory) cost of a transaction, in bytes.
-pub const MAX_MUTATION_MEMORY_BYTES: usize = 1024 * 1024;
+pub const MAX_MUTATION_MEMORY_BYTES: usize = 5 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of the values and lists in a frame, in bytes. Decoding
 /// stops as soon as the limit is exceeded.
-pub const MAX_MESSAGE_MEMORY_BYTES: usize = 2 * 1024 * 1024;
+pub const MAX_MESSAGE_MEMORY_BYTES: usize = 8 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of a node with all its names and values, in bytes.
-pub const MAX_NODE_MEMORY_BYTES: usize = 1024 * 1024;
+pub const MAX_NODE_MEMORY_BYTES: usize = 5 * 1024 * 1024;
 /// The maximum [memory](crate::memory) cost of all nodes in a world, in bytes.
 pub const MAX_WORLD_MEMORY_BYTES: usize = 96 * 1024 * 1024;
 /// The maximum number of players in a world.
@@ -135,6 +141,68 @@ pub const SHARED_TOUCHED_NODES: usize = 2 * MAX_NODES;
 pub const TOUCHED_NODES_PER_SECOND: u64 = 2_000;
 /// The rate at which the shared leaky bucket drains.
 pub const SHARED_TOUCHED_NODES_PER_SECOND: u64 = 40_000;
+
+/// A size, encoded and in [memory](crate::memory), in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Size {
+    /// The encoded size.
+    pub bytes: usize,
+    /// The memory cost.
+    pub memory_bytes: usize,
+}
+
+impl Size {
+    const fn new(bytes: usize, memory_bytes: usize) -> Self {
+        Self {
+            bytes,
+            memory_bytes,
+        }
+    }
+
+    /// Whether something of these sizes is at most as large.
+    #[must_use]
+    pub const fn holds(self, bytes: usize, memory_bytes: usize) -> bool {
+        bytes <= self.bytes && memory_bytes <= self.memory_bytes
+    }
+}
+
+/// The largest sizes that the servers of a format can read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Sizes {
+    /// That of a value.
+    pub value: Size,
+    /// That of a transaction.
+    pub mutation: Size,
+    /// That of a node with all its names and values.
+    pub node: Size,
+}
+
+impl Sizes {
+    /// Those of the formats before 24.
+    pub const SMALL: Self = Self {
+        value: Size::new(16 << 10, 512 << 10),
+        mutation: Size::new(32 << 10, 1 << 20),
+        node: Size::new(48 << 10, 1 << 20),
+    };
+    const LARGE: Self = Self {
+        value: Size::new(MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES),
+        mutation: Size::new(MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES),
+        node: Size::new(MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES),
+    };
+
+    /// Returns the sizes that a format allows.
+    #[must_use]
+    pub const fn of(format: Format) -> Self {
+        if format.includes(24) {
+            Self::LARGE
+        } else {
+            Self::SMALL
+        }
+    }
+}
+
+/// The maximum size of all of a player's [data](crate::player_data).
+pub const MAX_RECORD: Size = Sizes::SMALL.value;
 
 const _: () = assert!(MAX_DATAGRAM_BYTES + 90 <= MAX_UDP_PAYLOAD_BYTES);
 const _: () = assert!(MAX_MUTATION_BYTES + 1024 <= MAX_FRAME_BYTES);

@@ -12,8 +12,9 @@ use crate::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     memory,
     network::Resource,
+    note::Note,
     player_data::mirror_id,
-    room_part::{RoomFault, RoomPart},
+    room_part::{Operation, RoomFault, RoomPart},
     scene_file::{LevelName, SceneFile},
     short_text::{Reason, Role},
     simulation::SimulationClaim,
@@ -191,6 +192,8 @@ pub enum Mutation {
     /// Records the file of a level. It must be the transaction's only step. A player without
     /// [`Access::Server`] can only name a level that is new to the world. Since format 24.
     NameLevel(LevelName),
+    /// Tells the leader something. It is never in the log.
+    Note(Box<Note>),
 }
 
 /// An amount to add to whatever value a property has when the transaction takes effect.
@@ -604,23 +607,54 @@ impl Transaction {
         self.steps.iter().any(leaves_room)
     }
 
-    /// Replaces the steps that servers with this format cannot read by one without an effect.
+    /// Replaces the steps that a log of this format cannot hold by one without an effect.
     pub fn restrict_to(&mut self, format: Format) {
         if format.includes(24) {
             return;
         }
         for step in &mut self.steps {
             if matches!(step, Mutation::SetDormant { .. } | Mutation::NameLevel(_)) {
-                *step = Mutation::Locate { nodes: Vec::new() };
+                *step = Mutation::NOTHING;
             }
         }
     }
 
-    /// Whether any step is an [`Addition`].
+    /// Removes the notes and the guards that a leader of a release before format 24 cannot read.
+    pub fn drop_notes(&mut self) {
+        (self.guards).retain(|guard| !matches!(guard, Guard::Seen(_)) && !guard.is_leaders());
+        self.steps.retain(|step| !matches!(step, Mutation::Note(_)));
+        if self.steps.is_empty() {
+            self.steps.push(Mutation::NOTHING);
+        }
+    }
+
+    /// Whether a step is an [`Addition`].
     #[must_use]
     pub fn has_additions(&self) -> bool {
         let mut steps = self.steps.iter();
         steps.any(|step| matches!(step, Mutation::Add(_)))
+    }
+
+    /// Whether a step is a [`Mutation::SetProperties`].
+    #[must_use]
+    pub fn has_writes(&self) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|step| matches!(step, Mutation::SetProperties { .. }))
+    }
+
+    /// The index of the [`Guard::Seen`], if there is one.
+    #[must_use]
+    pub fn seen(&self) -> Option<LogIndex> {
+        self.guards.iter().find_map(|guard| match guard {
+            Guard::Seen(index) => Some(*index),
+            _ => None,
+        })
+    }
+
+    /// Whether the leader needs the values of all earlier entries to decide on the transaction.
+    #[must_use]
+    pub fn reads_latest(&self) -> bool {
+        self.has_additions() || self.seen().is_some()
     }
 }
 
@@ -630,6 +664,31 @@ const _: () = assert!(size_of::<PropertySpec>() <= memory::PROPERTY_BYTES);
 const _: () = assert!(size_of::<PropertyShape>() <= memory::PROPERTY_BYTES);
 
 impl Mutation {
+    /// A step without an effect, which every format has.
+    pub const NOTHING: Self = Self::Locate { nodes: Vec::new() };
+
+    /// Returns the values that the step stores or passes on.
+    pub fn values(&self) -> impl Iterator<Item = &Value> {
+        let (mut specs, mut shapes, mut written) = (&[][..], &[][..], &[][..]);
+        let (mut plain, mut operations, mut dormant) = (&[][..], &[][..], &[][..]);
+        match self {
+            Self::Spawn(spawn) => specs = &spawn.properties,
+            Self::Reshape(reshape) => shapes = &reshape.properties,
+            Self::SetProperties { properties, .. } => written = properties,
+            Self::Call { arguments, .. } => plain = arguments,
+            Self::Add(addition) => plain = std::slice::from_ref(&addition.amount),
+            Self::InRoom(part) => operations = &part.operations,
+            Self::SetDormant { values, .. } => dormant = values,
+            _ => {}
+        }
+        (plain.iter())
+            .chain(written.iter().map(|(_, value)| value))
+            .chain(specs.iter().map(|spec| &spec.value))
+            .chain(shapes.iter().filter_map(|shape| shape.value.as_ref()))
+            .chain(operations.iter().flat_map(Operation::values))
+            .chain(dormant.iter().map(|kept| &kept.value))
+    }
+
     /// Returns the [mirror](crate::player_data) whose properties the step writes.
     #[must_use]
     pub const fn written_mirror(&self) -> Option<NodeId> {
@@ -655,13 +714,14 @@ impl Mutation {
         }
     }
 
-    fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         let slot = |value: &Value| memory::PROPERTY_BYTES + value.memory_bytes();
         let content = match self {
             Self::Spawn(spawn) => spawn.memory_bytes(),
             Self::Reshape(reshape) => reshape.memory_bytes(),
             Self::SetDormant { values, .. } => DormantValue::memory_bytes(values),
             Self::NameLevel(level) => level.name.len(),
+            Self::Note(note) => note.memory_bytes(),
             Self::InRoom(part) => part.memory_bytes(),
             Self::Add(addition) => slot(&addition.amount),
             Self::Despawn { .. }
@@ -751,6 +811,12 @@ impl Reshape {
     }
 }
 
+impl From<Note> for Mutation {
+    fn from(note: Note) -> Self {
+        Self::Note(Box::new(note))
+    }
+}
+
 impl From<Mutation> for Transaction {
     fn from(mutation: Mutation) -> Self {
         Self {
@@ -803,6 +869,24 @@ pub enum Guard {
         /// The [hash](crate::player_data::value_hash) of the expected value.
         hash: u64,
     },
+    /// The proposer had seen the log up to this entry. Its writes to confirmed properties that
+    /// others have changed since are merged, or fail with [`Rejection::Conflict`]. The leader
+    /// evaluates and removes this guard.
+    Seen(LogIndex),
+    /// The transaction also holds this many earlier proposals of a [bundle](crate::bundle). Only
+    /// the leader adds this guard. Since format 24.
+    Covers(u8),
+    /// The proposer may write and despawn this node without owning it, because it answers a call
+    /// that preceded the change of owner. Only the leader adds this guard. Since format 24.
+    WasAuthority(NodeId),
+}
+
+impl Guard {
+    /// Whether the guard grants something, and so does not count in a player's proposal.
+    #[must_use]
+    pub const fn is_leaders(self) -> bool {
+        matches!(self, Self::Covers(_) | Self::WasAuthority(_))
+    }
 }
 
 /// Why a transaction was rejected.
@@ -909,6 +993,17 @@ pub enum Rejection {
     /// The offset is [too long](crate::attachment::MAX_REACH_M), or is no pose.
     #[error("{0} is out of its holder's reach")]
     OutOfReach(NodeId),
+    /// The write would replace a value that its author had not [seen](Guard::Seen).
+    #[error("another player has changed the property of {node} at the same time{}",
+        if *.is_number { ": use SyncedTransaction.add_to_property() to count" } else { "" })]
+    Conflict {
+        /// The written node.
+        node: NodeId,
+        /// The first property whose changes collide.
+        property: PropertyId,
+        /// Whether the written value is an integer or a float.
+        is_number: bool,
+    },
 }
 
 macro_rules! limits {
@@ -969,6 +1064,9 @@ ListedPlayers = "number of players for whom a node is visible individually (use 
     Spawns = "number of scenes per player (despawn some, or raise the spawner's limit_per_player)",
     /// The limits of a [player's data](crate::player_data).
     PlayerData = "size of a player's data (16 KiB in all, 8 sections of 62 properties)",
+    /// The [sizes](crate::limits::Sizes::SMALL) of a format before 24.
+    BeforeUpgrade = "16 KiB per value and 32 KiB per transaction, until the server's operator runs \
+                     `synced maintenance finalize`",
 }
 
 impl Rejection {
@@ -1006,6 +1104,7 @@ impl Rejection {
             Self::RoundEnded(_) => "round_ended",
             Self::SocketFull(_) => "socket_full",
             Self::OutOfReach(_) => "out_of_reach",
+            Self::Conflict { .. } => "conflict",
             Self::Room(fault) => fault.code(),
             Self::Exhausted(resource) => resource.code(),
         }

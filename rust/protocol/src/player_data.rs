@@ -15,7 +15,7 @@ use crate::{
     bounded,
     id::{NodeId, PlayerId, PropertyId},
     identity::PlayerIdentity,
-    limits::{MAX_PROPERTIES, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_VALUE_MEMORY_BYTES},
+    limits::{MAX_PROPERTIES, MAX_RECORD, MAX_VALUE_DEPTH},
     value::Value,
 };
 
@@ -54,8 +54,7 @@ pub fn fits_record<'a>(entries: impl Iterator<Item = (String, &'a Value)>) -> bo
 /// Whether the dictionary of a record is small and shallow enough to be stored.
 #[must_use]
 pub fn is_within_limits(record: &Value) -> bool {
-    record.encoded_len() <= MAX_VALUE_BYTES
-        && record.memory_bytes() <= MAX_VALUE_MEMORY_BYTES
+    MAX_RECORD.holds(record.encoded_len(), record.memory_bytes())
         && record.depth() <= MAX_VALUE_DEPTH
 }
 

@@ -14,9 +14,10 @@ use crate::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, Term},
     identity::PlayerIdentity,
     intent::{StoredIntent, TransactionMessage},
+    limits::Sizes,
     message::{Admission, JoinKeyHash, LiveEntry, LivePose, LogEntry, NetworkHash, SnapshotPart},
     moderation::{ModerationRecord, RoomBan},
-    mutation::{Rejection, Transaction},
+    mutation::{Limit, Mutation, Rejection, Transaction},
     presence::AwayReport,
     refusal::GameId,
     scene_file::LevelName,
@@ -348,6 +349,28 @@ pub enum ReplicaError {
 /// Returns the same errors as [`control::encode`].
 pub fn encode(format: Format, message: &impl control::Message) -> Result<Bytes, DecodeError> {
     control::encode_behind(&[format.number()], format, message)
+}
+
+/// Checks the limits of a transaction that are lower in a format before 24.
+///
+/// # Errors
+/// Returns [`Rejection::TooLarge`] if a server of that format could not read the transaction.
+pub fn check_size(transaction: &Transaction, format: Format) -> Result<(), Rejection> {
+    let (
+        Sizes {
+            value, mutation, ..
+        },
+        memory_bytes,
+    ) = (Sizes::SMALL, transaction.memory_bytes());
+    // Nothing is larger encoded than in memory.
+    if format.includes(24) || memory_bytes <= value.bytes {
+        return Ok(());
+    }
+    let mut values = transaction.steps.iter().flat_map(Mutation::values);
+    let fits = values.all(|each| value.holds(each.encoded_len(), each.memory_bytes()))
+        && encode(Format::NEWEST, transaction)
+            .is_ok_and(|bytes| mutation.holds(bytes.len(), memory_bytes));
+    (fits.then_some(())).ok_or(Rejection::TooLarge(Limit::BeforeUpgrade))
 }
 
 /// Decodes a message of any known format. Allocation is bounded as in [`control::decode`].

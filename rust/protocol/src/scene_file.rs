@@ -123,6 +123,8 @@ pub struct WorldFiles {
     /// Whether the host cannot update the files of spawned scenes: the server has scene rules, or
     /// its format has no files.
     pub has_fixed_scenes: bool,
+    /// Whether the server knows the spawners, and enforces their limits.
+    pub limits_spawns: bool,
 }
 
 #[cfg(test)]

@@ -247,6 +247,12 @@ impl Value {
         matches!(self.tag(), 4..=6 | 18..=29)
     }
 
+    /// Whether the value is an array, a dictionary or a packed array.
+    #[must_use]
+    pub const fn is_container(&self) -> bool {
+        matches!(self.tag(), 18..=29)
+    }
+
     /// The value's [`frame_weight`](memory::frame_weight), in bytes.
     #[must_use]
     pub fn frame_weight(&self) -> usize {

@@ -119,6 +119,8 @@ pub struct Departure<G: Game> {
     pub is_held: bool,
     /// See [`SessionQueries::may_despawn`](crate::SessionQueries::may_despawn).
     pub may_despawn: bool,
+    /// Whether a script had queued the root itself for deletion.
+    pub was_queued: bool,
     /// Whether the root is that of a scene which a script has loaded, such as a level.
     pub is_opened_scene: bool,
     /// Whether the root is parked if its parent has left the tree too.

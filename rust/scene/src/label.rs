@@ -41,6 +41,8 @@ pub enum Label {
     Locations,
     /// The extension tells the world which file a level has.
     LevelName,
+    /// The extension tells the leader which of the nodes that scripts build this game has.
+    Holds,
     /// The extension opens a section of this player's data, or sends its assignments.
     PlayerData,
 }
@@ -103,7 +105,7 @@ impl TransactionLabel {
             match *guard {
                 Guard::Exists { node } | Guard::OwnerIs { node, .. } => lasting(node).hash(hasher),
                 Guard::VersionIs { node, property, .. } => (lasting(node), property).hash(hasher),
-                Guard::SpawnLimit { .. } | Guard::ValueIs { .. } => {}
+                _ => {}
             }
         }
         for step in &transaction.steps {

@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     mutation::Mutation,
+    presence::Presence,
     whereabouts::{Destination, LevelText},
 };
 
@@ -26,11 +27,29 @@ pub fn send_all_to<G: Game>(game: &mut G, file: LevelText) {
 /// Follows a new destination of the host. A player who joins may be there already.
 pub fn follow_host<G: Game>(game: &mut G, is_joining: bool) {
     let host = game.roster().whereabouts(game.roster().acting_host());
-    if let Some(host) = host.filter(|host| host.destination.supersedes(game.levels().destination()))
+    follow(game, host.map(|host| host.destination), is_joining);
+}
+
+/// Lets a player who becomes the host among sleepers continue where the last host has sent them.
+///
+/// Only a host's destination is trusted otherwise. Here, each of the others could have had the role
+/// by staying awake.
+pub fn take_over<G: Game>(game: &mut G) {
+    let (roster, me) = (game.roster(), game.link().me);
+    let others = || roster.players().keys().filter(|player| **player != me);
+    if roster.acting_host() == me
+        && others().all(|player| roster.presence(*player) != Presence::Present)
     {
-        let destination = host.destination;
-        let has_arrived = is_joining && game.level_of_file(destination.file.as_str()).is_some();
-        game.levels_mut().head_for(&destination, has_arrived);
+        let known = others().filter_map(|player| Some(roster.whereabouts(*player)?.destination));
+        let newest = known.reduce(|one, other| if other.supersedes(&one) { other } else { one });
+        follow(game, newest, true);
+    }
+}
+
+fn follow<G: Game>(game: &mut G, destination: Option<Destination>, may_have_arrived: bool) {
+    if let Some(to) = destination.filter(|to| to.supersedes(game.levels().destination())) {
+        let has_arrived = may_have_arrived && game.level_of_file(to.file.as_str()).is_some();
+        game.levels_mut().head_for(&to, has_arrived);
     }
 }
 

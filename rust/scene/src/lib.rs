@@ -16,6 +16,7 @@
 //! | [`Game`] | what the extension and the simulator implement |
 //! | [`ReplicatedNodes`] | the session's nodes, whether or not the tree has them |
 //! | [`PendingProposals`] | this player's undecided changes |
+//! | [`pace::Pace`] | the rate at which this player may propose them |
 //! | [`SessionRoster`], [`SessionQueries`] | the players and their rights |
 //! | [`LevelState`], [`levels`] | this player's levels and rounds |
 //!
@@ -28,6 +29,7 @@ mod level_state;
 pub mod levels;
 mod life;
 mod node_map;
+pub mod pace;
 mod pool_name;
 mod property_key;
 mod proposals;

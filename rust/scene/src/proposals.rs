@@ -194,6 +194,7 @@ impl Pending {
             | Label::Disconnect
             | Label::Locations
             | Label::LevelName
+            | Label::Holds
             | Label::PlayerData => true,
         }
     }

@@ -282,6 +282,22 @@ impl ReplicatedNodes {
         }
     }
 
+    /// The number of nodes, including the vacant ones.
+    pub fn count(&self) -> usize {
+        self.nodes.len() + self.vacant.len()
+    }
+
+    /// The scenes that a player has spawned with a spawner, whoever owns them now.
+    pub fn spawned_by_player(
+        &self,
+        spawner: SpawnerId,
+        player: PlayerId,
+    ) -> impl Iterator<Item = NodeId> {
+        let [first, last] =
+            [0, u32::MAX].map(|counter| (spawner, NodeId::spawned(player, counter)));
+        self.spawned.range(first..=last).map(|(_, id)| *id)
+    }
+
     /// Records a confirmed parent.
     pub fn set_parent(&mut self, id: NodeId, parent: ParentRef) {
         if let Some(node) = self.nodes.get_mut(&id) {

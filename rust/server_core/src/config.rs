@@ -5,11 +5,13 @@ use synced_protocol::{
     input::MAX_BATCH_FRAMES,
     limits::{
         MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES, MAX_LIVE_VALUE_BYTES, MAX_MUTATION_BYTES,
-        MAX_PEER_FRAME_BYTES, MAX_PROPOSALS_IN_FLIGHT, MAX_UNSUBSCRIBED_NODES, MAX_WORLD_BYTES,
+        MAX_PEER_FRAME_BYTES, MAX_PROPOSAL_BYTES_IN_FLIGHT, MAX_PROPOSAL_FRAMES_IN_FLIGHT,
+        MAX_PROPOSALS_IN_FLIGHT, MAX_UNSUBSCRIBED_NODES, MAX_WORLD_BYTES,
     },
     live::MAX_UP_DATAGRAM_BYTES,
     message::{Game, ResumeToken},
     presence::RESUME_GRACE,
+    price::CHANGE_BYTES_PER_SECOND,
     push::PushConfig,
     rate_limit::RateLimit,
     sketch::Epsilon,
@@ -31,26 +33,20 @@ pub const PLAYERS_MAX: u32 = 128;
 pub const NETWORK_PLAYERS_MIN: usize = 16;
 /// The quota for the changes of all players of one network, in bytes. The burst allows loading a
 /// level, and the rate suits receivers with slow connections.
-pub const NETWORK_CHANGES: RateLimit = RateLimit::new(512 << 10, 8 << 20);
-/// The minimum cost of a transaction step against [`NETWORK_CHANGES`] and [`NETWORK_PACE`], in
-/// bytes. Every player has to apply the step, however short it is.
-pub const STEP_BYTES_MIN: usize = 256;
-/// The ratio at which a transaction's decoded [memory](synced_protocol::memory) is charged: this
-/// many bytes cost at least one byte of [`NETWORK_CHANGES`] and [`NETWORK_PACE`]. Every player has
-/// to decode and queue the transaction.
-pub const MEMORY_PER_CHANGE_BYTE: usize = 8;
+pub const NETWORK_CHANGES: RateLimit = RateLimit::new(CHANGE_BYTES_PER_SECOND, 8 << 20);
 /// The maximum size of all proposals that wait for [`NETWORK_PACE`], in bytes. One network may use
 /// half of the free space; further proposals are rejected.
 pub const PACED_BYTES_MAX: usize = 64 << 20;
-/// The maximum number of proposals per connection that wait for pacing, and separately for a
-/// decision. The protocol allows far fewer, so a client that exceeds this is disconnected.
-pub const WAITING_PROPOSALS_MAX: usize = 16 * MAX_PROPOSALS_IN_FLIGHT;
+/// The maximum number of frames per connection that wait for pacing. The protocol allows far fewer,
+/// so a client that exceeds this is disconnected.
+pub const WAITING_PROPOSALS_MAX: usize = 16 * MAX_PROPOSAL_FRAMES_IN_FLIGHT;
+/// The same for a player's proposals that wait for a decision.
+pub const UNDECIDED_PROPOSALS_MAX: usize = MAX_PROPOSALS_IN_FLIGHT + WAITING_PROPOSALS_MAX;
 /// The maximum size of one player's undecided proposals, in bytes. Further proposals are rejected.
-pub const UNDECIDED_BYTES_MAX: usize =
-    MAX_PROPOSALS_IN_FLIGHT * (MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES);
+pub const UNDECIDED_BYTES_MAX: usize = MAX_PROPOSAL_BYTES_IN_FLIGHT;
 /// The rate limit, in bytes, for forwarding the changes from one network. Changes beyond the burst
 /// are queued, so that they do not delay other players' changes.
-pub const NETWORK_PACE: RateLimit = RateLimit::new(512 << 10, 256 << 10);
+pub const NETWORK_PACE: RateLimit = RateLimit::new(CHANGE_BYTES_PER_SECOND, 256 << 10);
 /// The quota for the live data of all players of one network, in bytes. It suffices for 30 players
 /// with tracked hands.
 pub const NETWORK_STREAMS: RateLimit = RateLimit::new(1 << 20, 128 << 10);
@@ -140,7 +136,7 @@ pub const GAME_SERVER_WAIT_MAX: Micros = Micros::from_secs(3);
 pub const RETRY_WHEN_BEHIND: Micros = Micros::from_millis(100);
 /// When a player resumes, this many of its latest proposals are checked for rejections by another
 /// server. The number exceeds the largest burst that a client can send.
-pub const SKIPPED_REJECTIONS_MAX: u64 = 4_096;
+pub const SKIPPED_REJECTIONS_MAX: u64 = UNDECIDED_PROPOSALS_MAX as u64;
 /// The maximum number of proposals that wait for the log.
 pub const APPEND_QUEUE_MAX: usize = 1_024;
 /// The maximum number of scenes that mods may have spawned in a room. Players can make a mod spawn,

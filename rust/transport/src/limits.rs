@@ -72,7 +72,7 @@ pub const CHARGED_CLOCK_TIME_MAX: Duration = Duration::from_millis(1);
 pub const SITE_PORT_WORK: RateLimit = RateLimit::new(500_000, 15_000);
 
 /// The flow control window of a player's stream, in bytes.
-pub const STREAM_WINDOW_BYTES: u32 = 256 * 1024;
+pub const STREAM_WINDOW_BYTES: u32 = 288 * 1024;
 /// The maximum number of unacknowledged stream bytes that QUIC buffers.
 pub const SEND_WINDOW_BYTES: u64 = 512 * 1024;
 /// The capacity of a player connection's send queue. If the queue overflows, the connection is

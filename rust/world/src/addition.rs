@@ -58,7 +58,9 @@ fn resolve(
     Ok(Mutation::SetProperties { node, properties })
 }
 
-pub(crate) fn last_written(steps: &[Mutation], id: NodeId, property: PropertyId) -> Option<&Value> {
+/// Returns the value that a transaction's steps last give to a property.
+#[must_use]
+pub fn last_written(steps: &[Mutation], id: NodeId, property: PropertyId) -> Option<&Value> {
     steps.iter().rev().find_map(|step| match step {
         Mutation::SetProperties { node, properties } if *node == id => properties
             .iter()

@@ -11,8 +11,8 @@ use synced_protocol::{
     dormant::DormantValue,
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     limits::{
-        MAX_NODE_BYTES, MAX_NODE_MEMORY_BYTES, MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH,
-        MAX_WORLD_BYTES, MAX_WORLD_MEMORY_BYTES,
+        MAX_NODES, MAX_TOUCHED_NODES, MAX_TREE_DEPTH, MAX_WORLD_BYTES, MAX_WORLD_MEMORY_BYTES,
+        Size, Sizes,
     },
     message::{NetworkHash, Tombstone},
     mutation::{Limit, ParentRef, Rejection, Reshape},
@@ -84,6 +84,8 @@ pub(crate) struct Tree {
     waives_quotas: bool,
     /// The format of the entry that is being applied.
     format: Format,
+    /// Whether nodes may be as large as in any format, whatever [`format`](Self::format) allows.
+    takes_any_size: bool,
     /// The nodes that are not public.
     private_nodes: BTreeSet<NodeId>,
     /// The nodes that have dormant values.
@@ -216,6 +218,14 @@ impl Tree {
 
     pub(crate) const fn follow_rules_of(&mut self, format: Format) {
         self.format = format;
+        self.takes_any_size = false;
+    }
+
+    /// Accepts the worlds of every format: the first counts least, and the last has the largest
+    /// nodes.
+    pub(crate) const fn follow_loosest_rules(&mut self) {
+        self.format = Format::ALL[0];
+        self.takes_any_size = true;
     }
 
     /// Sets whether changes may exceed the quota of a network.
@@ -719,9 +729,8 @@ impl Tree {
     ) -> Result<ParentRef, Rejection> {
         let node = self.get(id)?;
         let growth = parent.path.len().saturating_sub(node.parent().path.len());
-        if node.bytes() + growth > MAX_NODE_BYTES
+        if !(self.node_size_max()).holds(node.bytes() + growth, node.memory_bytes() + growth)
             || self.bytes + reserved.bytes + growth > self.bytes_max()
-            || node.memory_bytes() + growth > MAX_NODE_MEMORY_BYTES
             || self.memory_bytes + reserved.memory_bytes + growth > MAX_WORLD_MEMORY_BYTES
         {
             parent.path.clear();
@@ -828,6 +837,16 @@ impl Tree {
         Ok(result)
     }
 
+    /// A view does not know the format of its server's log.
+    const fn node_size_max(&self) -> Size {
+        Sizes::of(if self.is_view || self.takes_any_size {
+            Format::NEWEST
+        } else {
+            self.format()
+        })
+        .node
+    }
+
     /// Accounts for a node that was added or has changed size.
     fn resize(
         &mut self,
@@ -840,8 +859,8 @@ impl Tree {
         }
         self.account(creator, before, now);
         let excess = usize::from(self.is_view) * VIEW_EXCESS_BYTES;
-        if now.bytes > MAX_NODE_BYTES + excess || now.memory_bytes > MAX_NODE_MEMORY_BYTES + excess
-        {
+        let max = self.node_size_max();
+        if now.bytes > max.bytes + excess || now.memory_bytes > max.memory_bytes + excess {
             return Err(Rejection::TooLarge(Limit::NodeBytes));
         }
         // A world that an earlier format has filled can be above the limit, and must still shrink.

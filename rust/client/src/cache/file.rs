@@ -235,7 +235,7 @@ fn write_group(
             continue;
         }
         let bytes = frame_weight(node.bytes(), node.memory_bytes());
-        if part_bytes + bytes > MAX_FRAME_BYTES / 2 {
+        if part_bytes + bytes > MAX_FRAME_BYTES / 8 {
             write_part(append, std::mem::take(&mut part))?;
             part_bytes = 0;
         }

@@ -12,7 +12,7 @@ use synced_world::Effect;
 use super::{Session, prediction::Prediction};
 use crate::{
     event::{CommitEnd, SessionEvent},
-    proposals::NeverSent,
+    proposals::{NeverSent, PendingProposal},
     replica::{self, UpdateParts},
 };
 
@@ -67,7 +67,10 @@ impl Session {
         match self.proposals.resolve(wire_seq) {
             Ok(Some(pending)) if pending.is_rejection_reported => {}
             Ok(Some(pending)) if pending.is_between_rooms => self.emit_aborted(pending.seq, reason),
-            Ok(Some(pending)) => self.emit_rejected(pending.seq, reason),
+            Ok(Some(pending)) => match pending.to_repeat(reason) {
+                Some(despawn) => self.propose(pending.seq, despawn),
+                None => self.emit_rejected(pending.seq, reason),
+            },
             Ok(None) => {}
             Err(NeverSent) => self.protocol_error(),
         }
@@ -105,7 +108,9 @@ impl Session {
             self.protocol_error();
             return;
         };
-        if !self.apply(earlier, update, own) {
+        let covered = std::iter::from_fn(|| self.proposals.pop_covered(wire_seq?));
+        let covered = Vec::from_iter(covered);
+        if !self.apply(earlier, update, &covered, own) {
             // The next tick ends the session, with the true reason.
             if self.events.is_out_of_memory() {
                 return;
@@ -119,15 +124,25 @@ impl Session {
 
     fn proposal_confirmed(&mut self, wire_seq: ClientSeq) {
         if let Ok(Some(pending)) = self.proposals.resolve(wire_seq) {
-            self.meter.counters.confirmed += 1;
-            let span = self.now.since(pending.proposed_at);
-            self.meter.confirm.record(span);
+            self.count_confirmed(&pending);
         }
     }
 
+    fn count_confirmed(&mut self, pending: &PendingProposal) {
+        self.meter.counters.confirmed += 1;
+        let span = self.now.since(pending.proposed_at);
+        self.meter.confirm.record(span);
+    }
+
     /// Applies an update to the replica and emits its events. Returns `false` if the replica has
-    /// diverged.
-    fn apply(&mut self, earlier: UpdateParts, update: Update, own: Option<ClientSeq>) -> bool {
+    /// diverged. `covered` are the proposals that precede `own` in the same entry.
+    fn apply(
+        &mut self,
+        earlier: UpdateParts,
+        update: Update,
+        covered: &[PendingProposal],
+        own: Option<ClientSeq>,
+    ) -> bool {
         let Update { log_index, hlc, .. } = update;
         let end = CommitEnd {
             log_index,
@@ -150,6 +165,11 @@ impl Session {
             return false;
         };
         self.after_commit(&end);
+        for pending in covered {
+            self.count_confirmed(pending);
+            let own = Some(pending.seq);
+            self.emit(SessionEvent::CommitEnd(CommitEnd { own, ..end }));
+        }
         self.emit(SessionEvent::CommitEnd(end));
         // After a failover, the new server may assume that the replica has a node at the edge of
         // the range. The repair brings the node, but not its calls.

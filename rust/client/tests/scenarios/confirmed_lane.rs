@@ -179,7 +179,7 @@ fn the_outcome_of_proposals_decided_while_disconnected_may_be_unknown() {
 #[test]
 fn an_oversized_proposal_is_rejected_locally_without_a_sequence_gap() {
     let mut script = ScriptedServer::up();
-    let bytes = Value::PackedByteArray(vec![0; 16_000]);
+    let bytes = Value::PackedByteArray(vec![0; 100_000]);
     let huge = Mutation::Call {
         node: NodeId(1),
         method: "eat".into(),

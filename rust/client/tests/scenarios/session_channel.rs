@@ -147,7 +147,7 @@ fn a_game_that_pauses_misses_no_commit_and_catches_up() {
 fn events_that_overflow_the_ring_buffer_are_retried_without_a_wake_up() {
     let (mut channel, mut session, _) = channel_pair();
     let rejected = |channel: &mut SessionChannel| {
-        let huge = synced_protocol::value::Value::PackedByteArray(vec![0; 20_000]);
+        let huge = synced_protocol::value::Value::PackedByteArray(vec![0; 140_000]);
         channel.propose(Mutation::Call {
             node: NodeId(1),
             method: "eat".into(),
@@ -184,7 +184,7 @@ fn the_driver_runs_until_the_game_reads_the_last_event_or_drops_the_channel() {
             method: "eat".into(),
             arguments: vec![synced_protocol::value::Value::PackedByteArray(vec![
                 0;
-                20_000
+                140_000
             ])],
             receivers: Receivers::Everyone,
         });

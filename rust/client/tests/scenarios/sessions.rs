@@ -12,7 +12,7 @@ use crate::common::{
 use synced_client::{
     RetryPolicy, SessionConfig,
     event::EndReason,
-    limits::{PROPOSAL_BURST_MAX, PROPOSALS_IN_FLIGHT_MAX, PROPOSALS_PER_SECOND_MAX},
+    limits::{PROPOSAL_BURST_MAX, PROPOSALS_PER_SECOND_MAX},
 };
 use synced_protocol::{
     id::{NodeId, PlayerId},
@@ -202,9 +202,11 @@ fn a_rate_limited_proposal_never_takes_effect() {
     assert!(rejected > 100, "{rejected}");
 }
 
-// All proposals in flight may arrive together with a whole burst.
-const _: () =
-    assert!(Limits::DEFAULT.proposals.burst >= PROPOSAL_BURST_MAX + PROPOSALS_IN_FLIGHT_MAX as u32);
+// All frames in flight may arrive together with a whole burst.
+const _: () = assert!(
+    Limits::DEFAULT.proposals.burst
+        >= PROPOSAL_BURST_MAX + synced_protocol::limits::MAX_PROPOSAL_FRAMES_IN_FLIGHT as u32
+);
 const _: () = assert!(Limits::DEFAULT.proposals.per_second >= PROPOSALS_PER_SECOND_MAX);
 
 /// Holds back all packets sent during `span` until it ends.

@@ -1,6 +1,6 @@
 //! Tests when a leader acquires its lease, and how long the lease lasts.
 
-use synced_protocol::{id::GroupId, limits::MAX_FRAME_BYTES, time::Micros};
+use synced_protocol::{id::GroupId, limits::PART_BYTES, time::Micros};
 
 use crate::{
     RaftRole,
@@ -174,7 +174,7 @@ fn heartbeats_are_sent_before_all_other_messages() {
     let (mut replica, now) = serving_leader();
     let (term, last) = (replica.status().term.0, replica.status().last.0);
     for _ in 0..20 {
-        let data = vec![1; MAX_FRAME_BYTES];
+        let data = vec![1; PART_BYTES];
         replica.consensus.propose(GroupId(0), data.into()).unwrap();
     }
     replica.run_outputs(now);

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use synced_consensus::{Consensus, PeerLane, RaftEvent, RaftOutput};
 use synced_protocol::{
     id::{GroupId, LogIndex, ServerId, Term},
-    limits::MAX_FRAME_BYTES,
+    limits::PART_BYTES,
     link::{Event, Logic, Output},
     peer::{PeerEvent, PeerLogic, PeerOutput},
     time::Micros,
@@ -37,7 +37,7 @@ impl AppliedEntries {
     pub(crate) fn parts(&self) -> Vec<Bytes> {
         let mut parts = vec![Vec::new()];
         for (index, data) in &self.entries {
-            if parts.last().unwrap().len() + data.len() + 12 > MAX_FRAME_BYTES {
+            if parts.last().unwrap().len() + data.len() + 12 > PART_BYTES {
                 parts.push(Vec::new());
             }
             let part = parts.last_mut().unwrap();

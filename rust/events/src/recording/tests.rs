@@ -279,7 +279,7 @@ fn hostile_records_with_valid_checksums_are_reported_as_damage() {
     let endless = damage(vec![ViewChange::Host(ANN); 5_000], false, 200);
     assert!(endless.to_string().contains("update memory"), "{endless}");
 
-    let huge = Room::new().damage_of(record::KIND_TICK, time, &[&[0; 100_000]], 1);
+    let huge = Room::new().damage_of(record::KIND_TICK, time, &[&vec![0; 300_000]], 1);
     assert!(huge.to_string().contains("record exceeds"), "{huge}");
     let late = Room::new().damage_of(record::KIND_TICK, Micros(u64::MAX), &[], 1);
     assert_eq!(late, DecodeError::OutOfRange { what: "time" }.into());

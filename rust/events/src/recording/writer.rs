@@ -5,7 +5,7 @@ use synced_protocol::{
     control::{encode, encode_update},
     error::DecodeError,
     hlc::HlcTimestamp,
-    limits::MAX_FRAME_BYTES,
+    limits::PART_BYTES,
     message::ServerMessage,
     time::Micros,
     versions::Format,
@@ -46,7 +46,7 @@ impl Writer {
             }
             Content::Snapshot(world) => {
                 let (digest, hlc) = (world.digest(), HlcTimestamp::from_physical(self.time));
-                for part in SnapshotWriter::new(*world, hlc, MAX_FRAME_BYTES) {
+                for part in SnapshotWriter::new(*world, hlc, PART_BYTES) {
                     self.put_frame(digest, &encode(&ServerMessage::Snapshot(part))?);
                 }
             }

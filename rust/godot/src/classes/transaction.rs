@@ -29,7 +29,7 @@ use crate::{
     send::{
         call, propose,
         room_parts::{self, RoomParts},
-        written,
+        writes, written,
     },
     state::{DataLabel, OptimisticChange, PropertyKey, Proposal, TransactionLabel, Urgency},
 };
@@ -109,7 +109,9 @@ impl SyncedTransaction {
         })
     }
 
-    /// Sets a synchronized property. A number is converted to the property's type.
+    /// Sets a synchronized property. A number is converted to the property's type. Like an
+    /// assignment, it is merged with another player's change that this game has not seen yet, or
+    /// else the transaction is rejected with `conflict`.
     #[func]
     fn set_property(
         &mut self,
@@ -398,6 +400,9 @@ impl SyncedTransaction {
         }
         proposal.label = label.of(&proposal.transaction);
         let seq = session.with(|state| {
+            if !proposal.transaction.is_between_rooms() {
+                writes::add_seen(state, &mut proposal.transaction);
+            }
             let steps = state.player_data.own_steps(&proposal.transaction);
             let seq = state.propose(proposal)?;
             state.player_data.track(seq, steps);

@@ -86,6 +86,17 @@ pub(crate) fn set(root: &Gd<Node>, path: &str, value: &Variant) {
     }
 }
 
+/// Godot does not tell which variables have setters. GDScript compiles an inline one into a method
+/// with a name of its own, and others are known by the usual names.
+fn has_setter(node: &Gd<Node>, name: &str) -> bool {
+    let named = format!("set_{}", name.trim_start_matches('_'));
+    let is_native = || ClassDb::singleton().class_has_method(&node.get_class().to_string(), &named);
+    node.is_instance_valid()
+        && (node.has_method(&format!("@{name}_setter"))
+            || node.has_method(&format!("_{named}"))
+            || node.has_method(&named) && !is_native())
+}
+
 /// The properties that start an effect, by class. The engine resets each to `false` or an empty
 /// name when the effect ends, which happens at a different time on each machine.
 const EFFECTS: [(&str, &str); 8] = [
@@ -120,6 +131,7 @@ struct Resolved {
     global: Option<Gd<Node>>,
     /// Whether the node had a script when the property was resolved, so that setters may run.
     is_scripted: bool,
+    has_setter: bool,
     meaning: Meaning,
     motion: NodeMotion,
     distortion: Option<Box<Distortion>>,
@@ -253,6 +265,7 @@ impl PropertyTarget {
             notifier: is_pose.then(|| node.instance_id_unchecked()),
             global: (is_pose && first.starts_with("global_")).then(|| node.clone()),
             is_scripted,
+            has_setter: is_scripted && has_setter(&node, first),
             meaning,
             motion,
             distortion,
@@ -273,6 +286,7 @@ impl PropertyTarget {
             notifier: None,
             global: None,
             is_scripted: false,
+            has_setter: false,
             meaning: Meaning::Plain,
             motion: NodeMotion::None,
             distortion: None,
@@ -313,6 +327,11 @@ impl PropertyTarget {
     /// Whether setting the property may run a script.
     pub(crate) fn is_scripted(&self) -> bool {
         self.0.is_scripted
+    }
+
+    /// Whether the property is a script's variable with a setter, as far as that can be known.
+    pub(crate) fn has_setter(&self) -> bool {
+        self.0.has_setter
     }
 
     /// Whether the property starts an animation, a sound or particles, which need the tree.
@@ -489,6 +508,17 @@ impl PropertyReader {
             Self::Direct(node, name, _) => node.get(name),
             Self::Resolved(target) => target.read(),
         }
+    }
+
+    /// The file of the node's script, or else what kind of property this is.
+    pub(crate) fn origin(&self) -> String {
+        let Self::Direct(node, name, _) = self else {
+            return "a pose or a component".to_owned();
+        };
+        let script = node.get(&"script".into());
+        let script = script.and_then(|script| script.try_to::<Gd<Resource>>().ok());
+        let file = script.map(|script| script.get_path().to_string());
+        (file.filter(|file| !file.is_empty())).unwrap_or_else(|| format!("\"{name}\""))
     }
 
     pub(crate) fn prefetch_node(&self) {

@@ -15,6 +15,10 @@ use synced_protocol::{
 
 use super::{directory::NodeDirectory, math, raw::EngineValue};
 
+/// The limits of a value that is copied. They lie far above those of a value that is sent.
+const COPIED_DEPTH_MAX: usize = 64;
+const COPIED_ITEMS_MAX: usize = 2 * MAX_VALUE_BYTES;
+
 /// Why a Variant cannot be sent over the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Unsupported {
@@ -60,7 +64,7 @@ impl fmt::Display for Unsupported {
             ),
             Self::TooDeep => write!(
                 f,
-                "the value is nested more than {MAX_VALUE_DEPTH} levels deep"
+                "the value is nested more than {MAX_VALUE_DEPTH} levels deep, or contains itself"
             ),
             Self::TooLarge => write!(f, "the value is larger than {MAX_VALUE_BYTES} bytes"),
             Self::TooLargeToStream => write!(
@@ -111,7 +115,7 @@ pub(crate) fn is_supported(kind: VariantType) -> bool {
 
 /// Converts a Variant to a network value.
 pub(crate) fn to_value(variant: &Variant, directory: &NodeDirectory) -> Result<Value, Unsupported> {
-    let value = value_at(variant, directory, 0)?;
+    let value = value_at(variant, directory, 0, &mut { MAX_VALUE_BYTES })?;
     if !value.has_sound_numbers() {
         return Err(Unsupported::NotANumber);
     }
@@ -219,9 +223,37 @@ pub(crate) fn to_variant(value: &Value, directory: &NodeDirectory) -> Variant {
     }
 }
 
-/// Returns a deep copy, because arrays are shared by reference and a script must not modify the
-/// session's copy. `current` returns the value being replaced, which is needed because a typed
-/// array can only be replaced by a typed array.
+/// Returns a deep copy of a value that a script has made, or null if that is not
+/// [finite](is_finite).
+pub(crate) fn copy(value: &EngineValue) -> EngineValue {
+    if is_finite(value) {
+        detached(value, EngineValue::default).into_owned()
+    } else {
+        EngineValue::default()
+    }
+}
+
+/// Whether Godot can copy and compare a value in a bounded time. It follows every path through a
+/// container that contains itself.
+pub(crate) fn is_finite(value: &Variant) -> bool {
+    fn walk(value: &Variant, depth: usize, items_left: &mut usize) -> bool {
+        let kind = value.get_type();
+        *items_left = items_left.saturating_sub(1);
+        let mut inner = |item: &Variant| walk(item, depth + 1, items_left) && *items_left > 0;
+        match kind {
+            _ if depth > COPIED_DEPTH_MAX => false,
+            VariantType::ARRAY => (value.to::<AnyArray>().iter_shared()).all(|item| inner(&item)),
+            VariantType::DICTIONARY => (value.to::<AnyDictionary>().iter_shared())
+                .all(|(key, value)| inner(&key) && inner(&value)),
+            _ => true,
+        }
+    }
+    walk(value, 0, &mut { COPIED_ITEMS_MAX })
+}
+
+/// Returns a deep copy of a [finite](is_finite) value, because arrays are shared by reference and a
+/// script must not modify the session's copy. `current` returns the value being replaced, which is
+/// needed because a typed array can only be replaced by a typed array.
 pub(crate) fn detached<'a>(
     variant: &'a EngineValue,
     current: impl FnOnce() -> EngineValue,
@@ -280,15 +312,34 @@ const fn is_packed(kind: VariantType) -> bool {
     )
 }
 
+/// Returns a lower bound on a value's encoded size, without the elements of a container.
+fn least_bytes(variant: &Variant, kind: VariantType) -> usize {
+    1 + match kind {
+        VariantType::STRING => variant.to::<GString>().len(),
+        VariantType::STRING_NAME => variant.to::<StringName>().len(),
+        VariantType::PACKED_STRING_ARRAY => {
+            let items: PackedStringArray = variant.to();
+            let items = items.as_slice().iter().take(MAX_VALUE_BYTES);
+            items.map(|item| 1 + item.len()).sum()
+        }
+        kind if is_packed(kind) => variant.call("size", &[]).to::<i64>() as usize,
+        _ => 0,
+    }
+}
+
+/// Stops as soon as the value is certain to exceed `bytes_left`, however large it is.
 fn value_at(
     variant: &Variant,
     directory: &NodeDirectory,
     depth: usize,
+    bytes_left: &mut usize,
 ) -> Result<Value, Unsupported> {
     if depth > MAX_VALUE_DEPTH {
         return Err(Unsupported::TooDeep);
     }
     let kind = variant.get_type();
+    let left = bytes_left.checked_sub(least_bytes(variant, kind));
+    *bytes_left = left.ok_or(Unsupported::TooLarge)?;
     let value = match kind {
         VariantType::NIL => Value::Nil,
         VariantType::BOOL => Value::Bool(variant.to()),
@@ -324,15 +375,15 @@ fn value_at(
             let items: AnyArray = variant.to();
             let items = items
                 .iter_shared()
-                .map(|item| value_at(&item, directory, depth + 1));
+                .map(|item| value_at(&item, directory, depth + 1, bytes_left));
             Value::Array(items.collect::<Result<_, _>>()?)
         }
         VariantType::DICTIONARY => {
             let pairs: AnyDictionary = variant.to();
             let pairs = pairs.iter_shared().map(|(key, value)| {
                 Ok((
-                    value_at(&key, directory, depth + 1)?,
-                    value_at(&value, directory, depth + 1)?,
+                    value_at(&key, directory, depth + 1, bytes_left)?,
+                    value_at(&value, directory, depth + 1, bytes_left)?,
                 ))
             });
             Value::Dictionary(pairs.collect::<Result<_, _>>()?)

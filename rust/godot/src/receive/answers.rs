@@ -172,6 +172,11 @@ pub(super) fn rejected(
     if pending.is_automatic() {
         return automatic_rejected(session, seq, pending, reason);
     }
+    if let Rejection::Conflict { node, property, .. } = reason
+        && !undo_writes(session, pending, PropertyKey { node, property }, seq)
+    {
+        return;
+    }
     let code = rejection_code(reason);
     let is_meant = |change: &&OptimisticChange| !matches!(change, OptimisticChange::FreedBelow(_));
     let meant = changes.iter().filter(is_meant);
@@ -181,6 +186,7 @@ pub(super) fn rejected(
     let is_here = in_other_room.is_none();
     let described = in_other_room
         .or_else(|| session.with(|state| rejections::failed_guard(state, pending, reason)))
+        .or_else(|| session.with(|state| rejections::conflict(state, reason)))
         .unwrap_or_else(|| describe(session, reason, &nodes));
     let described = with_data_properties(described, pending, reason);
     let message = GString::from(&described);
@@ -207,6 +213,27 @@ pub(super) fn rejected(
         }
     }
     emit_rejection(session, seq, code, &described);
+}
+
+/// Undoes the pending writes to a property that has had a conflict, so that the script's next write
+/// builds on the confirmed value. Returns `false` if the game has been told of this one already.
+fn undo_writes(
+    session: &SessionHandle,
+    pending: &Pending,
+    at: PropertyKey,
+    seq: ClientSeq,
+) -> bool {
+    if !pending.changes.contains(&OptimisticChange::Property(at)) {
+        return true;
+    }
+    let undone_until = session.with(|state| Some(state.scene.property(at)?.basis().undone_until));
+    if Some(seq) <= undone_until {
+        return pending.changes.len() > 1;
+    }
+    show_confirmed(session, at, |state| {
+        state.scene.property_mut(at)?.undo_pending()
+    });
+    true
 }
 
 /// Reverts a proposal that the extension has made on its own.

@@ -8,7 +8,7 @@ use synced_transport::clock;
 
 use super::{
     answers, between_rooms, contacts, host_role, lifecycle, messages, nodes, players, prefetch,
-    replay, rpc_call, script_free,
+    replay, rpc_call, script_free, unsent,
 };
 use crate::{
     scene::{
@@ -25,6 +25,11 @@ const EVENTS_PER_CLOCK_READING: u32 = 16;
 /// The estimated time that the engine takes to free one node. Nodes are freed at the end of the
 /// frame, outside this pass.
 const FREE_COST: Micros = Micros(5);
+/// A commit that has waited this long adds the budget to its frame once more, and twice as long a
+/// wait adds it twice. Otherwise a game that spawns more than the budget allows would never catch
+/// up.
+const BEHIND_TIME: Micros = Micros::from_millis(100);
+const EXTRA_BUDGETS_MAX: u64 = 3;
 /// A departure of up to this size is not split, so that `player_left` finds the player's nodes.
 const DEPARTURE_EVENTS_AT_ONCE: usize = 64;
 
@@ -32,8 +37,17 @@ const DEPARTURE_EVENTS_AT_ONCE: usize = 64;
 ///
 /// A commit is applied within one frame. The exceptions can touch thousands of independent nodes:
 /// a player's departure, the end of a round, the world at a join, and a seek.
-pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut ReparentLimit) -> u64 {
+///
+/// `propose_writes` sends what scripts have written to a node, before an event can replace that or
+/// take the right to it.
+pub(crate) fn run(
+    session: &SessionHandle,
+    budget: Micros,
+    reparents: &mut ReparentLimit,
+    propose_writes: fn(&SessionHandle, NodeId),
+) -> u64 {
     session.with(|state| state.connection.step());
+    unsent::find(session, propose_writes);
     let mut pass = ApplyPass::new(clock::now(), budget);
     let mut new_owner: Option<nodes::OwnerChange> = None;
     authored::advance(session, pass.deadline);
@@ -87,7 +101,9 @@ pub(crate) fn run(session: &SessionHandle, budget: Micros, reparents: &mut Repar
             ScriptedEvent::Other(event) => {
                 // A call or a confirmation must find the data that precedes it in the log.
                 player_data::follow_news(session);
+                let answering = unsent::answering(session, &event);
                 apply(session, event);
+                answering.inspect(|id| propose_writes(session, *id));
             }
         }
     }
@@ -123,6 +139,9 @@ fn end_pass(session: &SessionHandle) {
 struct ApplyPass {
     now: Micros,
     deadline: Micros,
+    budget: Micros,
+    /// How many times the budget has been added to the deadline again.
+    extra_budgets: u64,
     applied: u64,
     /// The number of events since the clock was last read.
     since_reading: u32,
@@ -153,6 +172,8 @@ impl ApplyPass {
         Self {
             now,
             deadline: now + budget,
+            budget,
+            extra_budgets: 0,
             applied: 0,
             since_reading: 0,
             within_commit: false,
@@ -236,8 +257,12 @@ impl ApplyPass {
         self.applied += 1;
         self.since_reading += 1;
         self.within_commit = event.is_part_of_commit();
-        if matches!(event, SessionEvent::CommitEnd(_)) {
+        if let SessionEvent::CommitEnd(end) = event {
             self.read_clock();
+            let due = (self.now.since(end.received_at).0 / BEHIND_TIME.0).min(EXTRA_BUDGETS_MAX);
+            let more = due.saturating_sub(self.extra_budgets);
+            self.extra_budgets += more;
+            self.deadline = self.deadline + Micros(more * self.budget.0);
         }
     }
 

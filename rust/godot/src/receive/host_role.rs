@@ -14,12 +14,17 @@ use synced_scene::SessionQueries;
 use super::{nodes, players};
 use crate::{
     engine::placement,
-    scene::confirm,
+    scene::{confirm, levels},
     state::{SessionHandle, SessionState},
 };
 
 pub(super) fn changed(session: &SessionHandle, host: PlayerId) {
-    session.with(|state| state.roster.set_host(host));
+    session.with(|state| {
+        state.roster.set_host(host);
+        if state.connection.is_joined() {
+            levels::take_over(state);
+        }
+    });
     hand_over(session, None);
 }
 

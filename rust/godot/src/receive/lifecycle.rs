@@ -43,6 +43,7 @@ pub(super) fn joined(session: &SessionHandle, joined: &Joined) {
     session.with(|state| {
         state.joined(joined);
         levels::follow_host(state, !joined.resumed);
+        levels::take_over(state);
         levels::report(state);
     });
     // The request precedes the declarations, which may be thousands.

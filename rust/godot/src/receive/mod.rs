@@ -19,3 +19,4 @@ pub(crate) mod reports;
 pub(crate) mod room_lists;
 pub(crate) mod rpc_call;
 mod script_free;
+mod unsent;

@@ -96,9 +96,19 @@ pub(super) fn failed_guard(
                 name.unwrap_or_default()
             )
         }
-        Guard::SpawnLimit { .. } | Guard::ValueIs { .. } => return None,
+        _ => return None,
     };
     Some(format!("{reason}: {call}"))
+}
+
+/// Names the property that another player has changed, if that is the reason.
+pub(super) fn conflict(state: &SessionState, reason: Rejection) -> Option<String> {
+    let Rejection::Conflict { node, property, .. } = reason else {
+        return None;
+    };
+    let name = report::property_path(state, PropertyKey { node, property })?;
+    let named = format!("\"{name}\" of {}", state.path_of(node));
+    Some((reason.to_string()).replace(&format!("the property of {node}"), &named))
 }
 
 /// Prints that the result of a script's request is unknown, unless a script handles that.

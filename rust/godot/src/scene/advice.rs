@@ -135,7 +135,8 @@ fn for_change(code: &str) -> Option<&'static str> {
         "room_unavailable" => "Try again later",
         "not_transferable" => "Transfer the outermost spawned scene",
         "same_room" => "Name each room once, and compare it with SyncedSession.get_room_code()",
-        "not_despawnable" | "spawn_limit" | "rules_failed" | "locked" | "conflict" => "",
+        "not_despawnable" | "spawn_limit" | "rules_failed" | "locked" => "",
+        "conflict" => "Read the present value, and change it again",
         "no_identity" | "cannot_spawn" | "not_loaded" | "unsupported_value" => "",
         "address_work"
         | "address_memory"

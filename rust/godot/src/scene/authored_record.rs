@@ -5,7 +5,7 @@ use synced_protocol::id::NodeId;
 
 use super::{deferred, targets};
 use crate::{
-    engine::{pose, raw::EngineValue, variant},
+    engine::{pose, variant},
     state::{AuthoredNode, AuthoredValue, SessionHandle},
 };
 
@@ -50,14 +50,15 @@ pub(crate) fn record(session: &SessionHandle, id: NodeId) {
                     .as_ref()
                     .and_then(|known| known.value(index))
                     .cloned();
-                let local = before.or_else(|| target.read())?;
+                let local = before
+                    .or_else(|| target.read())
+                    .filter(|local| variant::is_finite(local))?;
                 let value = session.with(|state| variant::to_value(&local, &state.directory));
                 Some(AuthoredValue {
                     index,
                     target,
                     is_global: pose::is_global(path),
-                    value: value
-                        .map_err(|_| variant::detached(&local, EngineValue::default).into_owned()),
+                    value: value.map_err(|_| variant::copy(&local)),
                     last: None,
                 })
             });

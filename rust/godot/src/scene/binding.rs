@@ -22,7 +22,7 @@ use crate::{
         raw::EngineValue,
         variant,
     },
-    state::{PropertyKey, SessionHandle, SessionQueries, SessionState, SyncedProperty},
+    state::{PropertyKey, SessionHandle, SessionQueries, SessionState, Snapshot, SyncedProperty},
 };
 
 /// Updates properties that refer to nodes which have since entered the scene.
@@ -110,6 +110,9 @@ fn bind_properties(session: &SessionHandle, id: NodeId) -> Option<Work<SessionSt
         let sequel = attach(state, id, properties)?;
         Some((sequel, state.scene.snapshots_mut().remove(&id)))
     })?;
+    if let Some(snapshot) = &snapshot {
+        session.with(|state| base_writes_on(state, id, snapshot));
+    }
     if is_own_proposal {
         return Some(sequel);
     }
@@ -128,8 +131,11 @@ fn bind_properties(session: &SessionHandle, id: NodeId) -> Option<Work<SessionSt
             .as_ref()
             .is_some_and(|known| known.overwritten(index).is_some())
     };
-    let properties = targets.into_iter().zip(values);
-    for (at, (target, (value, _))) in PropertyKey::all_of(id).zip(properties) {
+    let mut properties =
+        Vec::from_iter(PropertyKey::all_of(id).zip(targets.into_iter().zip(values)));
+    // A setter may read the plain variables.
+    properties.sort_by_key(|(_, (target, _))| target.has_setter());
+    for (at, (target, (value, _))) in properties {
         if !is_written(at.property.0.into()) && target.get() != value {
             let moved = root
                 .as_ref()
@@ -151,6 +157,19 @@ fn bind_properties(session: &SessionHandle, id: NodeId) -> Option<Work<SessionSt
         pose.apply(&root);
     }
     Some(sequel)
+}
+
+/// Records that scripts have written over the scene's values, and have not seen the session's.
+fn base_writes_on(state: &mut SessionState, id: NodeId, snapshot: &Snapshot) {
+    let count = state.scene.properties_mut(id).len();
+    for (index, at) in PropertyKey::all_of(id).take(count).enumerate() {
+        if let Some(before) = snapshot.overwritten(index)
+            && let Ok(before) = variant::to_value(before, &state.directory)
+            && let Some(property) = state.scene.property_mut(at)
+        {
+            property.base_on(before);
+        }
+    }
 }
 
 /// Returns the confirmed values as Variants, or an error if the scene and the session list

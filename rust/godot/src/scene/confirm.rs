@@ -89,6 +89,9 @@ pub(crate) fn confirm_value(
     let me = state.connection.me();
     let is_own_write = state.proposals.has_write(at);
     let is_pose = !matches!(value, Value::Body(_));
+    let seen = state.replicated.log_index();
+    let is_own_commit =
+        (state.connection.channel()).is_some_and(|channel| channel.is_within_own_commit());
     let confirmed = state.replicated.value_mut(at)?;
     let shown = variant::to_engine(&value, &state.directory);
     state
@@ -111,6 +114,9 @@ pub(crate) fn confirm_value(
         is_simulated && !is_own_write && !is_held && node.binding()?.was_written_by(version);
     let property = node.binding_mut()?.property_mut(at.property)?;
     property.take_diverged_at();
+    if !is_own_commit && version > property.version() {
+        property.written_by_other(seen);
+    }
     if property.is_suspended() {
         property.live_mut()?.confirmed_by_physics(version);
         state.attachments.mounted_mut(at.node)?.has_final_pose = true;
@@ -178,20 +184,17 @@ pub(crate) fn property_path(state: &SessionState, at: PropertyKey) -> Option<&St
 pub(crate) fn wrote(
     state: &mut SessionState,
     id: NodeId,
-    properties: &[(PropertyId, Value)],
+    properties: Vec<(PropertyId, Value)>,
     seq: ClientSeq,
 ) {
     for (property, value) in properties {
-        let shown = variant::to_engine(value, &state.directory);
-        let at = PropertyKey {
-            node: id,
-            property: *property,
-        };
+        let shown = variant::to_engine(&value, &state.directory);
+        let at = PropertyKey { node: id, property };
         state
             .references
-            .wrote(at, value, |id| state.directory.contains(id));
+            .wrote(at, &value, |id| state.directory.contains(id));
         if let Some(property) = state.scene.property_mut(at) {
-            property.wrote(shown, seq);
+            property.wrote(shown, value, seq);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps what scripts do to the nodes of a large scene that wait for their binding.
+//! Keeps what scripts do to the nodes of a new or a large scene that wait for their binding.
 //!
 //! Such a node is bound as soon as it is used. A value that a script has written meanwhile then
 //! stays, and change detection sends it or reports it like any other write.
@@ -16,6 +16,20 @@ use crate::{
 
 /// Records the values of the nodes that begin to wait. Runs scripts.
 pub(crate) fn begin(session: &SessionHandle, nodes: &[NodeId]) {
+    for id in watch(session, nodes) {
+        need(session, id);
+    }
+}
+
+/// Records the values of a scene that has just become the current one. What scripts write from now
+/// on is a change, and no longer a part of the scene. Runs getters.
+pub(crate) fn watch_queued(session: &SessionHandle) {
+    let queued = session.with(|state| state.connection.is_joined().then(|| state.lives.queued()));
+    watch(session, &queued.unwrap_or_default());
+}
+
+/// Returns the nodes that cannot wait.
+fn watch(session: &SessionHandle, nodes: &[NodeId]) -> Vec<NodeId> {
     let mut urgent = Vec::new();
     for &id in nodes {
         let targets = targets::resolve(session, id).unwrap_or_default();
@@ -24,21 +38,26 @@ pub(crate) fn begin(session: &SessionHandle, nodes: &[NodeId]) {
             // Hands, and what they hold, must go on.
             let is_urgent = node.tracker().is_some() || state.attachments.get(id).is_some();
             urgent.extend(is_urgent.then_some(id));
-            // Physics moves a body, and the binding of an ancestor changes a global pose.
-            let is_watched = |(path, lane): &(String, Lane)| {
+            if state.scene.snapshots().contains_key(&id) {
+                return None;
+            }
+            // Physics moves a body, and the binding of an ancestor changes a global pose. A script
+            // that moves a node in every frame must go on from its saved place.
+            let is_watched = |(index, (path, lane)): (usize, &(String, Lane))| {
                 *lane != Lane::Body
+                    && !(*lane == Lane::Live && node.config().policy.is_saved(index))
                     && !(pose::is_global(path) && tree::synced_ancestors(state, id).count() > 0)
             };
             Some(Vec::from_iter(
-                node.config().properties.iter().map(is_watched),
+                node.config().properties.iter().enumerate().map(is_watched),
             ))
         });
         if let Some(watched) = watched {
             let snapshot = Rc::new(Snapshot::of(targets.into_iter().zip(watched)));
-            session.with(|state| _ = state.scene.snapshots_mut().entry(id).or_insert(snapshot));
+            session.with(|state| state.scene.snapshots_mut().insert(id, snapshot));
         }
     }
-    urgent.into_iter().for_each(|id| need(session, id));
+    urgent
 }
 
 /// Whether a node waits for a later frame.

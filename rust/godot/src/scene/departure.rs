@@ -68,6 +68,7 @@ fn describe(
         home: left.home().map(str::to_owned),
         is_held,
         may_despawn: state.may_despawn(id, is_held),
+        was_queued: root.is_queued_for_deletion(),
         is_opened_scene: left.spawned_with().is_none()
             && root.get_owner().is_none()
             && !root.get_scene_file_path().is_empty(),

@@ -180,6 +180,7 @@ impl Game for SessionState {
     fn before_report(&mut self) {
         travel::depart(self);
         levels::name_levels(self);
+        super::built::report_entered(self);
     }
 
     fn instance(&self, id: NodeId) -> Option<Instance<'_, TreeNode>> {

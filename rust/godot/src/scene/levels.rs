@@ -3,7 +3,7 @@
 use godot::prelude::*;
 use synced_protocol::mutation::Mutation;
 use synced_scene::LifeEvent;
-pub(crate) use synced_scene::levels::{follow_host, report, send_all_to};
+pub(crate) use synced_scene::levels::{follow_host, report, send_all_to, take_over};
 
 use super::parts::SyncedParts;
 use crate::{

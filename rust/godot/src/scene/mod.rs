@@ -8,6 +8,7 @@ pub(crate) mod audience;
 pub(crate) mod authored;
 pub(crate) mod authored_record;
 pub(crate) mod binding;
+pub(crate) mod built;
 pub(crate) mod confirm;
 pub(crate) mod confirmed_write;
 pub(crate) mod contacts;

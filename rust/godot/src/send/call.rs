@@ -7,12 +7,13 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     messaging::{Channel, Delivery, Recipients, Service},
     mutation::{Mutation, Receivers},
+    price,
     services::UnreliableCall,
     value::Value,
 };
 use synced_scene::SessionQueries;
 
-use super::propose;
+use super::{limits, propose};
 use crate::{
     engine::{rpc::RpcMethod, variant},
     receive::rpc_call::{self, CallRefusal},
@@ -188,6 +189,14 @@ impl OutgoingCall {
                 rpc_call::invoke(session, id, &self.rpc.name, &self.arguments, me);
             }
             return SENT_UNRELIABLY;
+        }
+        if let Some(id) = id {
+            if let Err(refusal) = session.with(|state| limits::admit_call(state, id)) {
+                refusal.report(session, node, &format!("{api}(\"{}\")", self.rpc.name));
+                return 0;
+            }
+            let arguments = self.arguments.iter().map(price::of_value).sum::<usize>();
+            limits::charge_call(session, id, price::ENTRY_BYTES + arguments);
         }
         propose::propose(session, node, api, |node, state| {
             let method = self.rpc.name.to_string();

@@ -9,8 +9,7 @@ use smallvec::SmallVec;
 use synced_physics::{BodyEvent, CARRIED_REST_TIME_MAX, Mover};
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
-    limits::MAX_TREE_DEPTH,
-    mutation::{Access, Guard, Mutation, Transaction},
+    mutation::{Access, Guard},
     time::Micros,
     value::Value,
 };
@@ -18,12 +17,12 @@ use synced_scene::SessionQueries;
 use synced_transport::clock;
 use synced_world::Proposer;
 
-use super::{jumps, teleport};
+use super::{teleport, writes};
 use crate::{
     engine::{
         difference,
         directory::NodeDirectory,
-        error_log,
+        error_log::{self, Severity},
         property::PropertyWrite,
         raw::EngineValue,
         tick_stamp::FrameTime,
@@ -31,12 +30,12 @@ use crate::{
     },
     scene::{
         advice::{self, Goal},
-        confirm, listeners, owner_only, report, unseen,
+        confirm, listeners, report, unseen,
     },
     state::{
         ActiveNode, Activity, LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey,
-        PropertyState, Proposal, RestingProperty, SMALL_LEVEL_NODES, SceneNode, SessionHandle,
-        SessionState, Source, SyncedProperty, TURNS, WatchList, WatchedProperty,
+        PropertyState, RestingProperty, SceneNode, SessionHandle, SessionState, Source,
+        SyncedProperty, TURNS, WatchList, WatchedProperty,
     },
 };
 
@@ -61,7 +60,9 @@ pub(crate) struct ChangeDetector {
     calmed: Vec<NodeId>,
     /// The active nodes that have nothing more to do.
     idle: Vec<(NodeId, Vec<RestingProperty>)>,
-    has_warned: bool,
+    has_hinted: bool,
+    /// The nodes without polling that were found changed in this frame.
+    unmarked: Vec<NodeId>,
 }
 
 /// The results of a comparison. The first five fields are drained after each node.
@@ -88,6 +89,8 @@ struct Findings {
     refused: Vec<RefusedWrite>,
     /// The live properties that were written right after an unowned spawn.
     set_after_spawn: Vec<PropertyKey>,
+    /// The variables that were written without `mark_changed()`.
+    unmarked: Vec<PropertyKey>,
 }
 
 /// A local write that is not sent to the session.
@@ -158,8 +161,19 @@ impl ChangeDetector {
             state.span().is_some()
         });
         list.poll(now, is_scan, &mut self.changed, &mut self.calmed);
-        let excess = list.excess().filter(|_| !self.has_warned);
+        if !self.has_hinted
+            && error_log::is_debug_build()
+            && let Some((time, script, share)) = list.costly_script()
+        {
+            self.has_hinted = true;
+            report_cost(time, &script, share);
+        }
         session.with(|state| {
+            let is_unpolled = |id: &NodeId| {
+                let node = state.scene.get(*id);
+                node.is_some_and(|node| !node.config().polls_changes)
+            };
+            (self.unmarked).extend(self.changed.iter().copied().filter(is_unpolled));
             self.changed.drain(..).for_each(|id| state.scene.wake(id));
             list.update(&mut state.scene);
         });
@@ -177,10 +191,6 @@ impl ChangeDetector {
             }
         });
         self.report(session);
-        if let Some(id) = excess {
-            self.has_warned = true;
-            report_excess(session, id);
-        }
     }
 
     /// Sends the first movement of resting nodes in its frame. The engine reports one by the
@@ -222,9 +232,19 @@ impl ChangeDetector {
         for (id, properties) in self.idle.drain(..) {
             list.rest(id, properties, now);
         }
-        for (node, written) in self.found.written.drain(..) {
-            propose_with_jumps(session, node, written, now);
+        for node in self.unmarked.drain(..) {
+            let written = self.found.written.iter().filter(|(id, _)| *id == node);
+            let mut written = written.flat_map(|(_, values)| values).map(|(property, _)| {
+                let property = *property;
+                PropertyKey { node, property }
+            });
+            let is_variable = |at: &PropertyKey| {
+                session.with(|state| Some(state.scene.property(*at)?.target().notifier()))
+                    == Some(None)
+            };
+            self.found.unmarked.extend(written.find(is_variable));
         }
+        writes::propose_frame(session, &mut self.found.written, now);
     }
 
     /// Reverts and reports the writes that are not sent. Runs scripts.
@@ -243,6 +263,9 @@ impl ChangeDetector {
         }
         for at in self.found.set_after_spawn.drain(..) {
             report_set_after_spawn(session, at);
+        }
+        for at in self.found.unmarked.drain(..) {
+            report_unmarked(session, at);
         }
     }
 
@@ -371,13 +394,25 @@ impl WriteRights {
             let source = match property.is_live() {
                 false if self.may_write => Source::Confirmed,
                 true if self.holds(property) => Source::Live,
-                _ => Source::Foreign,
+                _ => Source::Stray,
             };
             let value = property.snapshot((*value)?.as_ref()?);
-            Some(RestingProperty::new(&watched.target, value, source))
+            Some(RestingProperty::new(
+                node.id,
+                &watched.target,
+                value,
+                source,
+            ))
         });
         let mut all = Vec::with_capacity(watched().count());
         all.extend(kept);
+        if !self.polls_changes && self.may_write && error_log::is_debug_build() {
+            let variables = properties.iter().filter_map(SyncedProperty::shown);
+            let unpolled = variables.filter(|shown| shown.target.notifier().is_none());
+            all.extend(unpolled.map(|PropertyWrite { target, value }| {
+                RestingProperty::new(node.id, &target, value, Source::Stray)
+            }));
+        }
         Some(all)
     }
 }
@@ -449,6 +484,11 @@ impl Comparison<'_> {
                     found.refused.push(self.refused(at, reason));
                 }
             },
+            PropertyState::Live(live) if is_held && is_endless(live, value) => {
+                found.revert(watched, live.seen().clone());
+                let reason = WriteRefusal::Unsupported(Unsupported::TooDeep);
+                found.refused.push(self.refused(at, reason));
+            }
             PropertyState::Live(live) if is_held => {
                 self.compare_live(live, at, value, is_body, found)
             }
@@ -575,6 +615,11 @@ impl Comparison<'_> {
     }
 }
 
+/// Whether a live property has got a value that can be neither copied nor sent.
+fn is_endless(live: &LiveProperty, value: &EngineValue) -> bool {
+    variant::is_container(value.kind()) && live.seen() != value && !variant::is_finite(value)
+}
+
 impl Findings {
     /// The number of findings that have not been handled yet.
     const fn len(&self) -> usize {
@@ -618,7 +663,7 @@ impl Findings {
                 property,
                 version,
             };
-            propose(state, node, vec![(property, value)], Some(guard));
+            writes::propose(state, node, vec![(property, value)], Some(guard));
         }
         if !self.changed.is_empty() {
             self.written.push((node, std::mem::take(&mut self.changed)));
@@ -626,114 +671,25 @@ impl Findings {
     }
 }
 
-/// Proposes a node's written values and its jumps in one transaction, after proposing any jumps of
-/// its ancestors. Runs getters, which may free any node.
-pub(crate) fn propose_with_jumps(
-    session: &SessionHandle,
-    node: NodeId,
-    mut written: Vec<(PropertyId, Value)>,
-    now: Micros,
-) {
-    written.retain(|&(property, _)| {
-        let at = PropertyKey { node, property };
-        let is_awaited = session.with(|state| owner_only::is_awaited(state, at));
-        if is_awaited {
-            let path = session.with(|state| report::property_path(state, at).map(str::to_owned));
-            let message = format!(
-                "property \"{}\" was changed locally but is not synced: it is owner-only, and its \
-                 real value arrives with the ownership. Wait for ownership_changed before you \
-                 write it",
-                path.unwrap_or_default()
-            );
-            report::error_at(session, node, &message);
-        }
-        !is_awaited
-    });
-    let above = |id: &NodeId| session.with(|state| jumps::held_ancestor(state, *id));
-    for ancestor in std::iter::successors(above(&node), above).take(MAX_TREE_DEPTH) {
-        let mut jumped = Vec::new();
-        jumps::append(session, ancestor, &mut jumped, now);
-        session.with(|state| {
-            if !jumped.is_empty()
-                && state.may_write(ancestor)
-                && state.write_order.is_first_jump(ancestor)
-            {
-                propose(state, ancestor, jumped, None);
-            }
-        });
-    }
-    jumps::append(session, node, &mut written, now);
-    if !written.is_empty() {
-        let containers: SmallVec<_, 8> = written
-            .iter()
-            .filter(|(_, value)| matches!(value, Value::Array(_) | Value::Dictionary(_)))
-            .map(|&(property, _)| PropertyKey { node, property })
-            .collect();
-        session.with(|state| {
-            unseen::keep_all(state, node, &mut written);
-            // A reference waits for the spawn of its node, which must not delay the other values.
-            let first = state.write_order.span_of(node, &Value::Nil);
-            let is_late = |(_, value): &mut (_, _)| state.write_order.span_of(node, value) > first;
-            let late = Vec::from_iter(written.extract_if(.., is_late));
-            for values in [written, late]
-                .into_iter()
-                .filter(|values| !values.is_empty())
-            {
-                propose(state, node, values, None);
-            }
-        });
-        for at in containers {
-            unseen::read_back(session, at);
-        }
-    }
-}
-
-/// Proposes written values. With a `guard`, the game is not notified of the result.
-fn propose(
-    state: &mut SessionState,
-    node: NodeId,
-    properties: Vec<(PropertyId, Value)>,
-    guard: Option<Guard>,
-) {
-    let change = |(property, _): &(PropertyId, Value)| {
-        let property = *property;
-        let at = PropertyKey { node, property };
-        match guard {
-            Some(_) => OptimisticChange::EffectEnd(at),
-            None => OptimisticChange::Property(at),
-        }
-    };
-    let changes = properties.iter().map(change).collect();
-    let transaction = Transaction {
-        guards: guard.into_iter().collect(),
-        steps: vec![Mutation::SetProperties {
-            node,
-            properties: properties.clone(),
-        }],
-    };
-    let spans = properties
-        .iter()
-        .map(|(_, value)| state.write_order.span_of(node, value));
-    let span = spans.max().unwrap_or_default();
-    let proposal = Proposal::with_changes(transaction, changes);
-    if let Some(seq) = state.propose_in(Some(span), proposal) {
-        if state.span().is_some() {
-            state.write_order.follows(node, span);
-        }
-        confirm::wrote(state, node, &properties, seq);
-    }
-}
-
-fn report_excess(session: &SessionHandle, id: NodeId) {
-    let message = format!(
-        "this is one of more than {SMALL_LEVEL_NODES} nodes whose variables are polled, so those \
-         at rest are read in turns. A change can be 250 ms late, out of order, or missed if it is \
-         undone first. Turn off poll_changes where a script can call mark_changed(). See \
-         docs/lanes.md"
+fn report_cost(time: Micros, script: &str, share: f32) {
+    let text = format!(
+        "polling the synced variables takes {:.1} ms per frame, {:.0}% of it for {script}",
+        time.as_secs_f64() * 1e3,
+        share * 100.0
     );
-    if let Some(node) = session.with(|state| state.synced_node(id)) {
-        report::warning(&node, &message);
-    }
+    let advice =
+        ". Turn off poll_changes where a script can call mark_changed(). See docs/lanes.md";
+    error_log::print(Severity::Notice, "SyncedSession", &text, advice);
+}
+
+fn report_unmarked(session: &SessionHandle, at: PropertyKey) {
+    let path = session.with(|state| report::property_path(state, at).map(str::to_owned));
+    let message = format!(
+        "property \"{}\" was changed without mark_changed(), although poll_changes is off. Only a \
+         debug build finds and sends such a change. Call mark_changed() after each one",
+        path.unwrap_or_default()
+    );
+    report::error_at(session, at.node, &message);
 }
 
 fn report_set_after_spawn(session: &SessionHandle, at: PropertyKey) {

@@ -380,7 +380,7 @@ fn propose_reparent(
         Transaction { guards, steps },
         changes,
     ))?;
-    confirm::wrote(state, id, &properties, seq);
+    confirm::wrote(state, id, properties, seq);
     Some(seq)
 }
 

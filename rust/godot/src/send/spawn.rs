@@ -5,12 +5,16 @@ use std::fmt;
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
     id::{ClientSeq, PlayerId},
+    mutation::Rejection,
     mutation::{Lane, Mutation, Origin, ParentRef, PropertySpec, Spawn, Transaction},
     scene_file::SceneFile,
 };
 use synced_scene::LifeEvent;
 
-use super::written;
+use super::{
+    limits::{self, Refusal},
+    written,
+};
 use crate::{
     engine::{
         pose,
@@ -20,7 +24,7 @@ use crate::{
         variant::{self, Unsupported},
     },
     scene::{
-        advice, audience, declaration,
+        advice, audience, declaration, departure,
         instance::{self, Blueprint, FUNCTION},
         physics::PhysicsScene,
         pool, report, shift, spawn_pose, spawn_properties, tree,
@@ -41,6 +45,7 @@ pub(crate) enum SpawnFault {
     Scene(SceneFault),
     Data(Unsupported),
     Unreadable,
+    Refused(Refusal),
 }
 
 impl fmt::Display for SpawnFault {
@@ -51,6 +56,7 @@ impl fmt::Display for SpawnFault {
             Self::NoParent => f.write_str("spawn_path does not point to a node"),
             Self::NoSpawner => f.write_str("its SyncedSpawner is no longer in the tree"),
             Self::Scene(fault) => fault.fmt(f),
+            Self::Refused(refusal) => refusal.fmt(f),
             Self::Data(fault) => write!(f, "invalid data: {fault}"),
             Self::Unreadable => {
                 f.write_str("one of the scene's SyncedNodes cannot be synced (see the error above)")
@@ -113,6 +119,17 @@ fn instantiate(
         return Err(SpawnFault::NoSpawner);
     }
     propose_returned(session);
+    // The despawns of freed scenes make room for this one.
+    departure::run_if_final(session);
+    if let Some(id) = spawner
+        .is_instance_valid()
+        .then(|| spawner.class().id())
+        .flatten()
+    {
+        let policy = spawner.class().policy();
+        let admitted = session.with(|state| limits::admit_spawn(state, id, policy));
+        admitted.map_err(SpawnFault::Refused)?;
+    }
     let id = session.with(|state| Some((state.connection.next_spawn_id()?, state.connection.me())));
     let (id, me) = id.ok_or(SpawnFault::NoSession)?;
     let owner = match owner {
@@ -229,15 +246,16 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
         initial,
     } = spawned;
     written::begin_operation(session, written::Subject::Node(None));
-    if propose(session, instance, *origin, std::mem::take(initial)).is_none() {
+    let proposed = propose(session, instance, *origin, std::mem::take(initial));
+    if !matches!(proposed, Some(Ok(_))) {
         let is_alive = instance.is_alive();
         if instance.root.is_instance_valid() {
             instance.root.queue_free();
         }
-        return Err(if is_alive {
-            SpawnFault::Unreadable
-        } else {
-            SpawnFault::Scene(SceneFault::Freed)
+        return Err(match proposed {
+            Some(Err(reason)) => SpawnFault::Refused(Refusal::Rejected(reason)),
+            _ if is_alive => SpawnFault::Unreadable,
+            _ => SpawnFault::Scene(SceneFault::Freed),
         });
     }
     for (id, _) in &instance.nodes {
@@ -268,6 +286,11 @@ fn set_properties(
     // A setter may free any node.
     for (name, value) in properties.iter_shared() {
         let path = PropertyPath::parse(&name.stringify().to_string()).canonical();
+        if !variant::is_finite(&value) {
+            let fault = Unsupported::TooDeep;
+            report::error(spawner, &format!("spawn: \"{path}\" is not set: {fault}"));
+            continue;
+        }
         let is_listed = listed.iter().any(|(listed, _)| *listed == path);
         if (is_listed && pose::is_pose(&path))
             || spawn_pose::is_global_below(&instance.root, parent.as_ref(), &path)
@@ -344,7 +367,7 @@ fn propose(
     instance: &SceneInstance,
     origin: Origin,
     initial: Vec<PropertySpec>,
-) -> Option<ClientSeq> {
+) -> Option<Result<ClientSeq, Rejection>> {
     if let Some(exposed) = session.with(|state| audience::exposed_part(state, instance)) {
         let message = "the node is public, but is below a private node of the same spawned \
             scene, which cannot hide it. Disable Public Visibility here too, or sync these \
@@ -405,7 +428,7 @@ fn propose_all(
     state: &mut SessionState,
     spawns: Vec<Spawn>,
     change: OptimisticChange,
-) -> Option<ClientSeq> {
+) -> Option<Result<ClientSeq, Rejection>> {
     let guards = Vec::new();
     let mut steps = spawns.iter().cloned().map(Mutation::Spawn).collect();
     audience::add_steps(
@@ -414,10 +437,11 @@ fn propose_all(
         audience::Settings::Current,
         &mut steps,
     );
-    let seq = state.propose(Proposal::with_changes(
-        Transaction { guards, steps },
-        vec![change],
-    ))?;
+    let transaction = Transaction { guards, steps };
+    if let Err(reason) = synced_client::check_sizes(&transaction) {
+        return Some(Err(reason));
+    }
+    let seq = state.propose(Proposal::with_changes(transaction, vec![change]))?;
     for spawn in spawns {
         if let Some(node) = state.synced_node(spawn.node) {
             node.class().take_unsent();
@@ -432,5 +456,5 @@ fn propose_all(
         }
         state.replicated.add_proposed(spawn);
     }
-    Some(seq)
+    Some(Ok(seq))
 }

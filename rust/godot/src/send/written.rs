@@ -12,7 +12,7 @@ use synced_protocol::{
 use synced_scene::SessionQueries;
 use synced_transport::clock;
 
-use super::change_detection::{self, ChangeDetector};
+use super::{change_detection::ChangeDetector, writes};
 use crate::{
     engine::variant,
     scene::{confirm, deferred, departure, shift},
@@ -111,7 +111,7 @@ pub(crate) fn flush(session: &SessionHandle) -> Vec<NodeId> {
     changed
 }
 
-/// Takes the last values of a node that is leaving the tree, which no turn may have read yet. Runs
+/// Takes the last values of a node that is leaving the tree, which no frame may have read yet. Runs
 /// getters.
 pub(crate) fn read_leaving(session: &SessionHandle, id: NodeId) {
     deferred::need_if_written(session, id);
@@ -188,6 +188,20 @@ pub(crate) fn finish_frame(session: &SessionHandle) {
     }
 }
 
+/// Proposes a node's writes, before the next events can take the right to them. Runs getters.
+pub(crate) fn read_now(session: &SessionHandle, id: NodeId) {
+    let list = session.with(|state| {
+        state
+            .connection
+            .is_joined()
+            .then(|| state.take_watch_list())?
+    });
+    if let Some(list) = list {
+        propose_written(session, id, false);
+        session.with(|state| state.restore_watch_list(list));
+    }
+}
+
 /// Runs `read` unless a getter has called this, which would then run again without end.
 fn with_list(session: &SessionHandle, read: impl FnOnce(&mut WatchList)) {
     shift::follow(session);
@@ -243,6 +257,6 @@ fn propose_written(session: &SessionHandle, id: NodeId, has_jumped: bool) {
         Vec::from_iter(written)
     });
     if has_jumped || !written.is_empty() {
-        change_detection::propose_with_jumps(session, id, written, clock::now());
+        writes::propose_with_jumps(session, id, written, clock::now());
     }
 }

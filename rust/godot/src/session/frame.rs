@@ -33,14 +33,14 @@ use crate::{
         arrival,
         attachments::dropping,
         attachments::{self, Moment},
-        authored, binding, hosting,
+        authored, binding, built, hosting,
         physics::PhysicsScene,
         player_data, shift,
         stray_writes::StreamProbe,
     },
     send::{
         attach, change_detection::ChangeDetector, hand_over, offsets, positions::PositionPass,
-        spawn,
+        spawn, written,
     },
     state::{AwayReason, FrameCost, FramePart, SessionHandle, SessionState, Stopwatch},
     tracker::openxr,
@@ -103,7 +103,8 @@ impl EarlyFrame {
         let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
 
         self.probe.after_scripts(session);
-        let updates = session.as_shared_code(|| apply::run(session, budget, &mut self.reparents));
+        let updates = session
+            .as_shared_code(|| apply::run(session, budget, &mut self.reparents, written::read_now));
         dropping::run(session);
         session.as_shared_code(|| messages::run(session, Some(budget)));
         session.with(SessionState::begin_frame);
@@ -214,6 +215,7 @@ impl LateFrame {
         session.with(|state| {
             self.positions.run(state, clock::now());
             hosting::end_frame(state);
+            built::report_freed(state);
             if let Some(channel) = state.connection.channel() {
                 channel.end_frame();
             }

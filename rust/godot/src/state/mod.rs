@@ -33,6 +33,7 @@ pub(crate) use link::world_saves::{DescribedScenes, HostedWorld};
 pub(crate) use nodes::arrivals::StreamDue;
 pub(crate) use nodes::attachments::{Attachments, Hit, Holder, HolderChange, Mounted};
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue, Chore};
+pub(crate) use nodes::built::BuiltPlace;
 pub(crate) use nodes::handles::{
     ClassCasts, LastOwner, NodeClass, NodeHandle, SpawnedPart, SpawnerClass, SpawnerHandle,
 };
@@ -46,7 +47,7 @@ pub(crate) use nodes::transitions::{
 };
 pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, OwnHolder, Resumer, Stage, Trigger};
 pub(crate) use nodes::watch_list::{
-    ActiveNode, RestingProperty, SMALL_LEVEL_NODES, Source, TURNS, WatchList, WatchedProperty,
+    ActiveNode, RestingProperty, Source, TURNS, WatchList, WatchedProperty,
 };
 pub(crate) use player_data::{DataBinding, ScriptAnswer, Urgency};
 pub(crate) use session_handle::SessionHandle;

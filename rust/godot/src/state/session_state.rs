@@ -16,13 +16,16 @@ use synced_physics::{Arbiter, ContactRecords, NodeOwnership, SimulatorActivity};
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     messaging::Service,
+    mutation::Mutation,
     simulation::Simulator,
     time::Micros,
+    value::Value,
 };
 use synced_scene::Answer;
 use synced_scene::{
     FormerPaths, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, Pending,
     PendingProposals, Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
+    pace::Pace,
 };
 use synced_transport::clock as process_clock;
 
@@ -37,6 +40,7 @@ use super::{
         room_requests::RoomRequests,
         world_saves::{DescribedScenes, WorldSave},
     },
+    nodes::built::BuiltNodes,
     nodes::{
         arrivals::Arrivals,
         attachments::Attachments,
@@ -82,6 +86,8 @@ pub(crate) struct SessionState {
     /// Taken out while its properties are read, since a getter may call back into the session.
     watch_list: WatchListSlot,
     pub write_order: WriteOrder,
+    pub pace: Pace,
+    pub built: BuiltNodes,
     pub directory: NodeDirectory,
     pub references: NodeReferences,
     pub lives: Lives<Self>,
@@ -375,6 +381,9 @@ impl SessionState {
             self.propose(Proposal::give(id, PlayerId::SERVER));
         }
         self.unregister(id);
+        if node.spawned_with().is_none() && self.connection.is_joined() {
+            self.built.enter(id);
+        }
         self.directory
             .insert(id, node.handle().instance_id(), node.root());
         self.scene.insert(id, node);
@@ -580,8 +589,11 @@ impl SessionState {
             self.inherited = own.map(|(id, _)| id).collect();
         }
         self.replicated.set_log_index(joined.log_index);
-        for (_, node) in self.scene.iter_mut() {
+        for (id, node) in self.scene.iter_mut() {
             node.apply_authority(joined.player);
+            if node.spawned_with().is_none() {
+                self.built.enter(id);
+            }
         }
     }
 
@@ -623,7 +635,10 @@ impl SessionState {
         }
         let (transaction, pending) = proposal.split();
         let me = self.connection.me();
+        let values = transaction.steps.iter().flat_map(Mutation::values);
+        let bytes = values.map(Value::encoded_len).sum();
         let seq = self.connection.channel()?.propose_in(span, transaction);
+        self.pace.proposed(seq, bytes);
         for change in &pending.changes {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
@@ -655,6 +670,7 @@ impl SessionState {
     /// Removes and returns a decided proposal, unless it is not pending.
     pub(crate) fn resolve(&mut self, seq: ClientSeq, answer: Answer) -> Option<Pending> {
         let pending = self.proposals.resolve(seq);
+        self.pace.decided(seq);
         self.pull_attachments();
         for change in pending.iter().flat_map(|pending| &pending.changes) {
             let journey = self.travelers.journey(change.node());
@@ -730,6 +746,7 @@ impl SessionState {
         self.clock.begin(Micros::ZERO);
         self.roster = SessionRoster::default();
         self.levels = LevelState::default();
+        (self.pace, self.built) = Default::default();
         self.inherited.clear();
         self.contacts.clear();
         self.arbiter = Arbiter::default();

@@ -221,7 +221,7 @@ fn a_transaction_is_rejected_if_a_mod_makes_it_too_large() {
     ];
     let mut transaction = set_score(1);
     let more = transaction.steps[0].clone();
-    transaction.steps.extend([more.clone(), more]);
+    transaction.steps.extend(vec![more; 14]);
     let decision = guest(&code.concat()).decide(&world(), ANN, &mut transaction, &mut Rehearsal(0));
     assert_eq!(decision.verdict, Verdict::Failed(Fault::Answer));
 }

@@ -4,7 +4,7 @@ use crate::bytes_io::put_varint;
 
 /// The shortest range that is copied, and the distance between the indexed positions of the base.
 const BLOCK_BYTES: usize = 8;
-/// The index has two slots for each block of the largest value.
+/// The index has two slots for each block of 16 KiB. In a larger value, it lacks later blocks.
 const INDEX_BITS: u32 = 12;
 /// The search skips one more byte for each this many bytes without a match.
 const SKIP_AFTER_BYTES: usize = 32;
@@ -15,7 +15,7 @@ const STEP_BYTES_MAX: usize = 15;
 pub(super) fn find(base: &[u8], new: &[u8]) -> Option<Vec<u8>> {
     let mut index = [0_u16; 1 << INDEX_BITS];
     for (number, block) in base.as_chunks().0.iter().enumerate().rev() {
-        index[slot(*block)] = (number * BLOCK_BYTES) as u16;
+        index[slot(*block)] = number as u16;
     }
     let mut pieces = Vec::new();
     // The ends of the last copied range, in `new` and in `base`.
@@ -27,7 +27,7 @@ pub(super) fn find(base: &[u8], new: &[u8]) -> Option<Vec<u8>> {
         let starts = [
             base_done + at - done,
             (base.len() + at).saturating_sub(new.len()),
-            usize::from(index[slot(*block)]),
+            usize::from(index[slot(*block)]) * BLOCK_BYTES,
         ];
         let shared = |start: usize| {
             let rest = base

@@ -22,7 +22,12 @@ fn set(writes: impl IntoIterator<Item = (u64, Value)>) -> Transaction {
 }
 
 fn blob(encoded_len: usize) -> Value {
-    Value::PackedByteArray(vec![7; encoded_len - if encoded_len > 130 { 3 } else { 2 }])
+    Value::PackedByteArray(vec![
+        7;
+        encoded_len
+            - 1
+            - crate::bytes_io::varint_len(encoded_len - 2)
+    ])
 }
 
 /// An edit that copies these ranges, each given as its start and length.
@@ -139,10 +144,10 @@ fn hostile_edits_are_refused() {
             })
             .err()
     };
-    assert_eq!(restore(1, vec![(0, whole()), (2, whole())]), None);
+    assert_eq!(restore(1, vec![(2, whole())]), None);
     assert_eq!(restore(2, vec![(0, whole())]), Some(NO_BASE));
     for (edits, error) in [
-        (vec![(0, whole()), (1, whole()), (2, whole())], BAD_SIZE),
+        (vec![(0, whole()), (1, whole())], BAD_SIZE),
         (vec![(1, whole()), (0, whole())], DecodeError::Trailing),
         (vec![(3, whole())], DecodeError::Trailing),
         (vec![(0, copies(&[(1, MAX_VALUE_BYTES)]))], NO_BASE),

@@ -46,7 +46,7 @@ fn small_numbers(ids: usize) -> ServerMessage {
 
 /// A value of this encoded size.
 fn value_of_bytes(bytes: usize) -> Value {
-    let count_bytes = if bytes < 130 { 1 } else { 2 };
+    let count_bytes = 1 + usize::from(bytes >= 130) + usize::from(bytes >= 16_387);
     let value = Value::PackedByteArray(vec![7; bytes - 1 - count_bytes]);
     assert_eq!(value.encoded_len(), bytes);
     value
@@ -71,7 +71,7 @@ fn too_long<T>(what: &'static str, limit: usize) -> Result<T, DecodeError> {
 
 #[test]
 fn a_full_frame_of_small_numbers_round_trips() {
-    let message = small_numbers(MAX_FRAME_BYTES - 12);
+    let message = small_numbers(MAX_FRAME_BYTES - 14);
     let frame = control::encode(&message).unwrap();
     assert_eq!(frame.len(), MAX_FRAME_BYTES);
     assert_eq!(control::decode(&frame), Ok(message));
@@ -79,7 +79,7 @@ fn a_full_frame_of_small_numbers_round_trips() {
 
 #[test]
 fn an_oversized_frame_is_neither_encoded_nor_decoded() {
-    let message = small_numbers(MAX_FRAME_BYTES - 11);
+    let message = small_numbers(MAX_FRAME_BYTES - 13);
     let refused = too_long("frame", MAX_FRAME_BYTES);
     assert_eq!(control::encode(&message), refused);
     let longer = vec![0; MAX_FRAME_BYTES + 1];
@@ -89,7 +89,7 @@ fn an_oversized_frame_is_neither_encoded_nor_decoded() {
 
 #[test]
 fn the_preface_counts_towards_the_limit_of_the_first_frame() {
-    let message = small_numbers(MAX_FRAME_BYTES - 12 - PREFACE_BYTES);
+    let message = small_numbers(MAX_FRAME_BYTES - 14 - PREFACE_BYTES);
     let frame = control::encode_first(&message).unwrap();
     assert_eq!(frame.len(), MAX_FRAME_BYTES);
     assert_eq!(
@@ -97,7 +97,7 @@ fn the_preface_counts_towards_the_limit_of_the_first_frame() {
         Ok(FirstFrame::Compatible(message))
     );
 
-    let message = small_numbers(MAX_FRAME_BYTES - 11 - PREFACE_BYTES);
+    let message = small_numbers(MAX_FRAME_BYTES - 13 - PREFACE_BYTES);
     assert_eq!(
         control::encode_first(&message),
         too_long("frame", MAX_FRAME_BYTES)

@@ -115,9 +115,9 @@ fn a_live_value_round_trips_up_to_the_memory_limit() {
 
 #[test]
 fn decoding_stops_when_a_message_exceeds_the_memory_limit() {
-    let many_values = vec![call(vec![SHAPES[0](6_000); 10])];
-    let many_steps = vec![Mutation::Despawn { node: NODE }; 30_000];
-    let many_lists = vec![call(vec![Value::Nil; 250]); 125];
+    let many_values = vec![call(vec![SHAPES[0](6_000); 40])];
+    let many_steps = vec![Mutation::Despawn { node: NODE }; 120_000];
+    let many_lists = vec![call(vec![Value::Nil; 250]); 500];
     for steps in [many_values, many_steps, many_lists] {
         let frame = control::encode(&proposal(steps)).unwrap();
         let mut decoded = Ok(ClientMessage::Leave);

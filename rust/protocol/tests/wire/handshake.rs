@@ -137,6 +137,7 @@ fn a_welcome_matches_golden_bytes() {
         files: WorldFiles {
             levels: vec![crate::mutations::level_name()],
             has_fixed_scenes: true,
+            limits_spawns: true,
         },
     };
     assert_frame(
@@ -158,7 +159,7 @@ fn a_welcome_matches_golden_bytes() {
          1e                                      # epsilon
          01                                      # is absent
          01 02 fb2c01                            # release
-         01  01 61 07 09  01                     # files: levels, has fixed scenes",
+         01  01 61 07 09  01 01                  # files: levels, has fixed scenes, limits spawns",
     );
 }
 

@@ -46,6 +46,9 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
                 property: PropertyId(4),
                 hash: 7,
             },
+            Guard::Seen(LogIndex(8)),
+            Guard::Covers(2),
+            Guard::WasAuthority(node),
         ],
         steps: vec![Mutation::Despawn { node }; 2],
     };
@@ -57,17 +60,20 @@ fn a_proposal_with_every_guard_matches_golden_bytes() {
         &proposal,
         "01              # Propose
          09              # seq
-         05              # guards
+         08              # guards
          00 01           # exists: node
          01 01 03        # owner is: node, player
          02 01 04 05     # version is: node, property, index
          03 01 06        # spawn limit: spawner, limit
          04 01 04 07     # value is: node, property, hash
+         05 08           # seen: index
+         06 02           # covers: earlier proposals
+         07 01           # was authority: node
          02              # mutations
          01 01           # despawn: node
          01 01",
     );
-    assert_no_tag::<ClientMessage>("01 09 01 05");
+    assert_no_tag::<ClientMessage>("01 09 01 08");
 }
 
 /// The edit that appends "!" to a text of 100 bytes.

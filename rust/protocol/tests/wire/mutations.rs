@@ -2,12 +2,15 @@
 
 use synced_protocol::{
     dormant::DormantValue,
+    hexadecimal,
     id::{LogIndex, NodeId, PathHash, PlayerId, PropertyId, SpawnerId},
     message::ClientMessage,
     mutation::{
         Access, Lane, Mutation, OnOwnerLeft, Origin, ParentRef, Policy, PropertyShape,
         PropertySpec, Receivers, Reshape, Spawn, Transfer,
     },
+    note::{Former, Note},
+    player_data::value_hash,
     scene_file::{LevelName, SceneFile},
     short_text::Role,
     simulation::{SimulationClaim, TouchTime},
@@ -165,7 +168,20 @@ fn each_mutation_matches_golden_bytes() {
     assert_mutation(Mutation::NameLevel(level_name()), "17  01 61  07 09");
     let player = Some(PlayerId(7));
     assert_mutation(Mutation::Unban { player }, "11 01 07");
-    assert_no_tag::<ClientMessage>(&[PROPOSE, "18"].concat());
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "19"].concat());
+}
+
+#[test]
+fn each_note_matches_golden_bytes() {
+    let node = NodeId(7);
+    assert_mutation(Note::Bundle(vec![1, 2]).into(), "18 00  02 01 02");
+    let former = Former::new(node, PropertyId(3), &Value::Nil, &Value::Nil);
+    let hash = hexadecimal::encode(&value_hash(&Value::Nil).to_le_bytes());
+    let golden = format!("18 01  07 03  fd {hash}  01 01 00");
+    assert_mutation(Note::Former(former).into(), &golden);
+    assert_mutation(Note::Holds(vec![node]).into(), "18 02  01 07");
+    assert_mutation(Note::Freed(vec![node]).into(), "18 03  01 07");
+    assert_no_tag::<ClientMessage>(&[PROPOSE, "18 04"].concat());
 }
 
 /// Returns [`CUP`] with one line replaced by `bytes`. `comment` selects the line.

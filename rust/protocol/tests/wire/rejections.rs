@@ -60,12 +60,20 @@ fn each_rejection_reason_matches_golden_bytes() {
         (Rejection::RoundEnded(node), "16 fb fc00"),
         (Rejection::SocketFull(node), "17 fb fc00"),
         (Rejection::OutOfReach(node), "18 fb fc00"),
+        (
+            Rejection::Conflict {
+                node,
+                property: PropertyId(3),
+                is_number: true,
+            },
+            "19 fb fc00 03 01",
+        ),
     ];
     for (reason, golden) in reasons {
         assert_rejection(reason, golden);
     }
     assert_no_tag::<ServerMessage>(&[REJECTED, "13 07"].concat());
-    assert_no_tag::<ServerMessage>(&[REJECTED, "19"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "1a"].concat());
 }
 
 #[test]
@@ -89,11 +97,12 @@ fn each_limit_matches_golden_bytes() {
         (Limit::ListedPlayers, "0a 0f"),
         (Limit::Spawns, "0a 10"),
         (Limit::PlayerData, "0a 11"),
+        (Limit::BeforeUpgrade, "0a 12"),
     ];
     for (limit, golden) in limits {
         assert_rejection(Rejection::TooLarge(limit), golden);
     }
-    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 12"].concat());
+    assert_no_tag::<ServerMessage>(&[REJECTED, "0a 13"].concat());
 }
 
 #[test]

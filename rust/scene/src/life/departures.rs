@@ -180,7 +180,16 @@ fn cause<G: Game>(game: &G, left: &Departure<G>) -> Cause {
     {
         return Cause::Moved;
     }
-    match game.presence(&left.root) {
+    // A node that a script has freed is gone for everyone, even if its level leaves first.
+    let presence = game.presence(&left.root);
+    let is_below_level = |parent: &G::Object| {
+        game.presence(parent) != Presence::Inside || game.parent(parent).is_some()
+    };
+    let is_queued = left.was_queued || presence == Presence::Outside && game.is_queued(&left.root);
+    if is_queued && left.may_despawn && left.parent.as_ref().is_some_and(is_below_level) {
+        return Cause::Freed;
+    }
+    match presence {
         _ if left.parent.as_ref().is_none_or(is_level) => Cause::SceneEnded,
         Presence::Freed => Cause::Freed,
         _ if game.is_queued(&left.root) => Cause::Freed,

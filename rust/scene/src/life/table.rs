@@ -496,6 +496,13 @@ impl<G: Game> Lives<G> {
         queued
     }
 
+    /// The nodes that have entered the tree, and have not been looked at yet.
+    #[must_use]
+    pub fn queued(&self) -> Vec<NodeId> {
+        let queued = self.queued.iter().copied();
+        queued.filter(|id| self.turn(*id) == Turn::Queued).collect()
+    }
+
     /// Undoes [`Self::take_queued`].
     pub(super) fn put_queued(&mut self, nodes: &[NodeId]) {
         self.queued.extend(nodes);

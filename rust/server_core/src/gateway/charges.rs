@@ -148,6 +148,15 @@ impl Gateway<'_> {
         }
     }
 
+    /// Corrects the price of a client's proposal at its commit, which has `saved` bytes by edits.
+    pub(crate) fn settle_commit(&mut self, now: Micros, id: ConnectionId, saved: usize) {
+        let quotas = self.quotas(now, id, self.network(id), Traffic::Changes);
+        for quota in quotas.into_iter().flatten() {
+            quota.overdraw(now, synced_protocol::price::ENTRY_BYTES);
+            quota.refund(saved);
+        }
+    }
+
     fn quotas(
         &mut self,
         now: Micros,

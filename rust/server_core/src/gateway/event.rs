@@ -92,6 +92,9 @@ pub(crate) struct Proposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
+    /// The number of proposals up to `seq` that the frame holds, which is more than one in a
+    /// bundle.
+    pub(crate) count: u64,
     /// The transaction and its frame, or the limit that the proposal exceeds.
     pub(crate) content: Result<(Transaction, Bytes), Rejection>,
 }

@@ -25,6 +25,8 @@ pub(crate) struct WaitingProposal {
     pub(crate) connection: ConnectionId,
     pub(crate) player: PlayerId,
     pub(crate) seq: ClientSeq,
+    /// See [`Proposal::count`].
+    pub(crate) count: u64,
     /// The cost against [`NETWORK_PACE`](crate::config::NETWORK_PACE), in bytes.
     pub(crate) cost: usize,
     /// An error if the proposal exceeds a limit. Such a proposal is queued only so that its
@@ -147,6 +149,7 @@ impl ProposalPacer {
             connection: due.connection,
             player: due.player,
             seq: due.seq,
+            count: due.count,
             content,
         })
     }
@@ -168,6 +171,7 @@ mod tests {
             connection: ConnectionId(connection),
             player: PlayerId(1),
             seq: ClientSeq(seq),
+            count: 1,
             cost: FRAME.len(),
             frame: Ok(FRAME),
         }

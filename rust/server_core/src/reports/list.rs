@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use synced_protocol::{
-    identity::PlayerIdentity, limits::MAX_FRAME_BYTES, player_report::REPORT_TIMEOUT, time::Micros,
+    identity::PlayerIdentity, limits::PART_BYTES, player_report::REPORT_TIMEOUT, time::Micros,
 };
 
 use super::{Evidence, ReportChange, ReportHead, ReportPart};
@@ -111,7 +111,7 @@ impl ReportList {
                     group.push(part);
                 } else {
                     groups.push(vec![part]);
-                    free = MAX_FRAME_BYTES;
+                    free = PART_BYTES;
                 }
                 free = free.saturating_sub(bytes);
             }

@@ -377,7 +377,7 @@ impl Room {
         }
         touch_check::apply(&mut proposal, &self.world, &self.live, io);
         let confirmed_token = self.players.confirm_token(player);
-        match self.proposals.receive(proposal) {
+        match self.proposals.receive(proposal, io.cluster.format()) {
             Some(forwarded) => self.ask_leader(LeaderRequest::Propose(forwarded), io),
             None => self.send_early_rejections(player, io),
         }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use synced_consensus::RaftEvent;
 use synced_events::FeedItem;
 use synced_protocol::{
+    bundle,
     hlc::HlcTimestamp,
     id::{ClientSeq, PlayerId},
     intent::{Intent, Record, Rights},
@@ -200,7 +201,8 @@ impl Room {
             _ => None,
         };
         if let Some((player, seq)) = proposal {
-            self.reject_skipped(player, seq, io);
+            self.reject_skipped(player, first_proposal(&commit.entry.change, seq), io);
+            self.proposals.on_decided(player, seq);
         }
         if !matches!(commit.entry.change, Change::Restore { .. }) {
             self.backup.abandon();
@@ -310,9 +312,11 @@ impl Room {
                 tracing::warn!("a change by the game's rules was rejected: {reason}");
             }
             (Err(reason), Some((player, seq))) => {
-                if let Some(frame) = self.send_rejection(player, seq, reason, io) {
-                    self.publisher
-                        .keep_rejection(self.world.log_index(), player, frame);
+                for seq in (first_proposal(&commit.entry.change, seq).0..=seq.0).map(ClientSeq) {
+                    if let Some(frame) = self.send_rejection(player, seq, reason, io) {
+                        self.publisher
+                            .keep_rejection(self.world.log_index(), player, frame);
+                    }
                 }
             }
             (Err(reason), None) => internal_error!("cannot apply a log entry: {reason}"),
@@ -371,13 +375,20 @@ impl Room {
     pub(super) fn publish(&mut self, commit: Commit, edits: CommitEdits, io: &mut RoomIo<'_>) {
         self.live
             .on_commit(&commit.entry, &self.effects, &self.world, io);
+        let author = match commit.entry.change {
+            Change::Transaction { player, .. } => self.players.connection_of(player),
+            _ => None,
+        };
         let mut update = self.world.results(commit.entry, &self.effects);
-        let edited_bytes = edits.shorten(&mut update);
+        let savings = edits.shorten(&mut update);
+        if let Some(id) = author {
+            io.gateway.settle_commit(io.now, id, savings.price);
+        }
         let results = self.views.select(update, &self.effects, &self.world, io);
         let published = self
             .publisher
             .publish(commit.log_index, results, &mut self.views, io);
-        self.publisher.count_edited(edited_bytes);
+        self.publisher.count_edited(savings.replaced_bytes);
         self.audits.on_commit(io.now, io.gateway.player_count() > 0);
         self.on_published(published);
     }
@@ -452,5 +463,13 @@ impl Room {
         {
             self.on_player_event(event, io);
         }
+    }
+}
+
+/// Returns the first of the proposals up to `last` that an entry decides.
+fn first_proposal(change: &Change, last: ClientSeq) -> ClientSeq {
+    match change {
+        Change::Transaction { transaction, .. } => bundle::first_covered(transaction, last),
+        _ => last,
     }
 }

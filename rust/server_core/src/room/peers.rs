@@ -1,8 +1,10 @@
 //! Exchanges requests and live data with the leader and the other servers.
 
 use synced_protocol::{
+    bundle,
     id::{ClientSeq, PlayerId, ServerId},
     message::Refusal,
+    replica::ForwardedProposal,
     replica::{LeaderReply, LeaderRequest, ReplicaError},
 };
 
@@ -133,8 +135,27 @@ impl Room {
             let from = io.cluster.membership().own_id();
             self.as_leader(io, |leader, context| leader.handle(from, request, context));
         } else if let Some(leader) = self.link.leader() {
-            let request = (io.game().id(), request);
-            io.cluster.send_request(io.now, leader, &request);
+            match request {
+                LeaderRequest::Propose(proposal) if !io.cluster.format().includes(24) => {
+                    Self::ask_older_leader(leader, proposal, io);
+                }
+                request => (io.cluster).send_request(io.now, leader, &(io.game().id(), request)),
+            }
+        }
+    }
+
+    /// Forwards a proposal in the form that a leader of the previous release reads.
+    fn ask_older_leader(to: ServerId, proposal: ForwardedProposal, io: &mut RoomIo<'_>) {
+        let (player, mut after) = (proposal.player, proposal.after);
+        for (seq, mut transaction) in bundle::split(proposal.transaction, proposal.seq) {
+            transaction.drop_notes();
+            let request = LeaderRequest::Propose(ForwardedProposal {
+                player,
+                seq,
+                after: std::mem::replace(&mut after, seq),
+                transaction,
+            });
+            (io.cluster).send_request(io.now, to, &(io.game().id(), request));
         }
     }
 

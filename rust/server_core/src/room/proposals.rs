@@ -8,16 +8,17 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use synced_protocol::{
-    control,
+    bundle, control,
     id::{ClientSeq, PlayerId},
     limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES},
     message::ClientMessage,
-    mutation::{Limit, Rejection},
-    replica::ForwardedProposal,
+    mutation::{Limit, Rejection, Transaction},
+    replica::{self, ForwardedProposal},
+    versions::Format,
 };
 
 use crate::{
-    config::{PROPOSAL_OVERHEAD_BYTES, UNDECIDED_BYTES_MAX, WAITING_PROPOSALS_MAX},
+    config::{PROPOSAL_OVERHEAD_BYTES, UNDECIDED_BYTES_MAX, UNDECIDED_PROPOSALS_MAX},
     gateway::event::Proposal,
     stats::ServerStats,
 };
@@ -50,45 +51,53 @@ impl Proposals {
     pub(super) fn is_flooding(&self, player: PlayerId) -> bool {
         self.players
             .get(&player)
-            .is_some_and(|undecided| undecided.queue.len() >= WAITING_PROPOSALS_MAX)
+            .is_some_and(|undecided| undecided.queue.len() >= UNDECIDED_PROPOSALS_MAX)
     }
 
     /// Records a proposal. Returns the proposal to forward to the leader, or `None` if it is a
     /// duplicate or exceeds a limit.
-    pub(super) fn receive(&mut self, proposal: Proposal) -> Option<ForwardedProposal> {
+    pub(super) fn receive(
+        &mut self,
+        proposal: Proposal,
+        format: Format,
+    ) -> Option<ForwardedProposal> {
         let Proposal {
             player,
             seq,
+            count,
             content,
             ..
         } = proposal;
         let undecided = self.players.get_mut(&player)?;
+        // The leader skips the first proposals of a bundle if it has them already.
+        let first = (seq.0.saturating_sub(count - 1)).max(undecided.received.0.saturating_add(1));
         if !undecided.receive(seq) {
             self.duplicates += 1;
             return None;
         }
+        let numbers = (first..=seq.0).map(ClientSeq);
         let fits = |frame: &Bytes| undecided.bytes + frame.len() <= UNDECIDED_BYTES_MAX;
-        let (transaction, frame) = match content {
-            Ok((transaction, frame)) if fits(&frame) => (transaction, frame),
+        let checked = match content {
+            Ok((transaction, frame)) if fits(&frame) => {
+                check_size(&transaction, &frame, format).map(|()| (transaction, frame))
+            }
             excess => {
-                self.throttled += 1;
-                undecided.reject(seq, excess.err().unwrap_or(Rejection::TooMany));
-                return None;
+                self.throttled += count;
+                Err(excess.err().unwrap_or(Rejection::TooMany))
             }
         };
-        if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
-            || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
-        {
-            undecided.reject(seq, Rejection::TooLarge(Limit::MutationBytes));
-            return None;
+        match checked {
+            Ok((transaction, frame)) => Some(ForwardedProposal {
+                player,
+                seq,
+                after: undecided.submit(numbers, &frame, count),
+                transaction,
+            }),
+            Err(reason) => {
+                numbers.for_each(|seq| undecided.reject(seq, reason));
+                None
+            }
         }
-        let after = undecided.submit(seq, frame);
-        Some(ForwardedProposal {
-            player,
-            seq,
-            after,
-            transaction,
-        })
     }
 
     /// Records that the leader has refused a proposal. A refusal of a decided proposal is ignored.
@@ -121,20 +130,24 @@ impl Proposals {
         self.players.get_mut(&player)?.pop_skipped(decided)
     }
 
+    /// Removes the proposals that an entry with the number `last` has decided.
+    pub(super) fn on_decided(&mut self, player: PlayerId, last: ClientSeq) {
+        if let Some(undecided) = self.players.get_mut(&player) {
+            while undecided.pop_skipped(last).is_some() {}
+        }
+    }
+
     /// Returns all undecided proposals for a new leader, each player's in order.
     pub(super) fn resubmit(&mut self) -> Vec<ForwardedProposal> {
         let mut proposals = Vec::new();
         for (&player, undecided) in &mut self.players {
-            for (after, frame) in undecided.resubmit() {
-                if let Ok(ClientMessage::Propose { seq, transaction }) = control::decode(frame) {
-                    proposals.push(ForwardedProposal {
-                        player,
-                        seq,
-                        after,
-                        transaction,
-                    });
-                }
-            }
+            let forward = |(after, seq, transaction)| ForwardedProposal {
+                player,
+                seq,
+                after,
+                transaction,
+            };
+            proposals.extend(undecided.resubmit().into_iter().map(forward));
         }
         proposals
     }
@@ -143,6 +156,15 @@ impl Proposals {
         stats.counters.proposals_throttled += self.throttled;
         stats.counters.duplicates += self.duplicates;
     }
+}
+
+fn check_size(transaction: &Transaction, frame: &Bytes, format: Format) -> Result<(), Rejection> {
+    if frame.len() > MAX_MUTATION_BYTES + PROPOSAL_OVERHEAD_BYTES
+        || transaction.memory_bytes() > MAX_MUTATION_MEMORY_BYTES
+    {
+        return Err(Rejection::TooLarge(Limit::MutationBytes));
+    }
+    replica::check_size(transaction, format)
 }
 
 /// The proposals of one connection, ordered by their numbers.
@@ -165,16 +187,16 @@ struct Undecided {
 
 #[derive(Debug)]
 enum UndecidedState {
-    /// Forwarded to the leader. Holds the client's frame.
-    Submitted(Bytes),
+    /// Forwarded to the leader. Holds the client's frame, and this proposal's share of its bytes.
+    Submitted(Bytes, usize),
     /// Rejected without a log entry.
     Rejected(Rejection),
 }
 
 impl UndecidedState {
-    fn bytes(&self) -> usize {
+    const fn bytes(&self) -> usize {
         match self {
-            Self::Submitted(frame) => frame.len(),
+            Self::Submitted(_, bytes) => *bytes,
             Self::Rejected(_) => 0,
         }
     }
@@ -199,13 +221,21 @@ impl UndecidedProposals {
         self.queue.binary_search_by_key(&seq, |entry| entry.seq)
     }
 
-    /// Keeps a proposal until it is decided. Returns the sequence number of the previously
-    /// forwarded proposal.
-    fn submit(&mut self, seq: ClientSeq, frame: Bytes) -> ClientSeq {
-        self.bytes += frame.len();
-        let state = UndecidedState::Submitted(frame);
-        self.queue.push_back(Undecided { seq, state });
-        std::mem::replace(&mut self.submitted, seq)
+    /// Keeps the new ones of a frame's `count` proposals until they are decided. Returns the
+    /// sequence number of the previously forwarded proposal.
+    fn submit(
+        &mut self,
+        new: impl Iterator<Item = ClientSeq>,
+        frame: &Bytes,
+        count: u64,
+    ) -> ClientSeq {
+        let (after, share) = (self.submitted, frame.len() / count as usize);
+        for seq in new {
+            let state = UndecidedState::Submitted(frame.clone(), share);
+            self.queue.push_back(Undecided { seq, state });
+            (self.bytes, self.submitted) = (self.bytes + share, seq);
+        }
+        after
     }
 
     /// Rejects a new or forwarded proposal without a log entry.
@@ -221,7 +251,7 @@ impl UndecidedProposals {
 
     fn pop_rejected(&mut self) -> Option<(ClientSeq, Rejection)> {
         match self.queue.front()?.state {
-            UndecidedState::Submitted(_) => None,
+            UndecidedState::Submitted(..) => None,
             UndecidedState::Rejected(reason) => {
                 let seq = self.queue.pop_front()?.seq;
                 Some((seq, reason))
@@ -235,21 +265,48 @@ impl UndecidedProposals {
         self.bytes -= first.state.bytes();
         match first.state {
             _ if first.seq == decided => None,
-            UndecidedState::Submitted(_) => Some((first.seq, Rejection::TooMany)),
+            UndecidedState::Submitted(..) => Some((first.seq, Rejection::TooMany)),
             UndecidedState::Rejected(reason) => Some((first.seq, reason)),
         }
     }
 
-    /// Returns each forwarded proposal in order: the number of its predecessor, and its frame.
-    fn resubmit(&mut self) -> impl Iterator<Item = (ClientSeq, &Bytes)> {
+    /// Returns each forwarded proposal in order, after the numbers of its predecessor and its own.
+    fn resubmit(&mut self) -> Vec<(ClientSeq, ClientSeq, Transaction)> {
         self.submitted = ClientSeq::default();
-        self.queue.iter().filter_map(|entry| {
-            let UndecidedState::Submitted(frame) = &entry.state else {
-                return None;
-            };
-            let after = std::mem::replace(&mut self.submitted, entry.seq);
-            Some((after, frame))
-        })
+        let submitted = self.submitted_transactions().into_iter();
+        let link = |(seq, transaction)| {
+            (
+                std::mem::replace(&mut self.submitted, seq),
+                seq,
+                transaction,
+            )
+        };
+        submitted.map(link).collect()
+    }
+
+    /// Returns the forwarded proposals in order. A bundle stays whole while all of it is undecided.
+    fn submitted_transactions(&self) -> Vec<(ClientSeq, Transaction)> {
+        let is_submitted = |seq| {
+            let entry = self.position(seq).map(|index| &self.queue[index].state);
+            matches!(entry, Ok(UndecidedState::Submitted(..)))
+        };
+        let (mut transactions, mut last) = (Vec::new(), None);
+        for entry in &self.queue {
+            if let UndecidedState::Submitted(frame, _) = &entry.state
+                && Some(entry.seq) > last
+                && let Ok(ClientMessage::Propose { seq, transaction }) = control::decode(frame)
+            {
+                last = Some(seq);
+                let mut earlier = 0..bundle::count(&transaction, seq);
+                if earlier.all(|distance| is_submitted(ClientSeq(seq.0 - distance))) {
+                    transactions.push((seq, transaction));
+                } else {
+                    let proposals = bundle::split(transaction, seq).into_iter();
+                    transactions.extend(proposals.filter(|(seq, _)| is_submitted(*seq)));
+                }
+            }
+        }
+        transactions
     }
 }
 
@@ -267,15 +324,37 @@ mod tests {
             if seq == ClientSeq(3) {
                 undecided.reject(seq, TOO_MANY);
             } else {
-                undecided.submit(seq, Bytes::from(vec![seq.0 as u8]));
+                submit(&mut undecided, seq.0);
             }
         }
         undecided
     }
 
-    fn resubmitted(undecided: &mut UndecidedProposals) -> Vec<(u64, u8)> {
-        let all = undecided.resubmit();
-        all.map(|(after, frame)| (after.0, frame[0])).collect()
+    fn frame(seq: u64, transaction: Transaction) -> Bytes {
+        let seq = ClientSeq(seq);
+        control::encode(&ClientMessage::Propose { seq, transaction }).unwrap()
+    }
+
+    fn submit(undecided: &mut UndecidedProposals, seq: u64) -> ClientSeq {
+        let frame = frame(seq, Transaction::default());
+        undecided.submit([ClientSeq(seq)].into_iter(), &frame, 1)
+    }
+
+    fn resubmitted(undecided: &mut UndecidedProposals) -> Vec<(u64, u64)> {
+        let all = undecided.resubmit().into_iter();
+        all.map(|(after, seq, _)| (after.0, seq.0)).collect()
+    }
+
+    #[test]
+    fn a_bundle_is_resubmitted_whole_or_else_without_its_decided_proposals() {
+        let proposals = std::iter::repeat_n(synced_protocol::mutation::Mutation::NOTHING.into(), 4);
+        let frame = frame(4, bundle::join(bundle::Company::Any, proposals));
+        let mut undecided = UndecidedProposals::default();
+        undecided.submit((1..=4).map(ClientSeq), &frame, 4);
+        assert_eq!(resubmitted(&mut undecided), [(0, 4)]);
+        undecided.pop_skipped(ClientSeq(1));
+        undecided.reject(ClientSeq(3), TOO_MANY);
+        assert_eq!(resubmitted(&mut undecided), [(0, 2), (2, 4)]);
     }
 
     #[test]
@@ -298,7 +377,7 @@ mod tests {
         );
         undecided.pop_skipped(ClientSeq(1));
         assert_eq!(resubmitted(&mut undecided), [(0, 2), (2, 4), (4, 5)]);
-        assert_eq!(undecided.submit(ClientSeq(6), Bytes::new()), ClientSeq(5));
+        assert_eq!(submit(&mut undecided, 6), ClientSeq(5));
     }
 
     #[test]
@@ -306,7 +385,7 @@ mod tests {
         let mut undecided = five();
         undecided.reject(ClientSeq(5), TOO_MANY);
         assert_eq!(resubmitted(&mut undecided), [(0, 1), (1, 2), (2, 4)]);
-        assert_eq!(undecided.submit(ClientSeq(6), Bytes::new()), ClientSeq(4));
+        assert_eq!(submit(&mut undecided, 6), ClientSeq(4));
     }
 
     #[test]
@@ -315,7 +394,10 @@ mod tests {
         undecided.reject(ClientSeq(2), TOO_MANY);
         assert_eq!(resubmitted(&mut undecided), [(0, 1), (1, 4), (4, 5)]);
         undecided.pop_skipped(ClientSeq(1));
-        assert_eq!((undecided.queue.len(), undecided.bytes), (4, 2));
+        assert_eq!(
+            (undecided.queue.len(), undecided.bytes),
+            (4, 2 * frame(1, Transaction::default()).len())
+        );
         let rejected = [undecided.pop_rejected(), undecided.pop_rejected()];
         assert_eq!(
             rejected.map(|rejection| rejection.map(|(seq, _)| seq.0)),
@@ -344,6 +426,6 @@ mod tests {
         let mut undecided = UndecidedProposals::after(ClientSeq(2));
         assert_eq!(resubmitted(&mut undecided), []);
         assert!(!undecided.receive(ClientSeq(2)) && undecided.receive(ClientSeq(3)));
-        assert_eq!(undecided.submit(ClientSeq(3), Bytes::new()), ClientSeq(0));
+        assert_eq!(submit(&mut undecided, 3), ClientSeq(0));
     }
 }

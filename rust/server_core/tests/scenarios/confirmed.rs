@@ -164,14 +164,14 @@ fn a_stopped_server_closes_all_connections_and_ignores_events() {
 
 #[test]
 fn a_large_snapshot_is_paced_and_later_commits_follow_it() {
-    let rate = RateLimit::new(100_000, 70_000);
+    let rate = RateLimit::new(400_000, 280_000);
     let limits = Limits {
         snapshot_bytes: rate,
         ..Limits::DEFAULT
     };
     let mut session = TestSession::with(ServerConfig { limits, ..config() });
     let ann = session.join("Ann");
-    let big = Value::PackedByteArray(vec![1; 16_000]);
+    let big = Value::PackedByteArray(vec![1; 64_000]);
     for counter in 1..=20 {
         let node = session.spawn(ann, counter);
         session.propose(ann, set(node, CONFIRMED, big.clone()));

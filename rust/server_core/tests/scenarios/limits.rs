@@ -72,7 +72,7 @@ fn interest(node: NodeId) -> ClientMessage {
 fn a_mutation_over_its_size_limit_is_rejected() {
     let (mut session, ann, mal) = session();
     let cup = session.spawn(mal, 1);
-    let value = || (CONFIRMED, Value::PackedByteArray(vec![0; 16_000]));
+    let value = || (CONFIRMED, Value::PackedByteArray(vec![0; 80_000]));
     let set = |count| Mutation::SetProperties {
         node: cup,
         properties: vec![value(); count],

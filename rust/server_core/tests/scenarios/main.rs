@@ -38,3 +38,4 @@ mod tokens;
 mod touches;
 mod values;
 mod work;
+mod writes;

@@ -3,14 +3,14 @@
 use allocation_counter::measure;
 use synced_protocol::{
     id::{ClientSeq, NodeId},
-    limits::MAX_PROPOSALS_IN_FLIGHT,
+    limits::MAX_PROPOSAL_FRAMES_IN_FLIGHT,
     link::{CloseCode, ConnectionId},
     message::ClientMessage,
     mutation::{Limit, Mutation, Rejection},
     time::Micros,
     value::Value,
 };
-use synced_server_core::config::{NETWORK_CHANGES, WAITING_PROPOSALS_MAX};
+use synced_server_core::config::{NETWORK_CHANGES, UNDECIDED_PROPOSALS_MAX, WAITING_PROPOSALS_MAX};
 use synced_testbed::builders::call;
 
 use crate::common::{TestSession, config, messages::*, raft_config, setups::*};
@@ -39,7 +39,7 @@ fn propose_until_closed(session: &mut TestSession, id: ConnectionId) -> usize {
         session.advance(Micros(500));
         session.closed(id).is_some()
     };
-    (1..2 * WAITING_PROPOSALS_MAX).find(is_closed).unwrap()
+    (1..2 * UNDECIDED_PROPOSALS_MAX).find(is_closed).unwrap()
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_client_that_ignores_the_window_of_proposals_is_disconnected() {
     let mal = stalled.join("Mal");
     stalled.commit(10);
     let sent = propose_until_closed(&mut stalled, mal);
-    assert_eq!(sent, WAITING_PROPOSALS_MAX + 1);
+    assert_eq!(sent, UNDECIDED_PROPOSALS_MAX + 1);
     assert_eq!(stalled.closed(mal), Some(CloseCode::Flooding));
 }
 
@@ -117,7 +117,7 @@ fn a_stalled_log_accepts_only_one_window_of_large_proposals_per_player() {
     let mut session = TestSession::with_slow_disk(config(), raft_config());
     let mal = session.join("Mal");
     session.commit(10);
-    for _ in 0..MAX_PROPOSALS_IN_FLIGHT + 50 {
+    for _ in 0..MAX_PROPOSAL_FRAMES_IN_FLIGHT + 50 {
         session.propose(mal, large());
         session.advance(Micros::from_millis(2));
     }
@@ -131,7 +131,7 @@ fn proposals_with_short_encodings_are_limited_and_paced_by_memory_use() {
     let (ann, mal) = (session.join("Ann"), session.join_from(STRANGER, "Mal"));
     let cup = session.spawn(ann, 1);
     let received = session.client(ann).commits.len();
-    session.propose(mal, call(cup, "say", vec![nulls(6_000); 3]));
+    session.propose(mal, call(cup, "say", vec![nulls(30_000); 3]));
     let reason = Rejection::TooLarge(Limit::MutationBytes);
     assert_eq!(session.client(mal).rejected[0].2, reason);
     session.advance(Micros::from_secs(1));
@@ -139,7 +139,7 @@ fn proposals_with_short_encodings_are_limited_and_paced_by_memory_use() {
         session.propose(mal, call(cup, "say", vec![nulls(6_000)]));
     }
     assert_eq!(session.client(ann).commits.len(), received + 4);
-    session.propose(mal, call(cup, "say", vec![nulls(16_000)]));
+    session.propose(mal, call(cup, "say", vec![nulls(60_000)]));
     assert_disconnected(session, ann, mal, CloseCode::Malformed);
 }
 

@@ -25,7 +25,7 @@ use crate::{
 const INCOMPLETE: &str = "incomplete";
 /// The number of entries per write when a salvaged log is copied. The whole log may exceed the size
 /// limit of one write.
-const ENTRIES_WRITTEN_MAX: usize = 1024;
+const ENTRIES_WRITTEN_MAX: usize = 256;
 const _: () = assert!(ENTRIES_WRITTEN_MAX * MAX_FRAME_BYTES < WRITE_BYTES_MAX / 2);
 
 impl Store {

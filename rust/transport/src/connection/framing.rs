@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn empty_and_too_long_frames_are_rejected_by_their_prefix() {
-        for length in [0, 64 * 1024 + 1, u32::MAX] {
+        for length in [0, MAX_FRAME_BYTES as u32 + 1, u32::MAX] {
             let stream = Bytes::copy_from_slice(&length.to_le_bytes());
             let error = read_all([stream]).unwrap_err();
             assert_eq!(error.announced, length);

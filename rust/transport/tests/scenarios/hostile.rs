@@ -47,7 +47,7 @@ async fn an_oversized_frame_disconnects_before_its_payload_arrives() {
     let mut raw = RawClient::connect().await;
     let length = u32::try_from(MAX_FRAME_BYTES + 1).unwrap();
     raw.write(&length.to_le_bytes()).await;
-    assert_disconnected(&raw, "65537 bytes").await;
+    assert_disconnected(&raw, &format!("{length} bytes")).await;
     assert_serving(&raw);
 }
 

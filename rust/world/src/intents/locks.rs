@@ -22,6 +22,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Guard::VersionIs { node, .. } => locks.read.push(*node),
             // The limit counts the spawns of open intents instead.
             Guard::SpawnLimit { .. } => {}
+            Guard::Seen(_) | Guard::Covers(_) | Guard::WasAuthority(_) => {}
         }
     }
     for step in &transaction.steps {
@@ -50,6 +51,7 @@ pub(crate) fn needed(tree: &Tree, transaction: &Transaction, effects: &[Effect])
             | Mutation::SetMuted { .. }
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
+            | Mutation::Note(_)
             | Mutation::NameLevel(_)
             | Mutation::EndRound(_)
             | Mutation::EndScene { .. }

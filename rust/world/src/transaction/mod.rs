@@ -122,7 +122,13 @@ impl<'a> TransactionExecutor<'a> {
             }
         }
         for (index, step) in steps.iter().enumerate() {
-            self.authorize(step, moderation)?;
+            match (self.authorize(step, moderation), step) {
+                (
+                    Err(Rejection::NotOwner { node, .. }),
+                    Mutation::SetProperties { .. } | Mutation::Despawn { .. },
+                ) if guards.contains(&Guard::WasAuthority(node)) => {}
+                (authorized, _) => authorized?,
+            }
             self.step(index, step)?;
         }
         let enters_transit = |step: &Mutation| match step {
@@ -186,7 +192,9 @@ impl<'a> TransactionExecutor<'a> {
             // This guard concerns the state after the steps.
             Guard::SpawnLimit { .. } => true,
             // The leader removes this guard where it is allowed.
-            Guard::ValueIs { .. } => false,
+            Guard::ValueIs { .. } | Guard::Seen(_) => false,
+            // The leader does not filter the guards of an intent.
+            Guard::Covers(_) | Guard::WasAuthority(_) => !self.proposer.is_deferred,
             Guard::OwnerIs { node, owner } => {
                 self.get(node).is_ok_and(|node| node.owner() == owner)
             }
@@ -243,7 +251,7 @@ impl<'a> TransactionExecutor<'a> {
             Mutation::Locate { nodes } => self.locate(nodes),
             Mutation::Contact(contact) => self.contact(contact),
             // No player is authorized for these steps.
-            Mutation::InRoom(_) | Mutation::Add(_) => Ok(()),
+            Mutation::InRoom(_) | Mutation::Add(_) | Mutation::Note(_) => Ok(()),
             Mutation::Call {
                 node,
                 method,

@@ -105,7 +105,9 @@ impl TransactionExecutor<'_> {
             // These steps skip each node that fails `may_simulate` or `may_locate`.
             Mutation::Simulate { .. } | Mutation::Locate { .. } => Ok(()),
             // The leader replaces these steps before a transaction enters the log.
-            Mutation::InRoom(_) | Mutation::Add(_) => Err(Rejection::TooLarge(Limit::Steps)),
+            Mutation::InRoom(_) | Mutation::Add(_) | Mutation::Note(_) => {
+                Err(Rejection::TooLarge(Limit::Steps))
+            }
         }
     }
 

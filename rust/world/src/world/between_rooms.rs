@@ -14,7 +14,7 @@ use synced_protocol::{
         Abort, Intent, LocalPart, Locks, Outcome, Record, Reservation, Rights, RoomRole,
         StoredIntent, TransactionId,
     },
-    limits::MAX_TRANSACTION_LOCKS,
+    limits::{GRANTED_TOUCHED_NODES, MAX_TRANSACTION_LOCKS},
     message::{JoinKeyHash, PlayerEntry},
     mutation::{Limit, Mutation, Receivers, Rejection, Spawn, Transaction},
     room::RoomRefusal,
@@ -109,6 +109,20 @@ impl World {
         transaction: &Transaction,
     ) -> Option<Blocker> {
         self.blocker_for(now, Author::Present(player), transaction, &BTreeMap::new())
+    }
+
+    /// Checks whether a player's transaction would be applied now. Changes nothing.
+    ///
+    /// # Errors
+    /// Returns the [`Rejection`] that the transaction would get.
+    pub fn try_out(
+        &mut self,
+        player: PlayerId,
+        transaction: &Transaction,
+    ) -> Result<(), Rejection> {
+        let author = Author::Present(player);
+        self.dry_run(author, transaction, GRANTED_TOUCHED_NODES, |_, _| ())
+            .map(drop)
     }
 
     fn blocker_for(

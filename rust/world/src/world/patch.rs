@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
-    limits::{MAX_FRAME_BYTES, MAX_TREE_DEPTH},
+    limits::{MAX_TREE_DEPTH, PART_BYTES},
     memory::frame_weight,
     message::JoinKeyHash,
     mutation::Rejection,
@@ -45,7 +45,7 @@ impl World {
         all.sort_by_key(|(correction, _)| !matches!(correction, Correction::Remove(_)));
         let (mut parts, mut part, mut part_bytes) = (Vec::new(), Vec::new(), 0);
         for (correction, bytes) in all {
-            if part_bytes + bytes > MAX_FRAME_BYTES / 2 && !part.is_empty() {
+            if part_bytes + bytes > PART_BYTES / 2 && !part.is_empty() {
                 parts.push(std::mem::take(&mut part));
                 part_bytes = 0;
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{LogIndex, NodeId, PlayerId},
-    limits::MAX_FRAME_BYTES,
+    limits::PART_BYTES,
     message::NetworkHash,
     player_data::RECORD_USED_UNTIL,
     replica::PlayerRecord,
@@ -150,7 +150,7 @@ impl World {
         let moderation = std::mem::take(&mut self.moderation);
         let (dormant, level_names) = (self.dormant(), Arc::clone(&self.level_names));
         let mut reader = SnapshotReader::default();
-        for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), MAX_FRAME_BYTES / 2) {
+        for mut part in SnapshotWriter::new(self, HlcTimestamp::default(), PART_BYTES / 2) {
             part.log_index = log_index;
             for node in &mut part.nodes {
                 node.versions.fill(log_index);

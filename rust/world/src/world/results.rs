@@ -233,6 +233,7 @@ impl StatedChanges {
                 | Mutation::Simulate { .. }
                 | Mutation::Reshape(_)
                 | Mutation::SetDormant { .. }
+                | Mutation::Note(_)
                 | Mutation::NameLevel(_)
                 | Mutation::InRoom(_)
                 | Mutation::Add(_)

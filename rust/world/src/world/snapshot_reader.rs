@@ -58,8 +58,7 @@ impl SnapshotReader {
         if self.complete || part.log_index != log_index {
             return Err(SnapshotError::OutOfOrder);
         }
-        // The first format has the loosest limits, and later snapshots can hold its worlds.
-        self.world.tree.follow_rules_of(Format::ALL[0]);
+        self.world.tree.follow_loosest_rules();
         for player in &part.players {
             self.add_player(player)?;
         }

@@ -199,7 +199,7 @@ fn a_node_at_its_size_limit_does_not_block_removal_of_its_ancestor() {
     let avatar = add(&mut session, A, Spawn { parent, ..avatar });
     let bytes = |count| Value::PackedByteArray(vec![0; count]);
     let large = Spawn {
-        properties: vec![property(bytes(16_300)); 3],
+        properties: vec![property(bytes(MAX_NODE_BYTES / 3 - 85)); 3],
         ..instance(B, 1, OWNED)
     };
     let large = add(&mut session, B, large);

@@ -159,7 +159,7 @@ fn final_values_cannot_exceed_the_node_size_limit() {
     };
     let node = spawn.node;
     session.must(A, Mutation::Spawn(spawn));
-    let large = || Value::PackedByteArray(vec![0; MAX_VALUE_BYTES - 3]);
+    let large = || Value::PackedByteArray(vec![0; MAX_NODE_BYTES / 3]);
     let mut values: Vec<_> = (0..3)
         .map(|at| value(&session, node, at, large()))
         .collect();

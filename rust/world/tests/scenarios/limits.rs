@@ -4,9 +4,8 @@ use crate::common::*;
 use synced_protocol::{
     id::{NodeId, PropertyId, SpawnerId},
     limits::{
-        MAX_CALL_ARGUMENTS, MAX_NAME_BYTES, MAX_NODE_BYTES, MAX_NODES, MAX_PROPERTIES,
-        MAX_TRANSACTION_STEPS, MAX_TREE_DEPTH, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_WORLD_BYTES,
-        MAX_WORLD_MEMORY_BYTES,
+        MAX_CALL_ARGUMENTS, MAX_NAME_BYTES, MAX_NODES, MAX_PROPERTIES, MAX_TRANSACTION_STEPS,
+        MAX_TREE_DEPTH, MAX_VALUE_BYTES, MAX_VALUE_DEPTH, MAX_WORLD_BYTES, MAX_WORLD_MEMORY_BYTES,
     },
     message::{Change, JoinKeyHash, NetworkHash, PlayerEntry},
     mutation::{
@@ -23,7 +22,7 @@ const fn too_large(limit: Limit) -> Result<ApplyOutcome, Rejection> {
 
 /// A value of this encoded size.
 fn value_of(bytes: usize) -> Value {
-    Value::PackedByteArray(vec![7; bytes - 3])
+    Value::PackedByteArray(vec![7; bytes - 4])
 }
 
 #[test]
@@ -155,12 +154,7 @@ fn a_node_cannot_exceed_its_maximum_size() {
         ..instance(A, 1, OPEN)
     };
     session.must(A, Mutation::Spawn(spawn));
-    let fitting = MAX_NODE_BYTES / MAX_VALUE_BYTES - 1;
-    for index in 0..fitting {
-        let index = u8::try_from(index).unwrap();
-        let result = session.propose(A, set(node, index, value_of(MAX_VALUE_BYTES)));
-        assert_eq!(result, Ok(Applied));
-    }
+    session.must(A, set(node, 0, value_of(MAX_VALUE_BYTES)));
     let digest = session.world.digest();
     let result = session.propose(A, set(node, 3, value_of(MAX_VALUE_BYTES)));
     assert_eq!(result, too_large(Limit::NodeBytes));
@@ -246,7 +240,7 @@ fn a_world_is_limited_in_size() {
     let mut session = Session::with_players();
     let big = |counter| {
         Mutation::Spawn(Spawn {
-            properties: vec![property(value_of(MAX_VALUE_BYTES)); 2],
+            properties: vec![property(value_of(MAX_VALUE_BYTES))],
             origin: Origin::listed(SpawnerId::opened("Spawner"), 0),
             ..instance(A, counter, OPEN)
         })
@@ -258,7 +252,7 @@ fn a_world_is_limited_in_size() {
     });
     let bytes: usize = session.world.nodes().map(synced_world::Node::bytes).sum();
     assert!(refused_at.is_some() && bytes <= MAX_WORLD_BYTES);
-    assert!(bytes + 2 * MAX_VALUE_BYTES + 1024 > MAX_WORLD_BYTES);
+    assert!(bytes + MAX_VALUE_BYTES + 1024 > MAX_WORLD_BYTES);
 }
 
 #[test]

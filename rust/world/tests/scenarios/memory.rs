@@ -52,14 +52,14 @@ fn values_and_nodes_are_limited_by_their_memory() {
     let mut session = Session::with_players();
     let node = NodeId::spawned(A, 1);
     session.must(A, spawn_with(A, 1, vec![Value::Nil; 3]));
-    let refused = session.propose(A, set(node, 0, nulls(7_000)));
+    let refused = session.propose(A, set(node, 0, nulls(56_000)));
     assert_eq!(refused, Err(Rejection::TooLarge(Limit::ValueBytes)));
-    session.must(A, set(node, 0, nulls(6_000)));
-    session.must(A, set(node, 1, nulls(6_000)));
-    let refused = session.propose(A, set(node, 2, nulls(6_000)));
+    session.must(A, set(node, 0, nulls(30_000)));
+    session.must(A, set(node, 1, nulls(30_000)));
+    let refused = session.propose(A, set(node, 2, nulls(30_000)));
     assert_eq!(refused, Err(Rejection::TooLarge(Limit::NodeBytes)));
     session.must(A, set(node, 0, Value::Nil));
-    session.must(A, set(node, 2, nulls(6_000)));
+    session.must(A, set(node, 2, nulls(30_000)));
     let node = session.world.node(node).unwrap();
     assert_eq!(node.memory_bytes(), node.entry().spawn.memory_bytes());
 }

@@ -88,7 +88,7 @@ fn the_largest_node_fits_a_frame() {
     let node = spawn.node;
     session.must(A, Mutation::Spawn(spawn));
     let mut fill = (0..).map(|index| {
-        let value = Value::PackedByteArray(vec![1; 500]);
+        let value = Value::PackedByteArray(vec![1; 3_600]);
         session.propose(A, set(node, index, value)).is_ok()
     });
     assert!(

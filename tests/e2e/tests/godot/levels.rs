@@ -431,7 +431,8 @@ fn a_persistent_room_restarts_a_level_and_keeps_its_saved_score() -> Outcome {
                 "{} and {LEVEL}.value == {score} and {LEVEL}.has_node(\"Coin\") and is_settled()",
                 shows(LEVEL, "", 3)
             ))?;
-            assert!(sees_guard_walk(player)? >= reached + 0.5);
+            let goal = sees_guard_walk(player)?;
+            assert!(goal >= reached + 0.5, "{goal} after {reached}, {restart}");
         }
     }
     session.end(players)
@@ -504,4 +505,23 @@ fn the_end_of_a_large_level_is_spread_over_frames() -> Outcome {
 fn a_large_level_keeps_what_scripts_do_before_it_is_ready() -> Outcome {
     let project = crate::testing::empty_project("large-level")?;
     crate::attachments::play_in(&project, "tests/godot/large_level", "waiting")
+}
+
+#[test]
+fn a_newcomer_among_sleepers_gets_their_level() -> Outcome {
+    let session =
+        GameSession::begin_with("levels-sleepers", &game_server().set("host_rights", true))?;
+    let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
+    enter_room(&session, &mut ann)?;
+    enter_room(&session, &mut ben)?;
+    ann.run(&format!("SyncedSession.change_level({YARD})"))?;
+    for sleeper in [&mut ben, &mut ann] {
+        sleeper.until(&is_in(YARD))?;
+        sleeper.run("SyncedSession.set_away(true); await seconds(0.2)")?;
+    }
+    let mut cid = start(&session, "cid")?;
+    enter_room(&session, &mut cid)?;
+    cid.until(&is_in(YARD))?;
+    sees_guard_walk(&mut cid)?;
+    session.end([ann, ben, cid])
 }

@@ -100,4 +100,5 @@ mod visibility;
 mod visibility_guide;
 mod voice;
 mod world_root;
+mod writes;
 mod xr_trackers;

@@ -33,7 +33,7 @@ fn latency_loss_and_bandwidth_affect_only_the_player_who_sets_them() -> Outcome 
     // At 8 kbit/s the calls need 50 seconds, so the same calls of the other player arrive first.
     set(&mut both[0], "{bandwidth_kbps = 8}")?;
     both[0].run(&format!("{SEND_BULK}\nthing(\"Board\").label = \"ann\""))?;
-    both[1].run(&format!("{SEND_BULK}\nthing(\"Board\").label = \"ben\""))?;
+    both[1].run(&format!("{SEND_BULK}\nthing(\"Board\").value = \"ben\""))?;
     both[1].until("thing(\"Board\").rung.size() >= 25 and is_settled()")?;
     assert!(both[1].get::<bool>("thing(\"Board\").rung.size() < 30")?);
     set(&mut both[0], "{}")?;

@@ -80,7 +80,7 @@ fn an_unsupported_value_is_rejected_with_a_reason_and_undone() -> Outcome {
         ("[1, [NAN]]", "unsupported_value"),
         ("Resource.new()", "unsupported_value"),
         ("player", "unsupported_value"),
-        ("\"x\".repeat(17000)", "too_large"),
+        ("\"x\".repeat(132000)", "too_large"),
     ] {
         ann.run(&format!("thing(\"Board\").value = {value}"))?;
         ann.until(&format!(
@@ -156,7 +156,7 @@ fn an_oversized_transaction_is_rejected_as_too_large() -> Outcome {
     let session = GameSession::begin("too-large")?;
     let mut ann = session.join("ann", "things")?;
     let before = wait_for_same_tree(std::slice::from_mut(&mut ann))?;
-    ann.run("synced(\"Board\").set_meta(\"long\", \"x\".repeat(15000))")?;
+    ann.run("synced(\"Board\").set_meta(\"long\", \"x\".repeat(100000))")?;
     for steps in [3, 5, 70] {
         let step =
             ".set_property(synced(\"Board\"), \"value\", synced(\"Board\").get_meta(\"long\"))";

@@ -9,9 +9,6 @@ use synced_harness::{
 const FRAMES: u64 = 32;
 /// Nodes are read for a second after they were bound, so the first measurements are higher.
 const MEASUREMENTS_MAX: usize = 120;
-/// The number of nodes whose variables are read in every frame.
-const SMALL_LEVEL: u64 = 300;
-const WARNING: &str = "Turn off poll_changes";
 
 /// Starts a host and a guest. `arguments` are those of `fill()`.
 fn begin(name: &str, arguments: &str) -> Outcome<(GameSession, [Player; 2])> {
@@ -140,19 +137,21 @@ fn a_guest_claims_a_dormant_body_by_a_push_but_not_by_the_hosts_collision() -> O
 }
 
 #[test]
-fn a_small_level_is_read_in_every_frame_and_a_large_one_in_turns() -> Outcome {
-    let (session, mut players) = begin("resting-turns", "range(300), ['Crate']")?;
-    wait_for_rest(&mut players[0], [SMALL_LEVEL + 5, SMALL_LEVEL])?;
-    assert_eq!(
-        work(&mut players[0], FRAMES, "pass")?[1],
-        FRAMES * SMALL_LEVEL
-    );
-    assert_eq!(players[0].count_in_log(WARNING), 0);
-
-    fill(&mut players, "range(300, 900), ['Crate']")?;
-    let [mut ann, mut ben] = players;
-    wait_for_rest(&mut ann, [450, 450])?;
-    wait_for_rest(&mut ben, [30, 30])?;
+fn a_large_level_is_read_in_every_frame_and_every_short_change_arrives() -> Outcome {
+    const CRATES: u64 = 2_000;
+    let (session, [mut ann, mut ben]) = begin("resting-exact", "range(2000), ['Crate']")?;
+    wait_for_rest(&mut ann, [CRATES + 5, CRATES])?;
+    assert_eq!(work(&mut ann, FRAMES, "pass")?[1], FRAMES * CRATES);
+    wait_for_rest(&mut ben, [60, 60])?;
+    let flashing = "world.get_children().slice(1, 2000, 170)";
+    ann.run(&format!(
+        "for it in {flashing}:
+\tit.count = 1; await player.get_tree().process_frame; await player.get_tree().process_frame
+\tit.count = 0"
+    ))?;
+    ben.until(&format!(
+        "{flashing}.all(func(it): return it.counts == [1, 0])"
+    ))?;
     let crates = "world.get_children().slice(1)";
     ann.run(&format!(
         "for it in {crates}: it.items.append(1)\n{}.heat = 2.0",
@@ -162,7 +161,6 @@ fn a_small_level_is_read_in_every_frame_and_a_large_one_in_turns() -> Outcome {
         "{crates}.all(func(it): return it.items == [1]) and {}.heat == 2.0",
         node("Crate7")
     ))?;
-    assert_eq!(ann.count_in_log(WARNING), 1);
     session.end([ann, ben])
 }
 
@@ -170,7 +168,7 @@ fn a_small_level_is_read_in_every_frame_and_a_large_one_in_turns() -> Outcome {
 fn the_calls_of_a_frame_share_one_scan_and_follow_the_writes_to_resting_nodes() -> Outcome {
     const CRATES: u64 = 900;
     let (session, [mut ann, mut ben]) = begin("resting-calls", "range(900), ['Crate']")?;
-    wait_for_rest(&mut ann, [450, 450])?;
+    wait_for_rest(&mut ann, [905, 900])?;
     let calls = "for number in range(1, 900, 90): var it := world.get_node('Crate%d' % number); \
         it.count = number; synced('Crate0').call_synced('inspect', [it])";
     ann.run(&format!(
@@ -209,12 +207,13 @@ await seconds(0.1); {other}.count = 1"
 }
 
 #[test]
-fn a_node_without_polling_is_not_read_at_rest_and_keeps_the_order_of_its_writes() -> Outcome {
+fn a_node_without_polling_keeps_the_order_of_its_writes_and_reports_an_unmarked_one() -> Outcome {
     let (session, [mut ann, mut ben]) = begin(
         "resting-marks",
         "range(400), ['Crate'], {poll_changes = false}",
     )?;
-    wait_for_rest(&mut ann, [0, 0])?;
+    // A debug build reads a few in turns, to find a change that was not marked.
+    wait_for_rest(&mut ann, [30, 30])?;
     let [first, other] = ["Crate0", "Crate9"].map(node);
     ann.run(&format!(
         "for count in [1, 2, 3]: {other}.count = count; \
@@ -223,13 +222,17 @@ synced('Crate0').call_synced('inspect', [{other}])
     ))?;
     ben.until(&format!("{other}.count == 4 and {other}.heat == 1.5"))?;
     assert_eq!(ben.get::<[u32; 3]>(&format!("{first}.seen"))?, [1, 2, 3]);
-    wait_for_rest(&mut ann, [0, 0])?;
+    wait_for_rest(&mut ann, [30, 30])?;
 
     ann.run(&format!(
         "{first}.items.append(1); synced('Crate0').poll_changes = true"
     ))?;
     ben.until(&format!("{first}.items == [1]"))?;
-    session.end([ann, ben])
+    ann.run(&format!("{}.items.append(2)", node("Crate200")))?;
+    ben.until(&format!("{}.items == [2]", node("Crate200")))?;
+    assert_eq!(ann.count_in_log("without mark_changed()"), 1);
+    ann.quit_expecting(&["\"items\" was changed without mark_changed()"])?;
+    session.end([ben])
 }
 
 #[test]
@@ -247,7 +250,7 @@ fn the_last_values_of_a_resting_node_arrive_when_its_player_lets_go_of_it() -> O
         }
         ann.until("is_settled()")?;
         ann.run("await seconds(1.2)")?;
-        wait_for_rest(&mut ann, [450, 450])?;
+        wait_for_rest(&mut ann, [905, 900])?;
         let it = node(&format!("Crate{number}"));
         ann.run(&format!(
             "var it := {it}; it.count = 7; it.heat = 0.5; {farewell}"
@@ -264,7 +267,7 @@ fn the_last_values_of_a_resting_node_arrive_when_its_player_lets_go_of_it() -> O
 #[test]
 fn the_last_values_of_resting_nodes_arrive_when_their_game_quits() -> Outcome {
     let (session, [mut ann, mut ben]) = begin("resting-quit", "range(900), ['Crate']")?;
-    wait_for_rest(&mut ann, [450, 450])?;
+    wait_for_rest(&mut ann, [905, 900])?;
     let crates = "world.get_children().slice(1, 900, 45)";
     ann.run(&format!(
         "for it in {crates}: it.count = 7; it.heat = 0.5

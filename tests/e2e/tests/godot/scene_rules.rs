@@ -115,7 +115,8 @@ fn cheat_in_the_casino(session: &GameSession) -> Outcome<(Player, Player)> {
     let casino = "var casino: Node = load(\"res://things/casino.tscn\").instantiate()";
     guest.run(&format!(
         "{casino}\ncasino.get_node(\"Deck/SyncedNode\").free()\n\
-         casino.get_node(\"Deck\").set_script(null)\nplayer.add_child(casino)\n\
+         casino.get_node(\"Deck\").set_script(null)\n\
+         casino.get_node(\"Gamblers\").limit_per_player = 0\nplayer.add_child(casino)\n\
          for frame in 2: await player.get_tree().process_frame"
     ))?;
     guest.until("is_settled()")?;

@@ -14,9 +14,13 @@ class Crate:
 			Warehouse.reads += 1
 			return count
 		set(value):
+			if value != (counts.back() if counts else 0):
+				counts.append(value)
 			count = value
 			if has_node("SyncedNode") and not $SyncedNode.poll_changes:
 				$SyncedNode.mark_changed()
+	## Each value that [member count] has had since its first.
+	var counts := []
 	var items := []
 	var partner: Node
 	var heat := 0.0

@@ -10,7 +10,7 @@ use synced_client::{
 use synced_protocol::{
     id::{NodeId, PropertyId},
     limits::MAX_TRANSACTION_STEPS,
-    mutation::Lane,
+    mutation::{Guard, Lane},
     value::Value,
 };
 use synced_testbed::builders::{give, set, steps};
@@ -113,7 +113,10 @@ impl Writes {
     fn propose(&self, bot: &mut Bot, share: &[(NodeId, PropertyId)]) {
         let write = |&(node, property)| set(node, property, color(self.number));
         for things in share.chunks(self.load.per_commit as usize) {
-            bot.queue(steps(things.iter().map(write)));
+            // Without a guard, single writes would share a commit.
+            let mut commit = steps(things.iter().map(write));
+            commit.guards.push(Guard::Exists { node: things[0].0 });
+            bot.queue(commit);
         }
     }
 

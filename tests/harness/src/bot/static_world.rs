@@ -5,7 +5,7 @@ use std::{thread, time::Duration};
 use synced_client::SessionConfig;
 use synced_protocol::{
     id::{NodeId, PlayerId},
-    limits::{MAX_MUTATION_BYTES, MAX_TRANSACTION_STEPS},
+    limits::{MAX_TRANSACTION_STEPS, Sizes},
     message::Game,
     mutation::{
         Access, Lane, Mutation, OnOwnerLeft, ParentRef, Policy, PropertySpec, Spawn, Transfer,
@@ -86,7 +86,7 @@ impl StaticWorld {
 
     fn nodes_per_transaction(self) -> usize {
         let node = NODE_BYTES_MAX + self.properties * PROPERTY_BYTES_MAX;
-        (MAX_MUTATION_BYTES / node).clamp(1, MAX_TRANSACTION_STEPS)
+        (Sizes::SMALL.mutation.bytes / node).clamp(1, MAX_TRANSACTION_STEPS)
     }
 
     fn node(self, builder: PlayerId, counter: u32) -> Mutation {
@@ -169,7 +169,7 @@ mod tests {
                 transaction: super::steps(steps),
             };
             let bytes = control::encode(&proposed).unwrap().len();
-            assert!(bytes <= MAX_MUTATION_BYTES, "{bytes} bytes");
+            assert!(bytes <= Sizes::SMALL.mutation.bytes, "{bytes} bytes");
         }
     }
 }

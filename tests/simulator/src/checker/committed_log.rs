@@ -116,16 +116,13 @@ impl CommittedLog {
             return Err(Violation::new(Invariant::NothingLost, what));
         }
 
-        let Some(op) = effect.op.filter(|_| effect.applied) else {
-            return Ok(());
-        };
-        match self.applied.insert(op, index) {
-            None => Ok(()),
-            Some(first) => Err(Violation::new(
-                Invariant::ExactlyOnce,
-                format!("proposal {} took effect at {first} and at {index}", op.0),
-            )),
+        for &op in self.oracle.applied_ops() {
+            if let Some(first) = self.applied.insert(op, index) {
+                let what = format!("proposal {} took effect at {first} and at {index}", op.0);
+                return Err(Violation::new(Invariant::ExactlyOnce, what));
+            }
         }
+        Ok(())
     }
 
     /// Compares the digest of a server's state at an index.

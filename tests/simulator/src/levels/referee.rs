@@ -39,23 +39,26 @@ impl LevelReferee {
         rejection: Option<Rejection>,
         world: &World,
     ) -> Result<(), Violation> {
-        let (player, step) = match change {
+        let (player, steps) = match change {
             Change::Transaction {
                 player,
                 transaction,
                 ..
-            } => (*player, transaction.steps.first()),
-            _ => (PlayerId::SERVER, None),
+            } => (*player, &transaction.steps[..]),
+            _ => (PlayerId::SERVER, &[][..]),
         };
+        let step = steps.first();
         match step {
             Some(Mutation::Spawn(spawn)) if !spawn.node.is_derived() => {
                 self.check_spawn(player, spawn, rejection)?;
             }
             Some(Mutation::Despawn { node }) if rejection.is_none() => _ = self.scenes.remove(node),
-            Some(Mutation::SetProperties { node, properties }) => {
+            _ => {}
+        }
+        for step in steps {
+            if let Mutation::SetProperties { node, properties } = step {
                 self.check_set_up(player, *node, properties)?;
             }
-            _ => {}
         }
         // A gift or a loan outlasts its owner.
         let has_left = |node: &Node| {

@@ -1,9 +1,10 @@
 //! The test oracle: a world that applies the committed log.
 
 use synced_protocol::{
+    bundle,
     hlc::HlcTimestamp,
     message::{Change, LogEntry},
-    mutation::{Mutation, Transaction},
+    mutation::Mutation,
     replica,
     store::RaftEntry,
     value::Value,
@@ -22,6 +23,8 @@ use crate::{
 pub struct WorldOracle {
     world: World,
     effects: Vec<Effect>,
+    /// The operations that the last entry has applied.
+    ops: Vec<Op>,
     history: Option<History>,
     levels: Option<LevelReferee>,
 }
@@ -29,10 +32,6 @@ pub struct WorldOracle {
 /// The effect of an entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct EntryEffect {
-    /// The operation, if a player proposed it.
-    pub op: Option<Op>,
-    /// Whether the operation took effect.
-    pub applied: bool,
     /// Whether the player's previous proposal was skipped.
     pub skips: bool,
     /// The digest of a server's state after the entry.
@@ -79,6 +78,12 @@ impl WorldOracle {
         self.history.as_ref()
     }
 
+    /// Returns the operations that took effect in the last entry.
+    #[must_use]
+    pub fn applied_ops(&self) -> &[Op] {
+        &self.ops
+    }
+
     /// Continues with a recovered world, and returns its state.
     pub fn restart(&mut self, world: World) -> EntryEffect {
         self.world = world;
@@ -90,6 +95,7 @@ impl WorldOracle {
     /// # Errors
     /// Returns the violated invariant of levels.
     pub fn apply(&mut self, entry: &RaftEntry) -> Result<EntryEffect, Violation> {
+        self.ops.clear();
         let Ok(LogEntry {
             hlc,
             change,
@@ -99,17 +105,16 @@ impl WorldOracle {
             return Ok(self.state());
         };
         self.effects.clear();
-        let (op, skips) = match &change {
+        let skips = match &change {
             Change::Transaction {
                 player,
                 seq,
                 transaction,
             } => {
                 let last = self.world.player(*player).map(|player| player.last_seq());
-                let skips = last.is_some_and(|last| *seq > last.next());
-                (op_of(transaction), skips)
+                last.is_some_and(|last| bundle::first_covered(transaction, *seq) > last.next())
             }
-            _ => (None, false),
+            _ => false,
         };
         let entry_of_log = LogEntry {
             hlc,
@@ -120,12 +125,10 @@ impl WorldOracle {
             .world
             .apply(entry.index, &entry_of_log, &mut self.effects);
         let applied = outcome == Ok(ApplyOutcome::Applied);
+        let calls = Vec::from_iter(calls_of(&entry_of_log.change).filter(|_| applied));
+        self.ops.extend(calls.iter().map(|call| Op(call.op)));
         if let Some(history) = &mut self.history {
-            history.record(
-                entry.index,
-                &self.world,
-                call_of(&entry_of_log.change).filter(|_| applied),
-            );
+            history.record(entry.index, &self.world, calls);
         }
         if let Some(levels) = self
             .levels
@@ -135,9 +138,7 @@ impl WorldOracle {
             levels.check(&entry_of_log.change, outcome.err(), &self.world)?;
         }
         Ok(EntryEffect {
-            op,
             skips,
-            applied,
             ..self.state()
         })
     }
@@ -151,37 +152,33 @@ impl WorldOracle {
     }
 }
 
-/// The operation of a transaction, which is in its last step.
-pub(super) fn op_of(transaction: &Transaction) -> Option<Op> {
-    match transaction.steps.last()? {
-        Mutation::Call { arguments, .. } => op_in(arguments),
+/// The calls that end an entry's proposals, of which it holds several if it covers a bundle.
+fn calls_of(change: &Change) -> impl Iterator<Item = CommittedCall> {
+    let (caller, ends) = match change {
+        Change::Transaction {
+            player,
+            seq,
+            transaction,
+        } => {
+            let count = seq.0 - bundle::first_covered(transaction, *seq).0 + 1;
+            let first = transaction.steps.len().saturating_sub(count as usize);
+            (*player, &transaction.steps[first..])
+        }
+        _ => (Default::default(), &[][..]),
+    };
+    ends.iter().filter_map(move |step| match step {
+        Mutation::Call {
+            node,
+            arguments,
+            receivers,
+            ..
+        } => Some(CommittedCall {
+            op: op_in(arguments)?.0,
+            node: *node,
+            caller,
+            receivers: *receivers,
+        }),
         _ => None,
-    }
-}
-
-fn call_of(change: &Change) -> Option<CommittedCall> {
-    let Change::Transaction {
-        player,
-        transaction,
-        ..
-    } = change
-    else {
-        return None;
-    };
-    let Mutation::Call {
-        node,
-        arguments,
-        receivers,
-        ..
-    } = transaction.steps.last()?
-    else {
-        return None;
-    };
-    Some(CommittedCall {
-        op: op_in(arguments)?.0,
-        node: *node,
-        caller: *player,
-        receivers: *receivers,
     })
 }
 

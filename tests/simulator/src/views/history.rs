@@ -12,7 +12,7 @@ use synced_world::World;
 #[derive(Debug, Default)]
 pub struct History {
     worlds: BTreeMap<LogIndex, World>,
-    calls: BTreeMap<LogIndex, CommittedCall>,
+    calls: BTreeMap<LogIndex, Vec<CommittedCall>>,
 }
 
 /// The call that ends a committed transaction.
@@ -29,10 +29,10 @@ pub struct CommittedCall {
 }
 
 impl History {
-    /// Records the world after an entry, and the entry's call.
-    pub fn record(&mut self, index: LogIndex, world: &World, call: Option<CommittedCall>) {
+    /// Records the world after an entry, and the entry's calls.
+    pub fn record(&mut self, index: LogIndex, world: &World, calls: Vec<CommittedCall>) {
         self.worlds.insert(index, world.clone());
-        self.calls.extend(call.map(|call| (index, call)));
+        self.calls.insert(index, calls);
     }
 
     /// Returns the world at an index, or `None` before the first entry.
@@ -56,6 +56,10 @@ impl History {
         index: LogIndex,
     ) -> impl Iterator<Item = (LogIndex, CommittedCall, &World)> {
         let calls = self.calls.range((Bound::Excluded(index), Bound::Unbounded));
-        calls.map(|(index, call)| (*index, *call, &self.worlds[index]))
+        calls.flat_map(|(index, calls)| {
+            calls
+                .iter()
+                .map(|call| (*index, *call, &self.worlds[index]))
+        })
     }
 }

@@ -86,12 +86,12 @@ pub(crate) struct SyncedNode {
     rest_time_msec: f64,
 
     /// If `true`, the synced properties are read to find their changes. The transform of a [Node2D]
-    /// or [Node3D] is the exception, because Godot reports its changes. Up to 300 nodes that this
-    /// player may write are read in every frame. More are read in turns, unless they have changed
-    /// in the last second, or the frame has a call, a spawn, a transaction or a change of owner.
+    /// or [Node3D] is the exception, because Godot reports its changes. Each property that this
+    /// player may write is read in every frame.
     ///
     /// If `false`, the node costs no time at rest, and scripts must call [method mark_changed] for
-    /// every change other than that of a transform. It can be changed at any time.
+    /// every change other than that of a transform. A debug build reports a change that was not
+    /// marked. It can be changed at any time.
     #[export]
     #[var(set = set_poll_changes)]
     #[init(val = true)]

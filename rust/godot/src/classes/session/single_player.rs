@@ -9,6 +9,7 @@ use crate::{
     classes::{context, driver},
     engine::{error_log, game_server},
     receive::apply,
+    send::written,
     session::{
         network::{self, HostOptions, StartFault},
         options::Options,
@@ -49,7 +50,8 @@ impl SyncedSession {
         // The first pass declares the scene's nodes, and the second one confirms them.
         for _ in 0..2 {
             session.as_shared_code(|| {
-                apply::run(&session, START_BUDGET, &mut ReparentLimit::default())
+                let reparents = &mut ReparentLimit::default();
+                apply::run(&session, START_BUDGET, reparents, written::read_now)
             });
         }
     }

@@ -61,8 +61,9 @@ impl SyncedSpawner {
     }
 
     /// Spawns one of the [member spawnable_scenes] for every player. Returns the instance, which is
-    /// added to the tree immediately. Returns `null` while connecting, or if the scene cannot be
-    /// spawned. If `owned` is `true`, this player owns the instance; otherwise it is unowned.
+    /// added to the tree immediately. Returns `null` while connecting, beyond a limit, or if the
+    /// scene cannot be spawned. If `owned` is `true`, this player owns the instance; otherwise it
+    /// is unowned.
     ///
     /// `properties` are set for every player before the instance enters the tree. Valid keys are
     /// the scene's synced properties, the exported variables of its root's script, its root's
@@ -202,7 +203,7 @@ impl SyncedSpawner {
             report::error(&this, &fault);
         }
         let (id, policy) = (self.scene_id(), self.policy());
-        self.id = Some(id);
+        (self.id, self.entered_policy) = (Some(id), policy);
         context::session().with(|state| {
             state.scene.add_spawner(id, handles::spawner(&this));
             state
@@ -313,7 +314,10 @@ fn living(
     call: &str,
     spawned: Result<Gd<Node>, SpawnFault>,
 ) -> Option<Gd<Node>> {
-    let report = |fault: &SpawnFault| report::error(spawner, &format!("{call}: {fault}"));
+    let report = |fault: &SpawnFault| match fault {
+        SpawnFault::Refused(refusal) => refusal.report(&context::session(), spawner, call),
+        _ => report::error(spawner, &format!("{call}: {fault}")),
+    };
     let instance = spawned.inspect_err(report).ok()?;
     // Scripts use the result unchecked, so a leaving player still gets a local instance.
     propose::is_too_late(&context::session(), call, || report::place(spawner));

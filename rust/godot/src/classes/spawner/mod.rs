@@ -81,7 +81,7 @@ pub(crate) struct SyncedSpawner {
     accept_arrivals: bool,
 
     /// How many of the scenes that one player has spawned may exist at once, whoever owns them now.
-    /// `0` means no limit. A further spawn is rejected with the code `spawn_limit`. A spawner
+    /// `0` means no limit. A further spawn returns `null`, and reports `spawn_limit`. A spawner
     /// inside a spawned scene has one limit for all instances of that scene.
     ///
     /// The limit does not apply to a hosting game, a game server or a mod, nor to spawns if
@@ -115,6 +115,8 @@ pub(crate) struct SyncedSpawner {
     spawned: Option<SpawnerId>,
     /// `None` while the node is outside the tree.
     id: Option<SpawnerId>,
+    /// The settings with which it has last entered the tree.
+    entered_policy: SpawnerPolicy,
     base: Base<Node>,
 }
 
@@ -148,8 +150,11 @@ impl SyncedSpawner {
         self.spawn_access
     }
 
-    /// The settings that servers enforce.
+    /// The settings that servers enforce. They are fixed while the spawner is in the tree.
     pub(crate) fn policy(&self) -> SpawnerPolicy {
+        if self.id.is_some() {
+            return self.entered_policy;
+        }
         SpawnerPolicy {
             access: access(self.spawn_access.0, &self.required_role),
             accepts_arrivals: self.accept_arrivals,

@@ -6,7 +6,7 @@ mod mismatch;
 use godot::prelude::*;
 
 use self::loading::LevelLoading;
-use crate::{engine::hierarchy, scene::levels, state::SessionHandle};
+use crate::{engine::hierarchy, scene::deferred, scene::levels, state::SessionHandle};
 
 /// Reports this player's level, and takes the player to the host's destination.
 #[derive(Debug, Default)]
@@ -41,6 +41,7 @@ pub(crate) fn watch_tree(session: SessionHandle) {
     let Some((mut tree, root)) = hierarchy::scene_tree().zip(hierarchy::tree_root()) else {
         return;
     };
+    let watched = session.clone();
     let notice = move |node: &Gd<Node>| {
         session.with(|state| {
             state.roots.notice(node);
@@ -68,4 +69,7 @@ pub(crate) fn watch_tree(session: SessionHandle) {
     tree.connect("node_added", &on_added);
     let on_renamed = Callable::from_fn("notice_name", |_| hierarchy::note_new_path());
     tree.connect("node_renamed", &on_renamed);
+    // This connection precedes those of the scripts that await the signal.
+    let on_changed = Callable::from_fn("notice_scene", move |_| deferred::watch_queued(&watched));
+    tree.connect("scene_changed", &on_changed);
 }

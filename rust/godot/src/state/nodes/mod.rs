@@ -3,6 +3,7 @@
 pub(super) mod arrivals;
 pub(super) mod attachments;
 pub(super) mod authored;
+pub(super) mod built;
 pub(super) mod handles;
 pub(super) mod replication_config;
 pub(super) mod scene;

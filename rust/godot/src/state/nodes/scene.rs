@@ -214,6 +214,11 @@ impl SceneNodes {
         binding.map_or(&mut [], |binding| binding.properties_mut())
     }
 
+    pub(crate) fn property(&self, at: PropertyKey) -> Option<&SyncedProperty> {
+        let properties = self.get(at.node)?.binding()?.properties();
+        properties.get(usize::from(at.property.0))
+    }
+
     pub(crate) fn property_mut(&mut self, at: PropertyKey) -> Option<&mut SyncedProperty> {
         let binding = self.get_mut(at.node)?.binding_mut()?;
         binding.property_mut(at.property)

@@ -25,7 +25,7 @@ impl Snapshot {
     /// Reads the properties. Each comes with whether only scripts change it.
     pub(crate) fn of(properties: impl Iterator<Item = (PropertyTarget, bool)>) -> Self {
         let samples = properties.map(|(target, is_watched)| Sample {
-            value: variant::detached(&target.get(), EngineValue::default).into_owned(),
+            value: variant::copy(&target.get()),
             target,
             is_watched,
         });

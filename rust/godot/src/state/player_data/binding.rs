@@ -18,7 +18,7 @@ pub(crate) struct DataBinding {
 impl DataBinding {
     pub(crate) fn new(node: Gd<Node>, section: usize, targets: Vec<PropertyTarget>) -> Self {
         let seen = |target: PropertyTarget| {
-            let value = copy(&target.get());
+            let value = variant::copy(&target.get());
             (target, RefCell::new(value))
         };
         Self {
@@ -50,7 +50,7 @@ impl DataBinding {
                 // A setter that commits a transaction must not find its own call as an assignment.
                 let mut seen = seen.try_borrow_mut().ok()?;
                 let value = target.read().filter(|value| **value != **seen)?;
-                *seen = copy(&value);
+                *seen = variant::copy(&value);
                 Some((index, value))
             })
     }
@@ -59,7 +59,7 @@ impl DataBinding {
         let (target, seen) = &self.properties[index];
         if let Ok(mut seen) = seen.try_borrow_mut() {
             target.set(value);
-            *seen = copy(&target.get());
+            *seen = variant::copy(&target.get());
         }
     }
 
@@ -68,8 +68,4 @@ impl DataBinding {
             self.node.clone().emit_signal(signal, arguments);
         }
     }
-}
-
-fn copy(value: &EngineValue) -> EngineValue {
-    variant::detached(value, EngineValue::default).into_owned()
 }

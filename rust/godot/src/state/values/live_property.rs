@@ -119,7 +119,7 @@ impl LiveProperty {
         }
     }
 
-    pub(super) const fn seen(&self) -> &EngineValue {
+    pub(crate) const fn seen(&self) -> &EngineValue {
         &self.seen
     }
 
@@ -192,7 +192,7 @@ impl LiveProperty {
         let has_changed = std::mem::take(&mut self.is_outdated) || self.seen != *value;
         let stamp = self.stamp.observe(has_changed, frame);
         if has_changed {
-            let seen = variant::detached(value, EngineValue::default).into_owned();
+            let seen = variant::copy(value);
             let step = Step {
                 from: std::mem::replace(&mut self.seen, seen),
                 at: now,

@@ -6,6 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex},
     mutation::Lane,
     time::Micros,
+    value::Value,
 };
 
 use super::{live_property::LiveProperty, stray_write::StrayWrite};
@@ -30,6 +31,18 @@ pub(crate) struct SyncedProperty {
     /// player may not write it.
     diverged_at: Option<Micros>,
     stray: Option<Box<StrayWrite>>,
+    basis: Option<Box<Basis>>,
+}
+
+/// What the next write to a confirmed property is based on, where that is not the confirmed state.
+#[derive(Debug, Default)]
+pub(crate) struct Basis {
+    /// The value that the script has changed: its own undecided one, or the scene's.
+    pub value: Option<Value>,
+    /// The last entry before another player's write, which an undecided own write hides.
+    pub seen: Option<LogIndex>,
+    /// The last of the writes that were undone for a conflict of an earlier one.
+    pub undone_until: ClientSeq,
 }
 
 #[derive(Debug)]
@@ -61,6 +74,7 @@ impl SyncedProperty {
             read_back: None,
             diverged_at: None,
             stray: None,
+            basis: None,
         }
     }
 
@@ -96,7 +110,7 @@ impl SyncedProperty {
         if value.kind() != VariantType::STRING && kept.is_same(value) {
             kept.clone()
         } else {
-            variant::detached(value, EngineValue::default).into_owned()
+            variant::copy(value)
         }
     }
 
@@ -117,6 +131,15 @@ impl SyncedProperty {
             }
             PropertyState::Live(_) => false,
         }
+    }
+
+    /// Whether a commit can replace the value of a confirmed property. It does not while an own
+    /// write is pending, unless the leader merges that. An effect ends in each game by itself.
+    pub(crate) fn may_be_replaced(&self) -> bool {
+        let PropertyState::Confirmed(slot) = &self.state else {
+            return false;
+        };
+        (slot.pending().is_none() || self.basis.is_some()) && !self.target.starts_effect()
     }
 
     /// The log index of the last confirmed change.
@@ -190,11 +213,58 @@ impl SyncedProperty {
     }
 
     /// Records that this player has written a confirmed property and proposed it as `seq`.
-    pub(crate) fn wrote(&mut self, value: EngineValue, seq: ClientSeq) {
+    pub(crate) fn wrote(&mut self, shown: EngineValue, value: Value, seq: ClientSeq) {
         if let PropertyState::Confirmed(slot) = &mut self.state {
-            slot.wrote(value, seq);
+            slot.wrote(shown, seq);
             self.read_back = None;
+            if value.has_variable_size() || self.basis.is_some() {
+                self.basis.get_or_insert_default().value = Some(value);
+            }
         }
+    }
+
+    pub(crate) fn basis(&self) -> &Basis {
+        static CONFIRMED: Basis = Basis {
+            value: None,
+            seen: None,
+            undone_until: ClientSeq(0),
+        };
+        self.basis.as_deref().unwrap_or(&CONFIRMED)
+    }
+
+    /// Records that a script has written over `value`, without having seen the session's.
+    pub(crate) fn base_on(&mut self, value: Value) {
+        let basis = self.basis.get_or_insert_default();
+        (basis.value, basis.seen) = (Some(value), Some(LogIndex::ZERO));
+    }
+
+    /// Records that another player's write has arrived after the entry `seen`.
+    pub(crate) fn written_by_other(&mut self, seen: LogIndex) {
+        match &self.state {
+            PropertyState::Confirmed(slot) if slot.pending().is_some() => {
+                let basis = self.basis.get_or_insert_default();
+                basis.seen.get_or_insert(seen.max(slot.version()));
+            }
+            _ => self.forget_basis(),
+        }
+    }
+
+    /// Ends all pending writes, because they build on one that has had a conflict. Returns the
+    /// confirmed value if it has to be shown instead.
+    pub(crate) fn undo_pending(&mut self) -> Option<PropertyWrite> {
+        let PropertyState::Confirmed(slot) = &self.state else {
+            return None;
+        };
+        let last = slot.pending()?;
+        self.basis.get_or_insert_default().undone_until = last;
+        self.decided(last)
+    }
+
+    fn forget_basis(&mut self) {
+        self.basis.take_if(|basis| {
+            (basis.value, basis.seen) = (None, None);
+            basis.undone_until == ClientSeq::default()
+        });
     }
 
     /// Replaces the value of the pending write `seq`. Returns the new value if it differs.
@@ -218,8 +288,12 @@ impl SyncedProperty {
         let PropertyState::Confirmed(slot) = &mut self.state else {
             return None;
         };
-        let value = slot.rejected(seq)?.clone();
-        Some(self.write(value))
+        let was_pending = slot.pending().is_some();
+        let value = slot.rejected(seq).cloned();
+        if was_pending && slot.pending().is_none() {
+            self.forget_basis();
+        }
+        Some(self.write(value?))
     }
 
     pub(crate) fn set_read_back(&mut self, value: EngineValue) {
@@ -228,9 +302,7 @@ impl SyncedProperty {
         let is_redundant = variant::is_container(value.kind())
             && matches!(&self.state, PropertyState::Confirmed(slot) if *slot.shown() == value);
         self.read_back = (!is_redundant).then(|| match value.kind() {
-            kind if variant::is_container(kind) => {
-                variant::detached(&value, EngineValue::default).into_owned()
-            }
+            kind if variant::is_container(kind) => variant::copy(&value),
             _ => value,
         });
     }

@@ -218,6 +218,7 @@ fn describe_mutation(world: &World, mutation: &Mutation, text: &mut String) {
         Mutation::SetMuted { player, .. } => write!(text, "unmutes {player}"),
         Mutation::Kick { player, .. } => write!(text, "kicks {player}"),
         Mutation::SetDormant { node, .. } => write!(text, "sets dormant values of {}", name(*node)),
+        Mutation::Note(_) => write!(text, "has a note for the leader"),
         Mutation::NameLevel(level) => write!(text, "names the level {:?}", level.name),
         Mutation::Unban { .. } => write!(text, "lifts bans"),
         Mutation::SetTeam { player, team } => write!(text, "puts {player} in team {}", team.0),

@@ -4,12 +4,14 @@ mod datagrams;
 
 use bytes::Bytes;
 use synced_protocol::{
+    bundle,
     control::{FirstFrame, PROTOCOL_VERSION},
     id::{ClientSeq, PlayerId},
     link::{CloseCode, ConnectionId},
     message::{ClientMessage, Hello, Refusal},
     mutation::{Rejection, Transaction},
     network::Resource,
+    price::{of_edits, of_transaction},
     time::Micros,
 };
 
@@ -20,7 +22,7 @@ use super::{
     pacing::{Admitted, WaitingProposal},
 };
 use crate::{
-    config::{HELLO_RETRY, MEMORY_PER_CHANGE_BYTE, NETWORK_PACE, STEP_BYTES_MIN},
+    config::{HELLO_RETRY, NETWORK_PACE},
     rate_limit::RateVerdict,
 };
 
@@ -78,7 +80,7 @@ impl Gateway<'_> {
         }
         match (client.state(), message) {
             (Joined(player), ClientMessage::Propose { seq, transaction }) => {
-                self.read_proposal(now, id, player, seq, transaction, frame)
+                self.read_proposal(now, id, (player, seq), transaction, frame, received_bytes)
             }
             (Watching, ClientMessage::Watch { room }) => {
                 client.limits.charge_query(now)?;
@@ -111,12 +113,14 @@ impl Gateway<'_> {
         &mut self,
         now: Micros,
         id: ConnectionId,
-        player: PlayerId,
-        seq: ClientSeq,
+        (player, seq): (PlayerId, ClientSeq),
         transaction: Transaction,
         frame: Bytes,
+        received_bytes: usize,
     ) -> Result<Option<ClientEvent>, CloseCode> {
-        let content = match self.admit(now, id, player, seq, &transaction, &frame)? {
+        let count = bundle::count(&transaction, seq);
+        let admitted = self.admit(now, id, (player, seq), &transaction, &frame, received_bytes)?;
+        let content = match admitted {
             Admitted::Pass => Ok((transaction, frame)),
             Admitted::Wait => return Ok(None),
             Admitted::Refuse(reason) => Err(reason),
@@ -125,6 +129,7 @@ impl Gateway<'_> {
             connection: id,
             player,
             seq,
+            count,
             content,
         };
         Ok(Some(ClientEvent::Proposal(proposal)))
@@ -159,29 +164,36 @@ impl Gateway<'_> {
         }
     }
 
-    /// Applies all limits of a connection and of its network to a proposal.
+    /// Applies all limits of a connection and of its network to a proposal. `frame` has the whole
+    /// values, and is longer than `received_bytes` if those came as edits.
     fn admit(
         &mut self,
         now: Micros,
         connection: ConnectionId,
-        player: PlayerId,
-        seq: ClientSeq,
+        (player, seq): (PlayerId, ClientSeq),
         transaction: &Transaction,
         frame: &Bytes,
+        received_bytes: usize,
     ) -> Result<Admitted, CloseCode> {
         let client = self.clients.connections.get_mut(&connection);
         let (client, room) = client
             .zip(self.port.room_of(connection))
             .ok_or(CloseCode::Done)?;
-        let cost = frame.len().max(STEP_BYTES_MIN * transaction.steps.len());
-        let cost = cost.max(transaction.memory_bytes() / MEMORY_PER_CHANGE_BYTE);
+        let whole = of_transaction(transaction, frame.len());
         let rate = client.limits.check_proposal(now);
         let site = client.network().site();
-        let has_quota = self.take_quota(now, connection, site, Traffic::Changes, cost);
+        // The commit returns what it saves by publishing edits.
+        let has_quota = self.take_quota(now, connection, site, Traffic::Changes, whole);
         if rate == RateVerdict::Flooding {
             return Err(CloseCode::Flooding);
         }
+        let cost = if frame.len() > received_bytes {
+            of_edits(transaction, received_bytes).min(whole)
+        } else {
+            whole
+        };
         let cost = cost.min(NETWORK_PACE.burst as usize);
+        (self.port.ledger).charge(now, site, price::content(whole - cost));
         let is_first = self.clients.pacer.next_cost(site).is_none();
         let mut may_wait = Err(Rejection::TooMany);
         if rate == RateVerdict::Allowed && has_quota {
@@ -205,6 +217,7 @@ impl Gateway<'_> {
                 connection,
                 player,
                 seq,
+                count: bundle::count(transaction, seq),
                 cost,
                 frame,
             },

@@ -24,7 +24,17 @@ pub(crate) const fn frame(bytes: usize) -> usize {
 
 /// Checking and logging a proposal that costs this many bytes of the quota of changes.
 pub(crate) const fn proposal(cost: usize) -> usize {
-    8 + cost / 32
+    8 + content(cost)
+}
+
+/// The part of that price which grows with a proposal.
+pub(crate) const fn content(cost: usize) -> usize {
+    cost / 32
+}
+
+/// Checking and logging proposals of a bundle one by one.
+pub(crate) const fn unbundled(proposals: usize) -> usize {
+    proposals * proposal(0)
 }
 
 /// A room's part of a transaction between rooms, with the lookups of its paths. Each name of a path

@@ -579,8 +579,8 @@ impl LeaderState {
         may_wait: bool,
         context: &mut LeaderContext<'_, '_>,
     ) -> Result<(), Option<Blocker>> {
-        // A sum is valid only if no queued change precedes it.
-        if transaction.has_additions() && !context.log.speculate(context.world, context.io) {
+        // A sum or a merge is valid only if no queued change precedes it.
+        if transaction.reads_latest() && !context.log.speculate(context.world, context.io) {
             if may_wait {
                 return Err(None);
             }
@@ -720,6 +720,12 @@ fn append_unless_locked(
         return Err(Some(blocker));
     }
     for transaction in transactions {
+        if let Err(reason) =
+            synced_protocol::replica::check_size(&transaction, context.io.cluster.format())
+        {
+            tracing::warn!("a change by the server was dropped: {reason}");
+            continue;
+        }
         append(
             Change::Transaction {
                 player: PlayerId::SERVER,

@@ -1,8 +1,12 @@
 //! The leader's decisions: which players are in the room, and which proposals enter the log.
 
+mod admission;
 mod applicant;
 mod between_rooms;
+mod conflicts;
 mod game_server;
+mod hand_overs;
+mod holders;
 mod host_role;
 mod levels;
 mod places;
@@ -20,17 +24,20 @@ use synced_protocol::{
     id::{ClientSeq, PlayerId, ServerId},
     identity::{Numbering, PlayerIdentity},
     intent::TransactionId,
-    limits::{LOCK_WAIT_MAX, MAX_PLAYERS},
+    limits::MAX_PLAYERS,
     message::{Change, NetworkHash},
-    mutation::{Rejection, Transaction},
+    mutation::Rejection,
     network::{is_fair_share, is_fair_site_share},
     replica::{ForwardedProposal, LeaderReply, LeaderRequest},
     time::Micros,
 };
-use synced_world::{World, resolve_additions};
+use synced_world::World;
 
 use self::{
     applicant::Applicant,
+    conflicts::Merges,
+    hand_overs::OpenCalls,
+    holders::Holders,
     host_role::HostRole,
     levels::AbsentAuthorities,
     presence::Presences,
@@ -42,14 +49,11 @@ use self::{
 use super::{
     context::{LeaderContext, append, commit_final_values, metered},
     io::{RoomIo, network_of},
-    kicks,
-    player_data::{mirror, refresh::MirrorRefresh, watchers::Watchers},
-    tally::reserve_growth,
+    player_data::{refresh::MirrorRefresh, watchers::Watchers},
     transactions::coordinator::Coordinator,
 };
 use crate::{
     config::{APPEND_QUEUE_MAX, JOIN_WAIT_MAX, NETWORK_PLAYERS_MIN},
-    room::rules::scene_rules::check_reshapes,
     timers::{Timers, earliest},
 };
 
@@ -63,6 +67,9 @@ pub(super) struct LeaderState {
     authorities: AbsentAuthorities,
     seat: GameServerSeat,
     touches: RecentTouches,
+    merges: Merges,
+    calls: OpenCalls,
+    holders: Holders,
     sequences: BTreeMap<PlayerId, ProposalSequence>,
     /// Requests for players whose join was applied on another server, but not yet here.
     deferred: BTreeMap<PlayerId, Vec<(ServerId, LeaderRequest)>>,
@@ -100,6 +107,9 @@ impl LeaderState {
             authorities: AbsentAuthorities::default(),
             seat: GameServerSeat::new(world, now),
             touches: RecentTouches::default(),
+            merges: Merges::new(world.log_index().next()),
+            calls: OpenCalls::default(),
+            holders: Holders::new(world),
             sequences,
             deferred: BTreeMap::new(),
             grace_timers,
@@ -432,6 +442,7 @@ impl LeaderState {
             player: applicant.into_entry(player, context.io),
         };
         append(change, context);
+        self.forget_game(player, context);
     }
 
     fn review_host(&mut self, context: &mut LeaderContext<'_, '_>) {
@@ -446,113 +457,6 @@ impl LeaderState {
         }
         self.authorities
             .review(self.host_role.host(), &self.presences, context);
-    }
-
-    fn propose(
-        &mut self,
-        from: ServerId,
-        proposal: ForwardedProposal,
-        context: &mut LeaderContext<'_, '_>,
-    ) {
-        let ForwardedProposal {
-            player,
-            seq,
-            after,
-            transaction,
-        } = proposal;
-        let Some(sequence) = self.sequences.get_mut(&player) else {
-            return context.log.count_duplicate();
-        };
-        match sequence.receive(seq, after) {
-            Receipt::New => {}
-            Receipt::Duplicate => return context.log.count_duplicate(),
-            Receipt::Gap => return,
-        }
-        // Another server does not know what its player has cost this one.
-        if from != context.io.cluster.membership().own_id()
-            && let Err(resource) = context
-                .io
-                .gateway
-                .ledger()
-                .check_work(context.io.now, network_of(context.world, player))
-        {
-            self.waiting.drop_resent(from, player, seq);
-            return self.refuse(from, player, seq, Rejection::Exhausted(resource), context);
-        }
-        if self.waiting.is_empty()
-            && !context.latest().intents().has_locks()
-            && !transaction.is_between_rooms()
-            && !transaction.has_additions()
-        {
-            return self.admit(from, player, seq, transaction, context);
-        }
-        self.waiting.drop_resent(from, player, seq);
-        self.submit(
-            Request::Proposal {
-                from,
-                player,
-                seq,
-                transaction,
-            },
-            LOCK_WAIT_MAX,
-            context,
-        );
-    }
-
-    /// Appends a transaction in this room if the rules allow it.
-    fn admit(
-        &mut self,
-        from: ServerId,
-        player: PlayerId,
-        seq: ClientSeq,
-        mut transaction: Transaction,
-        context: &mut LeaderContext<'_, '_>,
-    ) {
-        if mirror::is_opening(&transaction) {
-            return self.open_mirror(from, player, seq, &transaction, context);
-        }
-        let world = context.log.latest_world(context.world);
-        let corrections = context.rules.learn_from_host(world);
-        self.append_as_server(corrections, context);
-        // A write must not pass for that of another property because its node is not committed yet.
-        if context.rules.has_balances() {
-            context.log.speculate(context.world, context.io);
-        }
-        let (world, queued) = (
-            context.log.latest_world(context.world),
-            context.log.queued(),
-        );
-        let network = network_of(context.world, player);
-        let is_persistent = context.io.info().is_none_or(|info| info.is_persistent);
-        if is_persistent {
-            kicks::limit_bans(world, player, &mut transaction);
-        }
-        let (now, rules) = (context.io.now, &mut *context.rules);
-        let checked = rules.check_request(world, player, &transaction);
-        match checked
-            .and_then(|()| resolve_additions(world, player, &mut transaction))
-            .and_then(|()| rules.check_ending(world, player, &mut transaction, is_persistent))
-            .and_then(|()| self.touches.decide(now, world, player, &mut transaction))
-            .and_then(|()| check_reshapes(world, player, &transaction, context.io.cluster.format()))
-            .and_then(|()| rules.admit(now, world, queued, player, seq.0, &mut transaction))
-            .and_then(|()| reserve_growth(player, network, &transaction, context))
-        {
-            Ok(()) => {
-                self.mark_appended(player, seq);
-                self.touches.record(player, &transaction, context);
-                levels::before_proposal(player, &transaction, context);
-                append(
-                    Change::Transaction {
-                        player,
-                        seq,
-                        transaction,
-                    },
-                    context,
-                );
-                self.react_to_accepted(context);
-            }
-            Err(reason) => self.refuse(from, player, seq, reason, context),
-        }
     }
 
     fn mark_appended(&mut self, player: PlayerId, seq: ClientSeq) {
@@ -639,6 +543,14 @@ impl LeaderState {
             append(Change::HostChanged { player }, context);
         }
         append(Change::PlayerLeft { player }, context);
+        self.forget_game(player, context);
+    }
+
+    /// Drops what is known about a game that has ended.
+    fn forget_game(&mut self, player: PlayerId, context: &mut LeaderContext<'_, '_>) {
+        self.merges.on_left(player);
+        let unheld = self.holders.on_left(player);
+        self.forget(unheld, context);
     }
 
     fn reply(&mut self, to: ServerId, reply: LeaderReply, io: &mut RoomIo<'_>) {

@@ -6,6 +6,7 @@ mod in_flight;
 pub(crate) mod receipts;
 pub(crate) mod restore;
 pub(crate) mod snapshot;
+pub(super) mod writers;
 
 use std::collections::VecDeque;
 
@@ -16,8 +17,9 @@ use synced_protocol::{
     id::{LogIndex, PlayerId},
     intent::{Intent, Record},
     internal_error,
-    limits::MAX_MUTATION_BYTES,
+    limits::Sizes,
     message::{Change, Commit, LogEntry},
+    mutation::{Rejection, Transaction},
     replica::{self, ReplicaError},
     store::Durability,
     time::Micros,
@@ -34,8 +36,9 @@ use crate::{
     stats::ServerStats,
 };
 
-/// The maximum size of an intent, in bytes. A snapshot stores it in one frame with its locks.
-const INTENT_BYTES_MAX: usize = MAX_MUTATION_BYTES + 16 * 1024;
+/// How many bytes an intent may have beyond a transaction. A snapshot stores it in one frame with
+/// its locks.
+const INTENT_EXCESS_BYTES: usize = 16 * 1024;
 
 /// With `quorum-memory`, a snapshot waits until its last transaction between rooms has this age,
 /// and has thus reached the other rooms' disks. A recovery can undo an entry, but not a snapshot.
@@ -56,6 +59,7 @@ pub(super) struct RoomLog {
     queue: ChangeQueue,
     in_flight: InFlight,
     receipts: EditReceipts,
+    writers: writers::RecentWriters,
     is_speculative: bool,
     /// The world with all uncommitted entries applied. The game's rules and the intents of
     /// transactions between rooms must see those entries. It is kept until the term ends.
@@ -123,6 +127,23 @@ impl RoomLog {
         self.speculative_world.as_mut()
     }
 
+    /// Returns what the speculative world would make of a transaction, if there is that world.
+    pub(super) fn try_out(
+        &mut self,
+        player: PlayerId,
+        transaction: &Transaction,
+    ) -> Option<Result<(), Rejection>> {
+        Some(
+            self.speculative_world
+                .as_mut()?
+                .try_out(player, transaction),
+        )
+    }
+
+    pub(super) const fn writers(&self) -> &writers::RecentWriters {
+        &self.writers
+    }
+
     /// Returns the speculative world if there is one, and otherwise the committed one.
     pub(super) fn latest_world<'a>(&'a self, committed: &'a World) -> &'a World {
         self.speculative_world.as_ref().unwrap_or(committed)
@@ -178,9 +199,10 @@ impl RoomLog {
             format: io.cluster.format(),
             change: Change::BetweenRooms(Box::new(Record::Prepare(intent))),
         };
+        let bytes_max = Sizes::of(entry.format).mutation.bytes + INTENT_EXCESS_BYTES;
         let data = replica::encode(io.cluster.format(), &entry)
             .ok()
-            .filter(|data| data.len() <= INTENT_BYTES_MAX)
+            .filter(|data| data.len() <= bytes_max)
             .ok_or(AppendError::TooLarge)?;
         let index = self
             .propose(data, world, io)
@@ -235,6 +257,7 @@ impl RoomLog {
 
     fn on_appended(&mut self, log_index: LogIndex, entry: LogEntry, io: &RoomIo<'_>) {
         self.in_flight.appended(log_index, entry.hlc);
+        self.writers.record(log_index, &entry.change);
         if let Some(world) = &mut self.speculative_world
             && apply_speculatively(world, log_index, &entry)
             && matches!(
@@ -250,6 +273,7 @@ impl RoomLog {
     /// Discards all uncommitted changes after a change of leader. The players' servers resend them.
     pub(super) fn forget_uncommitted(&mut self) {
         self.in_flight.clear();
+        self.writers.truncate_after(self.applied);
         self.receipts.forget_pending();
         self.queue.clear();
         self.accepted.clear();
@@ -265,9 +289,10 @@ impl RoomLog {
         log_index: LogIndex,
         data: &[u8],
     ) -> Result<Option<Commit>, ReplicaError> {
-        match replica::decode(data) {
+        match replica::decode::<LogEntry>(data) {
             Ok(entry) => {
                 self.applied = log_index;
+                self.writers.record(log_index, &entry.change);
                 Ok(Some(Commit { log_index, entry }))
             }
             Err(ReplicaError::Broken(error)) => {

@@ -2,7 +2,7 @@
 
 use synced_protocol::{
     id::{NodeId, PlayerId, PropertyId},
-    limits::{MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES},
+    limits::MAX_RECORD,
     mutation::{Lane, Limit, Mutation, Origin, PropertySpec, Rejection, Spawn, Transaction},
     player_data::{
         DEFAULTS_PATH, LOADED_PATH, MAX_SECTION_PROPERTIES, MAX_SECTIONS, SectionDigest,
@@ -164,8 +164,8 @@ pub(in crate::room) fn open(
         (Value::Array(defaults.collect()), Value::Nil)
     };
     // The node must have space for the defaults twice, beside the largest record.
-    if defaults.encoded_len() > MAX_VALUE_BYTES / 4
-        || defaults.memory_bytes() > MAX_VALUE_MEMORY_BYTES / 4
+    if defaults.encoded_len() > MAX_RECORD.bytes / 4
+        || defaults.memory_bytes() > MAX_RECORD.memory_bytes / 4
     {
         return Err(TOO_LARGE);
     }

@@ -9,7 +9,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     identity::PlayerIdentity,
     intent::Rights,
-    limits::{MAX_VALUE_BYTES, MAX_VALUE_MEMORY_BYTES},
+    limits::MAX_RECORD,
     mutation::{
         Guard, Lane, Mutation, Origin, ParentRef, Policy, PropertySpec, Rejection, Spawn,
         Transaction,
@@ -116,8 +116,8 @@ fn takes_reserve(world: &World, identity: PlayerIdentity, record: &Value) -> boo
         .node(id_of(identity))
         .and_then(|node| node.property(RECORD_DATA))
         .map_or(&Value::Nil, |property| property.value());
-    record.encoded_len() > before.encoded_len().max(MAX_VALUE_BYTES / 4 * 3)
-        || record.memory_bytes() > before.memory_bytes().max(MAX_VALUE_MEMORY_BYTES / 4 * 3)
+    record.encoded_len() > before.encoded_len().max(MAX_RECORD.bytes / 4 * 3)
+        || record.memory_bytes() > before.memory_bytes().max(MAX_RECORD.memory_bytes / 4 * 3)
 }
 
 fn store(world: &World, identity: PlayerIdentity, value: Value, used_until: Micros) -> Mutation {

@@ -611,6 +611,7 @@ impl Players {
             files: WorldFiles {
                 levels: world.level_names().to_vec(),
                 has_fixed_scenes: has_scene_rules || !io.cluster.format().includes(24),
+                limits_spawns: has_scene_rules || world.is_hosted(),
             },
             player,
             incarnation: self.sessions.incarnation(player),

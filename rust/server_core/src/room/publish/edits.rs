@@ -11,6 +11,7 @@ use synced_protocol::{
     limits::MIN_EDITED_VALUE_BYTES,
     message::{Change, LogEntry},
     mutation::Mutation,
+    price,
     update::{Update, ViewChange},
     value::Value,
 };
@@ -42,9 +43,9 @@ impl CommitEdits {
         edits
     }
 
-    /// Puts the edits into the entry's results. Returns the size of the replaced values, in bytes.
-    pub(crate) fn shorten(mut self, update: &mut Update) -> usize {
-        let mut replaced_bytes = 0;
+    /// Puts the edits into the entry's results.
+    pub(crate) fn shorten(mut self, update: &mut Update) -> Savings {
+        let mut savings = Savings::default();
         for change in &mut update.changes {
             match *change {
                 // Any write removes the edit, because it replaces the base.
@@ -56,7 +57,8 @@ impl CommitEdits {
                     if let Some(Some((base, edit))) = self.0.remove(&(node, property))
                         && is_large(value)
                     {
-                        replaced_bytes += value.encoded_len();
+                        savings.replaced_bytes += value.encoded_len();
+                        savings.price += price::of_value(value).saturating_sub(edit.encoded_len());
                         *change = ViewChange::Edit {
                             node,
                             property,
@@ -72,8 +74,17 @@ impl CommitEdits {
                 _ => {}
             }
         }
-        replaced_bytes
+        savings
     }
+}
+
+/// What the edits of a commit save, in bytes.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Savings {
+    /// The size of the values that are not sent whole.
+    pub(crate) replaced_bytes: usize,
+    /// How much less than those values the edits [cost](price).
+    pub(crate) price: usize,
 }
 
 fn is_large(value: &Value) -> bool {

@@ -157,6 +157,11 @@ impl ActiveRules {
         })
     }
 
+    /// Whether a world's state must last although no player is near it.
+    pub(super) fn is_lasting(&self, world: &World, is_persistent: bool) -> bool {
+        (is_persistent || self.has_game_rules() || self.has_balances()) && !world.is_hosted()
+    }
+
     /// Lets only a level's restart reset a world whose state must last. Any player can leave a
     /// level empty, and that would undo what mods have decided.
     pub(super) fn check_ending(
@@ -166,9 +171,7 @@ impl ActiveRules {
         request: &mut Transaction,
         is_persistent: bool,
     ) -> Result<(), Rejection> {
-        let is_lasting = || {
-            (is_persistent || self.has_game_rules() || self.has_balances()) && !world.is_hosted()
-        };
+        let is_lasting = || self.is_lasting(world, is_persistent);
         let hosts = || world.player(player).is_some_and(Player::hosts);
         match request.steps.as_mut_slice() {
             [Mutation::SetWhereabouts(report)] => {

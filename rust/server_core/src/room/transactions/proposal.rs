@@ -3,11 +3,12 @@
 use synced_protocol::{
     id::{ClientSeq, GroupId, NodeId, PlayerId},
     intent::{Abort, ExportedNode, ExportedScene, Intent, LocalPart, RemotePart, Rights, RoomRole},
-    limits::{MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_ROOMS},
+    limits::{MAX_TRANSACTION_ROOMS, Sizes},
     message::NetworkHash,
     mutation::{Limit, Mutation, Rejection, Transaction},
     room_part::{RoomFault, RoomPart},
     short_text::Role,
+    versions::Format,
 };
 use synced_world::{Blocker, Player, World, add_operations, export_scenes, resolve_additions};
 
@@ -84,7 +85,7 @@ pub(in crate::room) fn intent_for(
         });
     }
     parts.extend(writes::parts_for(world, player, &transaction, context.io).map_err(at_home)?);
-    check_memory(proposal, &parts).map_err(at_home)?;
+    check_memory(proposal, &parts, context.io.cluster.format()).map_err(at_home)?;
 
     Ok(Intent {
         id: context.io.cluster.new_transaction_id(context.io.now),
@@ -182,13 +183,17 @@ fn prepare_home(
 }
 
 /// The exported scenes count toward the size of the proposal.
-fn check_memory(proposal: &Transaction, parts: &[RemotePart]) -> Result<(), Rejection> {
+fn check_memory(
+    proposal: &Transaction,
+    parts: &[RemotePart],
+    format: Format,
+) -> Result<(), Rejection> {
     let exported = parts
         .iter()
         .flat_map(|part| &part.scenes)
         .flat_map(|scene| &scene.nodes);
     if proposal.memory_bytes() + exported.map(ExportedNode::memory_bytes).sum::<usize>()
-        > MAX_MUTATION_MEMORY_BYTES
+        > Sizes::of(format).mutation.memory_bytes
     {
         return Err(Rejection::TooLarge(Limit::MutationBytes));
     }
@@ -238,6 +243,7 @@ fn split(proposal: &Transaction) -> Result<(Transaction, Vec<&RoomPart>), Reject
             | Mutation::Kick { .. }
             | Mutation::Unban { .. }
             | Mutation::SetDormant { .. }
+            | Mutation::Note(_)
             | Mutation::NameLevel(_)
             | Mutation::EndRound(_)
             | Mutation::EndScene { .. }

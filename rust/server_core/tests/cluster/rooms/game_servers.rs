@@ -131,8 +131,10 @@ fn a_game_server_does_not_share_the_quotas_of_its_address() {
     // This exceeds what one address may send at once.
     let is_paced = [first, ann].map(|player| {
         let cup = net.spawn(player, 1);
-        let write = |_| net.propose(player, set(cup, CONFIRMED, text(&"x".repeat(16_000))));
-        let writes: Vec<_> = (0..32).map(write).collect();
+        // Equal texts would be sent as edits.
+        let texts = ('A'..='`').map(|letter| text(&letter.to_string().repeat(16_000)));
+        let write = |text| net.propose(player, set(cup, CONFIRMED, text));
+        let writes: Vec<_> = texts.map(write).collect();
         net.run(SOON);
         !writes
             .iter()

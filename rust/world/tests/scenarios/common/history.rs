@@ -104,7 +104,10 @@ fn fit_transaction(
             | Guard::VersionIs { node, .. } => {
                 pick(node, known);
             }
-            Guard::SpawnLimit { .. } => {}
+            Guard::SpawnLimit { .. }
+            | Guard::Seen(_)
+            | Guard::Covers(_)
+            | Guard::WasAuthority(_) => {}
         }
     }
     for (number, step) in (0..).zip(&mut transaction.steps) {
@@ -154,6 +157,7 @@ fn fit_step(step: &mut Mutation, player: PlayerId, counter: u32, known: &mut Vec
         | Mutation::Kick { .. }
         | Mutation::Unban { .. }
         | Mutation::SetDormant { .. }
+        | Mutation::Note(_)
         | Mutation::NameLevel(_) => {}
     }
 }

@@ -14,6 +14,7 @@ use synced_protocol::{
         Access, Guard, Lane, Mutation, Origin, ParentRef, Policy, Reshape, Spawn, Transaction,
         Transfer,
     },
+    note::Note,
     room::RoomCode,
     room_part::{Action, Comparison, Operation, PartPath, RoomPart, SceneTransfer},
     scene_file::{LevelName, SceneFile},
@@ -286,14 +287,17 @@ impl<'a> Requests<'a> {
                     change: self.random.pick(&changes),
                 }
             }
-            16 => self.rare_step(node),
-            17..=19 => self.transfer(node),
+            16 | 17 => self.rare_step(node),
+            18 | 19 => self.transfer(node),
             _ => in_room(self.random.pick(&rooms()), vec![self.operation()]),
         }]
     }
 
     fn rare_step(&mut self, node: NodeId) -> Mutation {
-        match self.random.below(8) {
+        match self.random.below(11) {
+            8 => Note::Holds(vec![node]).into(),
+            9 => Note::Freed(vec![node]).into(),
+            10 => Note::Bundle(vec![0; self.random.below(3) as usize]).into(),
             0 => Mutation::EndScene { nodes: vec![node] },
             1 => Mutation::Reshape(Reshape {
                 node,

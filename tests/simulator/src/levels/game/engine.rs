@@ -113,6 +113,7 @@ impl TreeGame {
             home,
             is_held: self.replicated.is_owned_by(id, self.link.me),
             may_despawn: self.may_despawn(id, false),
+            was_queued: self.objects[root].is_queued,
             is_opened_scene: self.is_scene_root(&root),
             may_travel: (self.followed_player(id).is_some() || self.objects[root].has_traveled)
                 && !self.objects[root].is_queued,

@@ -159,6 +159,8 @@ impl Game {
         );
         if ownership.owner() != PlayerId::SERVER || simulator == Simulator::default() {
             body.handle(BodyEvent::Confirmed);
+        } else if ownership.is_interrupted() {
+            body.handle(BodyEvent::ArrivedInterrupted { at: self.now });
         }
         self.activity.record_activity(simulator.player, self.now);
         self.balls.insert(

@@ -1,18 +1,19 @@
 //! Sorts the bound nodes by how often change detection has to read them.
 //!
 //! ```text
-//! active --nothing to do--> recent --one second--> polled, foreign, notified or unlisted
+//! active --nothing to do--> recent --one second--> polled, notified, checked or unlisted
 //!    ^--------- a read differs, the engine reports a movement, or the session changes the node
 //! ```
 
+mod flat_list;
 mod resting;
 
 use godot::obj::InstanceId;
 use synced_protocol::{id::NodeId, time::Micros};
 use synced_scene::{NodeMap, PropertyKey};
 
-use self::resting::{RestingNodes, Tier};
-pub(crate) use self::resting::{RestingProperty, SMALL_LEVEL_NODES, Source, TURNS};
+use self::resting::RestingNodes;
+pub(crate) use self::resting::{RestingProperty, Source, TURNS};
 use super::{scene::SceneNodes, scene_node::SceneNode};
 use crate::engine::property::PropertyTarget;
 
@@ -34,7 +35,7 @@ pub(crate) struct WatchList {
 #[derive(Debug, Clone, Copy)]
 enum Place {
     Active(usize),
-    Resting(Tier, InstanceId),
+    Resting(InstanceId),
 }
 
 /// A node whose values are compared with the session's state.
@@ -88,10 +89,10 @@ impl WatchList {
         &mut self.active
     }
 
-    /// A resting node with variables that this player may write, if there are too many of them to
-    /// be read in every frame.
-    pub(crate) fn excess(&self) -> Option<NodeId> {
-        self.resting.excess()
+    /// Returns the time of a poll, the costliest script and its share of that time, in the one
+    /// frame in which polling turns out to be costly. Runs getters.
+    pub(crate) fn costly_script(&self) -> Option<(Micros, String, f32)> {
+        self.resting.costly_script()
     }
 
     /// Activates the nodes that have woken, and removes those that are no longer bound.
@@ -120,14 +121,14 @@ impl WatchList {
             let recent_until = node.recent_until.unwrap_or(now + RECENT_TIME);
             self.resting
                 .add(node.instance, id, properties, recent_until, node.turn);
-            self.places
-                .insert(id, Place::Resting(Tier::Recent, node.instance));
+            self.places.insert(id, Place::Resting(node.instance));
         }
     }
 
-    /// Reads the resting nodes that are due in a frame at the local time `now`, or with `is_scan`
-    /// all that this player may have written. Lists those that have `changed`. The caller must
-    /// watch for movements of the `calmed` ones. Runs getters.
+    /// Reads the resting nodes' variables in a frame at the local time `now`, and with `is_scan`
+    /// their transforms. Lists those that have `changed`. The caller must watch for movements of
+    /// the
+    /// `calmed` ones. Runs getters.
     pub(crate) fn poll(
         &mut self,
         now: Micros,
@@ -136,12 +137,11 @@ impl WatchList {
         calmed: &mut Vec<NodeId>,
     ) {
         self.has_scanned |= is_scan;
-        self.resting.poll(now, is_scan, changed, |id, place| {
+        self.resting.poll(now, is_scan, changed, |id, is_read| {
             calmed.push(id);
-            match place {
-                Some((tier, instance)) => self.places.insert(id, Place::Resting(tier, instance)),
-                None => self.places.remove(&id),
-            };
+            if !is_read {
+                self.places.remove(&id);
+            }
         });
     }
 
@@ -201,7 +201,7 @@ impl WatchList {
     fn remove(&mut self, id: NodeId) -> Option<Option<Micros>> {
         Some(match self.places.remove(&id)? {
             Place::Active(index) => self.take_active(index).recent_until,
-            Place::Resting(tier, instance) => self.resting.remove(tier, instance),
+            Place::Resting(instance) => Some(self.resting.remove(id, instance)),
         })
     }
 

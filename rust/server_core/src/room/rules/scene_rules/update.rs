@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use synced_protocol::{
     hlc::HlcTimestamp,
     id::{ClientSeq, NodeId, PlayerId},
-    limits::{MAX_MUTATION_BYTES, MAX_MUTATION_MEMORY_BYTES, MAX_TRANSACTION_STEPS},
+    limits::{MAX_TRANSACTION_STEPS, Sizes},
     message::{Change, LogEntry},
     mutation::{Limit, Mutation, OnOwnerLeft, Origin, Rejection, Reshape, Transaction},
     replica,
@@ -262,15 +262,20 @@ fn try_step(step: &Mutation, trial: &mut World) -> Result<(usize, usize), Reject
         .ok()
         .map(|encoded| (encoded.len(), memory_bytes));
     let size = size
-        .filter(|size| fits_entry(*size))
+        .filter(|(bytes, memory_bytes)| {
+            Sizes::of(Format::NEWEST)
+                .mutation
+                .holds(*bytes, *memory_bytes)
+        })
         .ok_or(Rejection::TooLarge(Limit::MutationBytes))?;
     trial
         .apply(trial.log_index().next(), &entry, &mut Vec::new())
         .map(|_| size)
 }
 
+/// Whether several steps may share an entry of any format.
 const fn fits_entry((bytes, memory_bytes): (usize, usize)) -> bool {
-    bytes <= MAX_MUTATION_BYTES && memory_bytes <= MAX_MUTATION_MEMORY_BYTES
+    Sizes::SMALL.mutation.holds(bytes, memory_bytes)
 }
 
 /// Names a node in the log: by its path, which starts at the root of a spawned scene if the node is
