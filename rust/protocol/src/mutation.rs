@@ -1025,31 +1025,31 @@ macro_rules! limits {
 limits! {
     /// [`MAX_MUTATION_BYTES`](crate::limits::MAX_MUTATION_BYTES), or
     /// [`MAX_MUTATION_MEMORY_BYTES`](crate::limits::MAX_MUTATION_MEMORY_BYTES).
-    MutationBytes = "transaction size (encoded or in memory)",
+    MutationBytes = "transaction size (224 KiB, or 5 MiB in memory)",
     /// [`MAX_VALUE_BYTES`](crate::limits::MAX_VALUE_BYTES), or
     /// [`MAX_VALUE_MEMORY_BYTES`](crate::limits::MAX_VALUE_MEMORY_BYTES).
-    ValueBytes = "value size (encoded or in memory)",
+    ValueBytes = "value size (128 KiB, or 4 MiB in memory)",
     /// [`MAX_VALUE_DEPTH`](crate::limits::MAX_VALUE_DEPTH).
-    ValueDepth = "value nesting depth",
+    ValueDepth = "value nesting depth (8)",
     /// [`MAX_PROPERTIES`](crate::limits::MAX_PROPERTIES).
-    Properties = "number of properties per node",
+    Properties = "number of properties per node (64)",
     /// [`MAX_NAME_BYTES`](crate::limits::MAX_NAME_BYTES).
-    NameBytes = "length of a name or path",
+    NameBytes = "length of a name or path (256 bytes)",
     /// [`MAX_TRANSACTION_STEPS`](crate::limits::MAX_TRANSACTION_STEPS). Also reported for an empty
     /// transaction.
     Steps = "number of steps (1 to 128) or guards (up to 128) in a transaction",
     /// [`MAX_CALL_ARGUMENTS`](crate::limits::MAX_CALL_ARGUMENTS).
-    Arguments = "number of arguments in a call",
+    Arguments = "number of arguments in a call (16)",
     /// [`MAX_NODE_BYTES`](crate::limits::MAX_NODE_BYTES), or
     /// [`MAX_NODE_MEMORY_BYTES`](crate::limits::MAX_NODE_MEMORY_BYTES).
-    NodeBytes = "node size (encoded or in memory)",
+    NodeBytes = "node size (240 KiB, or 5 MiB in memory)",
     /// [`MAX_WORLD_BYTES`](crate::limits::MAX_WORLD_BYTES), or
     /// [`MAX_WORLD_MEMORY_BYTES`](crate::limits::MAX_WORLD_MEMORY_BYTES).
-    WorldBytes = "world size (encoded or in memory)",
+    WorldBytes = "world size (24 MiB, or 96 MiB in memory)",
     /// [`MAX_NODES`](crate::limits::MAX_NODES).
-    Nodes = "number of nodes in the world",
+    Nodes = "number of nodes in the world (102,400)",
     /// [`MAX_TREE_DEPTH`](crate::limits::MAX_TREE_DEPTH).
-    TreeDepth = "tree depth",
+    TreeDepth = "tree depth (64)",
     /// [`MAX_TOUCHED_NODES`](crate::limits::MAX_TOUCHED_NODES). The transaction must be split.
     TouchedNodes = "number of nodes affected by a transaction",
     /// [`Value::has_sound_numbers`]: one is NaN, or too large for a transform.
@@ -1058,8 +1058,8 @@ limits! {
     Roles = "number of roles per player",
     /// The per-IP quota, which is half of the nodes and bytes that other addresses leave free.
     Share = "per-IP quota of nodes and bytes",
-/// [`MAX_LISTED_PLAYERS`](crate::limits::MAX_LISTED_PLAYERS).
-ListedPlayers = "number of players for whom a node is visible individually (use a team)",
+    /// [`MAX_LISTED_PLAYERS`](crate::limits::MAX_LISTED_PLAYERS).
+    ListedPlayers = "number of players for whom a node is visible individually (use a team)",
     /// The limit of a [spawner](Guard::SpawnLimit).
     Spawns = "number of scenes per player (despawn some, or raise the spawner's limit_per_player)",
     /// The limits of a [player's data](crate::player_data).

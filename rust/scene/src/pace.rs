@@ -33,6 +33,9 @@ const SMALL_BYTES: usize = 256;
 /// The session's own limits are higher, so that they never reject what a script has been promised.
 const PENDING_MAX: usize = PROPOSALS_PENDING_MAX / 4 * 3;
 const LARGE_BYTES_MAX: usize = PROPOSALS_PENDING_BYTES_MAX / 2 - (512 << 10);
+/// Busy nodes wait while so many bytes are undecided. A server slows an address down that costs it
+/// too much, and would disconnect it if the game did not follow.
+const LARGE_BYTES_IN_FLIGHT: usize = 512 << 10;
 /// An excess is reported again once it has paused for this long.
 const REPORT_PAUSE: Micros = Micros::from_secs(10);
 
@@ -112,7 +115,8 @@ impl Pace {
             return !is_full;
         };
         let is_quiet = !writer.is_held_back && now >= writer.quiet_at;
-        writer.is_held_back = is_full || !is_quiet && !self.bytes.has(now, 1);
+        let has_budget = self.bytes.has(now, 1) && self.large.1 < LARGE_BYTES_IN_FLIGHT;
+        writer.is_held_back = is_full || !is_quiet && !has_budget;
         !writer.is_held_back
     }
 
@@ -188,8 +192,14 @@ impl Pace {
     }
 
     /// Records that a proposal is no longer pending.
-    pub fn decided(&mut self, seq: ClientSeq) {
-        self.large.1 -= self.large.0.remove(&seq).unwrap_or(0);
+    pub fn decided(&mut self, now: Micros, seq: ClientSeq) {
+        let Some(bytes) = self.large.0.remove(&seq) else {
+            return;
+        };
+        self.large.1 -= bytes;
+        // Calls that a server has already passed on delay nothing.
+        let owed = self.large.1 + CHANGES.burst as usize;
+        (self.bytes).refund((self.bytes.debt(now) as usize).saturating_sub(owed));
     }
 
     /// Records an excess. Returns whether it is the first in a while.
@@ -261,7 +271,7 @@ mod tests {
         pace.proposed(ClientSeq(1), LARGE_BYTES_MAX);
         let spawn = |pace: &mut Pace| pace.admit(Micros::ZERO, Request::Spawn, DOOR, 1);
         assert_eq!(spawn(&mut pace), Err(Excess::Backlog));
-        pace.decided(ClientSeq(1));
+        pace.decided(Micros::ZERO, ClientSeq(1));
         assert_eq!(spawn(&mut pace), Ok(()));
     }
 }

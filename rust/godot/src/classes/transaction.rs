@@ -109,9 +109,10 @@ impl SyncedTransaction {
         })
     }
 
-    /// Sets a synchronized property. A number is converted to the property's type. Like an
-    /// assignment, it is merged with another player's change that this game has not seen yet, or
-    /// else the transaction is rejected with `conflict`.
+    /// Sets a synchronized property. A number is converted to the property's type. If another
+    /// player has changed it in a way that this game has not seen yet, the transaction is rejected
+    /// with
+    /// `conflict`.
     #[func]
     fn set_property(
         &mut self,

@@ -41,12 +41,16 @@ pub(crate) enum Unsupported {
 impl Unsupported {
     /// A short error code for scripts. The server uses the same code when it rejects such a value.
     pub(crate) const fn code(self) -> &'static str {
-        match self {
-            Self::TooDeep | Self::TooLarge | Self::TooManyItems | Self::TooLargeToStream => {
-                "too_large"
-            }
-            Self::Type(_) | Self::UnsyncedNode | Self::NotANumber => "unsupported_value",
+        if self.is_too_large() {
+            "too_large"
+        } else {
+            "unsupported_value"
         }
+    }
+
+    /// Whether a smaller value of the same type could be synced.
+    pub(crate) const fn is_too_large(self) -> bool {
+        !matches!(self, Self::Type(_) | Self::UnsyncedNode | Self::NotANumber)
     }
 }
 
@@ -64,9 +68,13 @@ impl fmt::Display for Unsupported {
             ),
             Self::TooDeep => write!(
                 f,
-                "the value is nested more than {MAX_VALUE_DEPTH} levels deep, or contains itself"
+                "the value is nested more than {MAX_VALUE_DEPTH} levels deep, contains itself, or \
+                 repeats its parts too often"
             ),
-            Self::TooLarge => write!(f, "the value is larger than {MAX_VALUE_BYTES} bytes"),
+            Self::TooLarge => write!(
+                f,
+                "the value is larger than {MAX_VALUE_BYTES} bytes. Split it, or use a message"
+            ),
             Self::TooLargeToStream => write!(
                 f,
                 "a live value can have at most {MAX_LIVE_VALUE_BYTES} bytes, and \

@@ -29,7 +29,7 @@ const FREE_COST: Micros = Micros(5);
 /// wait adds it twice. Otherwise a game that spawns more than the budget allows would never catch
 /// up.
 const BEHIND_TIME: Micros = Micros::from_millis(100);
-const EXTRA_BUDGETS_MAX: u64 = 3;
+const EXTRA_BUDGETS_MAX: u64 = 24;
 /// A departure of up to this size is not split, so that `player_left` finds the player's nodes.
 const DEPARTURE_EVENTS_AT_ONCE: usize = 64;
 
@@ -101,7 +101,7 @@ pub(crate) fn run(
             ScriptedEvent::Other(event) => {
                 // A call or a confirmation must find the data that precedes it in the log.
                 player_data::follow_news(session);
-                let answering = unsent::answering(session, &event);
+                let answering = unsent::answering(&event);
                 apply(session, event);
                 answering.inspect(|id| propose_writes(session, *id));
             }

@@ -42,11 +42,11 @@ pub(super) fn find(session: &SessionHandle, found: fn(&SessionHandle, NodeId)) {
     }
 }
 
-/// Returns the node on which another player calls a method. The event after the call may hand the
-/// node over, with what the method has written.
-pub(super) fn answering(session: &SessionHandle, event: &SessionEvent) -> Option<NodeId> {
-    let SessionEvent::Called(called) = event else {
-        return None;
-    };
-    session.with(|state| (!state.connection.is_mine(called.caller)).then_some(called.node))
+/// Returns the node on which a method is called. The event after the call may hand the node over,
+/// with what the method has written.
+pub(super) const fn answering(event: &SessionEvent) -> Option<NodeId> {
+    match event {
+        SessionEvent::Called(called) => Some(called.node),
+        _ => None,
+    }
 }

@@ -46,7 +46,7 @@ pub(crate) fn resolve(session: &SessionHandle, id: NodeId) -> Option<Vec<Propert
 /// properties are still synced.
 pub(crate) fn turn_off(session: &SessionHandle, at: PropertyKey, fault: &str) -> PropertyTarget {
     let message = format!(
-        "{fault}. Every player keeps their own value; the node's other properties are synced."
+        "{fault}. The property is not synced until the node is added again, but its others are."
     );
     report::error_at(session, at.node, &message);
     PropertyTarget::off()

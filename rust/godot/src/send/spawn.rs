@@ -44,6 +44,8 @@ pub(crate) enum SpawnFault {
     NoSpawner,
     Scene(SceneFault),
     Data(Unsupported),
+    /// The property with this name is too large.
+    Property(String, Unsupported),
     Unreadable,
     Refused(Refusal),
 }
@@ -58,6 +60,7 @@ impl fmt::Display for SpawnFault {
             Self::Scene(fault) => fault.fmt(f),
             Self::Refused(refusal) => refusal.fmt(f),
             Self::Data(fault) => write!(f, "invalid data: {fault}"),
+            Self::Property(name, fault) => write!(f, "\"{name}\": {fault}"),
             Self::Unreadable => {
                 f.write_str("one of the scene's SyncedNodes cannot be synced (see the error above)")
             }
@@ -83,6 +86,12 @@ pub(crate) fn spawn(
 ) -> Result<Gd<Node>, SpawnFault> {
     let scene = spawner.class().scene_index(path);
     let scene = scene.ok_or(SpawnFault::NotListed)?;
+    for (name, value) in properties.iter_shared() {
+        let fault = session.with(|state| variant::to_value(&value, &state.directory).err());
+        if let Some(fault) = fault.filter(|fault| fault.is_too_large()) {
+            return Err(SpawnFault::Property(name.to_string(), fault));
+        }
+    }
     let blueprint = Blueprint::Scene(scene, SceneFile::UNKNOWN);
     let instance = instantiate(session, spawner, blueprint, owner)?;
     let initial = set_properties(session, spawner, &instance, properties);
@@ -286,11 +295,6 @@ fn set_properties(
     // A setter may free any node.
     for (name, value) in properties.iter_shared() {
         let path = PropertyPath::parse(&name.stringify().to_string()).canonical();
-        if !variant::is_finite(&value) {
-            let fault = Unsupported::TooDeep;
-            report::error(spawner, &format!("spawn: \"{path}\" is not set: {fault}"));
-            continue;
-        }
         let is_listed = listed.iter().any(|(listed, _)| *listed == path);
         if (is_listed && pose::is_pose(&path))
             || spawn_pose::is_global_below(&instance.root, parent.as_ref(), &path)

@@ -1,8 +1,10 @@
 //! Proposes the values that scripts have written to confirmed properties.
 
 use smallvec::SmallVec;
+use synced_client::limits::PROPOSAL_BYTES_PER_SECOND_MAX;
 use synced_protocol::{
     id::{LogIndex, NodeId, PropertyId},
+    limits::Sizes,
     limits::{MAX_TREE_DEPTH, MIN_EDITED_VALUE_BYTES},
     mutation::{Access, Guard, Mutation, Transaction},
     note::{Former, Note},
@@ -10,6 +12,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_scene::pace::CHANGES;
 use synced_transport::clock;
 
 use super::{jumps, limits};
@@ -18,9 +21,11 @@ use crate::{
     state::{OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
-/// A server's work on an edit grows with the whole value. It has time for this many times the bytes
-/// that it forwards.
-const WORK_PER_BYTE: usize = 16;
+/// An edit also costs a byte for this many of the whole value, which the session may send at that
+/// multiple of the game's rate.
+const WHOLE_PER_BYTE: usize = (PROPOSAL_BYTES_PER_SECOND_MAX / CHANGES.per_second) as usize;
+/// Or one for this many bytes of its memory, with which the server's work grows.
+const MEMORY_PER_BYTE: usize = 32;
 
 /// The written properties of one node.
 pub(super) type Values = Vec<(PropertyId, Value)>;
@@ -138,6 +143,8 @@ fn propose_in_groups(state: &mut SessionState, node: NodeId, mut values: Values,
     let policy = state.scene.get(node).map(|known| known.config().policy);
     let is_shared = !has_jumps
         && policy.is_some_and(|policy| matches!(policy.write, Access::Anyone | Access::Role(_)));
+    // Values that fit their node may not fit one transaction.
+    let is_large = |value: &Value| value.encoded_len() > Sizes::SMALL.value.bytes;
     // A reference waits for the spawn of its node, which must not delay the other values.
     let first = state.write_order.span_of(node, &Value::Nil);
     let group_of = |state: &SessionState, (property, value): &(PropertyId, Value)| {
@@ -148,7 +155,7 @@ fn propose_in_groups(state: &mut SessionState, node: NodeId, mut values: Values,
         (
             state.write_order.span_of(node, value) > first,
             synced.and_then(|synced| synced.basis().seen),
-            is_shared.then_some(*property),
+            (is_shared || is_large(value)).then_some(*property),
         )
     };
     values.sort_by_key(|value| group_of(state, value).0);
@@ -255,5 +262,9 @@ fn add_former(
     };
     let former = former.filter(|_| is_sent);
     (transaction.steps).extend(former.map(|former| Note::Former(former).into()));
-    edit_bytes.map_or(whole, |bytes| 2 * bytes + growth() + whole / WORK_PER_BYTE)
+    edit_bytes.map_or(whole, |bytes| {
+        2 * bytes
+            + growth()
+            + (value.encoded_len() / WHOLE_PER_BYTE).max(value.memory_bytes() / MEMORY_PER_BYTE)
+    })
 }

@@ -670,7 +670,7 @@ impl SessionState {
     /// Removes and returns a decided proposal, unless it is not pending.
     pub(crate) fn resolve(&mut self, seq: ClientSeq, answer: Answer) -> Option<Pending> {
         let pending = self.proposals.resolve(seq);
-        self.pace.decided(seq);
+        self.pace.decided(synced_transport::clock::now(), seq);
         self.pull_attachments();
         for change in pending.iter().flat_map(|pending| &pending.changes) {
             let journey = self.travelers.journey(change.node());

@@ -150,14 +150,14 @@ fn an_owner_answers_a_call_after_it_has_lost_the_node_but_not_later_or_after_a_g
     let cups = [1, 2, 3].map(|counter| session.spawn(ann, counter));
     let [taken, given, uncalled] = cups;
     let taker = session.player(bob);
-    for cup in [taken, given] {
-        session.propose(bob, call(cup, "cut", Vec::new()));
-    }
+    session.propose(ann, call(taken, "cut", Vec::new()));
+    session.propose(bob, call(given, "cut", Vec::new()));
     session.propose(ann, give(given, taker));
     for cup in [taken, uncalled] {
         session.propose(ann, give(cup, PlayerId::SERVER));
         session.propose(bob, give(cup, taker));
     }
+    session.propose(ann, call(taken, "cut", Vec::new()));
     for cup in cups {
         let guards = vec![Guard::WasAuthority(cup)];
         let steps = vec![set(cup, CONFIRMED, Int(1))];

@@ -264,7 +264,8 @@ fn nodes_that_every_game_has_built_and_freed_leave_the_world_unless_they_are_sav
     let nodes = "SyncedSession.debug.get_stats().client.world.nodes";
     let build = "var level := world; world = Node3D.new(); world.name = 'Piece'
 for number in 20: add_synced('Rock%d' % number, Thing.new(), \
-{confirmed_properties = ['value'], saved_properties = ['value'] if number == 0 else []})
+{confirmed_properties = ['value'], players_can_despawn = true, \
+saved_properties = ['value'] if number in [0, 2] else []})
 level.add_child(world); await seconds(0.1)";
     all_run(&mut players, build)?;
     players[0].run("for number in 2: thing('Piece/Rock%d' % number).value = 7")?;
@@ -276,12 +277,14 @@ level.add_child(world); await seconds(0.1)";
     players[1].until("SyncedSession.is_away(1)")?;
     players[0].run("SyncedSession.set_away(false)")?;
     assert!(players[1].get::<bool>("synced('Piece/Rock1').get_property_version('value') > 0")?);
+    players[1].run("synced('Piece/Rock2').despawn(); await seconds(0.2)")?;
     players[1].run("world.get_node('Piece').queue_free()")?;
     players[1].until(&format!("{nodes} == 1"))?;
 
     all_run(&mut players, build)?;
     for player in &mut players {
         player.until("is_same(thing('Piece/Rock0').value, 7) and is_settled()")?;
+        player.until("not has_thing('Piece/Rock2')")?;
         assert!(player.get::<bool>("thing('Piece/Rock1').value == null")?);
     }
     session.end(players)
@@ -311,4 +314,24 @@ thing('{node}').value = root; await seconds(0.1); root.clear()"
     ))?;
     ann.quit_expecting(&["Board", "Live"])?;
     session.end([ben])
+}
+
+#[test]
+fn two_players_who_edit_a_large_inventory_in_every_frame_keep_all_their_edits() -> Outcome {
+    let (session, mut players) = begin("writes-inventory")?;
+    let item = "{'id': id, 'name': 'Iron sword', 'count': 0, 'wear': 0.5, 'slot': id}";
+    set_board(
+        &mut players,
+        &format!("range(1000).map(func(id): return {item})"),
+    )?;
+    let hand = "var steps := -1|func _process(_delta):|\tif steps > 0:|\t\tsteps -= 1|\
+                \t\t$'../Board'.value[100 * SyncedSession.get_player_id() + steps].count = 1";
+    add_scripted(&mut players, "Hand", hand, "[]")?;
+    all_run(&mut players, "world.get_node('Hand').steps = 100")?;
+    let edited = format!("{BOARD}.value.filter(func(item): return item.count == 1).size()");
+    for player in &mut players {
+        player.until(&format!("{edited} == 200 and is_settled()"))?;
+        assert_eq!(player.get::<u32>("journal.count('session_lost')")?, 0);
+    }
+    session.end(players)
 }

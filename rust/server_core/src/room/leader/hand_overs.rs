@@ -15,10 +15,10 @@ use synced_world::{Node, World};
 /// How long after a call its answer is accepted. It limits what a former owner can do.
 const ANSWER_TIME: Micros = Micros::from_secs(1);
 
-/// The authority that each node had at its last call by another player, and the call's time.
+/// The time of the last call on each node, for each authority that has received one.
 #[derive(Debug, Default)]
 pub(super) struct OpenCalls {
-    calls: BTreeMap<NodeId, (PlayerId, Micros)>,
+    calls: BTreeMap<(NodeId, PlayerId), Micros>,
     pruned_at: Micros,
 }
 
@@ -33,24 +33,21 @@ impl OpenCalls {
     ) {
         if now.since(self.pruned_at) > ANSWER_TIME {
             self.pruned_at = now;
-            (self.calls).retain(|_, (_, at)| now.since(*at) <= ANSWER_TIME);
+            (self.calls).retain(|_, at| now.since(*at) <= ANSWER_TIME);
         }
         for step in &transaction.steps {
             match *step {
                 Mutation::Call { node: id, .. } => {
                     let node = world.node(id);
                     let node = node.filter(|node| node.policy().write == Access::Owner);
-                    let authority = node.map(|node| authority(world, node));
-                    // A call of the new owner must not end the former one's turn.
-                    if let Some(authority) = authority.filter(|authority| *authority != player) {
-                        self.calls.insert(id, (authority, now));
-                    }
+                    let calls = node.map(|node| ((id, authority(world, node)), now));
+                    self.calls.extend(calls);
                 }
                 // A gift is final.
                 Mutation::TransferOwnership { node, to }
                     if ![player, PlayerId::SERVER].contains(&to) =>
                 {
-                    self.calls.remove(&node);
+                    self.calls.remove(&(node, player));
                 }
                 _ => {}
             }
@@ -70,8 +67,8 @@ impl OpenCalls {
             [Mutation::Despawn { node }] => (*node, &[][..]),
             _ => return,
         };
-        let call = self.calls.get(&id);
-        let is_open = call.is_some_and(|(by, at)| *by == player && now.since(*at) <= ANSWER_TIME);
+        let call = self.calls.get(&(id, player));
+        let is_open = call.is_some_and(|at| now.since(*at) <= ANSWER_TIME);
         let is_confirmed = |node: &Node| {
             let mut written = written.iter().map(|(property, _)| node.property(*property));
             written.all(|property| property.is_some_and(|known| known.lane() == Lane::Confirmed))

@@ -9,6 +9,7 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
     limits::{MAX_NODES, MAX_TREE_DEPTH},
     mutation::{Mutation, Origin, Transaction},
+    whereabouts::SceneKey,
 };
 use synced_world::{Node, World};
 
@@ -127,7 +128,11 @@ pub(super) fn forgettable(
     let mut gone = BTreeSet::new();
     unheld.retain(|unheld| {
         let goes = world.node(unheld.id).map_or_else(
-            || world.is_despawned(unheld.id) && !is_lasting,
+            || {
+                // That of a saved node has no level, because no round brings the node back.
+                let tombstone = world.tombstone(unheld.id);
+                !is_lasting && tombstone.is_some_and(|gone| gone.level != SceneKey::NONE)
+            },
             |node| {
                 let is_kept = node.policy().saved != 0
                     || node.attachment().is_some()

@@ -9,7 +9,7 @@ use synced_scene::{NodeMap, visits};
 use crate::engine::{property::PropertyReader, raw::EngineValue};
 
 /// How many properties ahead a node is prefetched.
-const PREFETCH_DISTANCE: usize = 8;
+const PREFETCH_DISTANCE: usize = 12;
 
 /// A property, and the value that it had when its node came to rest.
 #[derive(Debug)]
@@ -78,7 +78,10 @@ impl FlatList {
 
     fn read(&self, range: Range<usize>, changed: &mut Vec<NodeId>) {
         for index in range {
-            if let Some(Some(ahead)) = self.entries.get(index + PREFETCH_DISTANCE) {
+            if let Some([Some(before), Some(ahead), ..]) =
+                self.entries.get(index + PREFETCH_DISTANCE..)
+                && before.node != ahead.node
+            {
                 ahead.reader.prefetch_node();
             }
             if let Some(entry) = &self.entries[index]
