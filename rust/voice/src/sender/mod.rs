@@ -57,6 +57,8 @@ pub struct Sender {
     sequence: u16,
     /// The loudness of the latest frame, while a talk spurt lasts.
     spurt_dbfs: Option<f32>,
+    /// For how much longer the filters put out sound from the time of a mute, in microseconds.
+    stale_us: i64,
 }
 
 impl Sender {
@@ -79,6 +81,7 @@ impl Sender {
             next_time: None,
             sequence: 0,
             spurt_dbfs: None,
+            stale_us: 0,
         };
         sender.set_settings(sender.settings);
         Ok(sender)
@@ -123,12 +126,20 @@ impl Sender {
         }
         let end = self.advance_time(time, self.microphone.duration_us(samples.len()));
         while let Some(mut sound) = self.microphone.next_frame(&mut samples) {
-            let detection = self.filter(&mut sound);
+            let mut detection = self.filter(&mut sound);
+            if self.stale_us > 0 {
+                self.stale_us -= FRAME_DURATION.0.cast_signed();
+                sound.fill(0.0);
+                detection = None;
+            }
             let age_us = self.microphone.duration_us(samples.len()) + self.delay_us();
             if let Some(frame) = self.encode(&sound, detection, end.shifted(-age_us)) {
                 send(frame);
             }
             self.sequence = self.sequence.wrapping_add(1);
+        }
+        if self.settings.is_muted {
+            self.stale_us = self.delay_us() - encoder::LOOKAHEAD_US;
         }
     }
 

@@ -60,7 +60,9 @@ pub(crate) struct SyncedVoice {
 
     /// If `true`, nothing is sent.
     #[export]
+    #[var(set)]
     microphone_muted: bool,
+    was_muted: bool,
 
     /// The player whose voice this is. With `0`, it is the owner of the nearest synced ancestor. It
     /// must be set in every player's game.
@@ -164,6 +166,12 @@ impl SyncedVoice {
         self.status.fault.map_or("", MicrophoneFault::code).into()
     }
 
+    #[func]
+    fn set_microphone_muted(&mut self, microphone_muted: bool) {
+        self.microphone_muted = microphone_muted;
+        self.was_muted |= microphone_muted;
+    }
+
     // Generated getters return `int`, which the editor help would show instead of the enum.
     #[func]
     fn get_activation(&self) -> ActivationValue {
@@ -213,6 +221,10 @@ impl VoiceClass for Gd<SyncedVoice> {
     fn player(&self) -> Option<PlayerId> {
         let id = u32::try_from(self.bind().player_id).ok();
         id.filter(|id| *id != 0).map(PlayerId)
+    }
+
+    fn take_mute(&self) -> bool {
+        std::mem::take(&mut self.clone().bind_mut().was_muted)
     }
 
     fn config(&self) -> VoiceConfig {

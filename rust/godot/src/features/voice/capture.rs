@@ -5,9 +5,11 @@ use godot::{
     prelude::*,
 };
 use synced_protocol::time::Micros;
+use synced_voice::Activation;
 
 use super::{
-    input::{Input, MicrophoneFault},
+    input::{Block, Input, MicrophoneFault},
+    shutter::Shutter,
     worker::{Speaking, Worker},
 };
 
@@ -29,7 +31,8 @@ pub(super) struct Capture {
     /// Started when the player first speaks.
     input: Option<Input>,
     fault: Option<MicrophoneFault>,
-    block: Vec<Vector2>,
+    block: Block,
+    shutter: Shutter,
     check_at: Micros,
     echo: Option<EchoReference>,
 }
@@ -68,13 +71,31 @@ impl Capture {
         } else {
             self.echo = None;
         }
-        if let Some(rate) = status.rate.filter(|_| !self.block.is_empty()) {
-            worker.capture(&self.block, rate, now, speaking);
+        let (settings, (samples, times)) = (speaking.settings, &self.block);
+        let is_open = !settings.is_muted
+            && (settings.is_talking || settings.activation != Activation::PushToTalk);
+        let audience = is_open.then_some(speaking.scope);
+        let (stale, new) = samples.split_at(self.shutter.count_stale(now, audience, times));
+        let Some(rate) = status.rate else { return };
+        // The echo canceller still needs the stale samples.
+        let mut muted = speaking;
+        muted.settings.is_muted = true;
+        let new_time = Micros(new.len() as u64 * 1_000_000 / u64::from(rate.max(1)));
+        for (samples, end, speaking) in [(stale, now - new_time, muted), (new, now, speaking)] {
+            if !samples.is_empty() {
+                worker.capture(samples, rate, end, speaking);
+            }
         }
+    }
+
+    /// Keeps back what has been recorded so far, because the player has not sent all the time.
+    pub(super) const fn interrupt(&mut self) {
+        self.shutter.close();
     }
 
     /// Stops reading until the next run, so that nothing from this time is sent later.
     pub(super) fn pause(&mut self) {
+        self.interrupt();
         self.echo = None;
         if let Some(input) = &mut self.input {
             input.set_listening(false);

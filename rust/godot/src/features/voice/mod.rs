@@ -15,6 +15,7 @@ mod input;
 mod listening;
 mod output;
 mod pass;
+mod shutter;
 mod stream;
 mod timeline;
 mod voices;

@@ -99,6 +99,9 @@ impl VoicePass {
             own = voices.borrow().of(me);
         }
         let is_muted = voices.borrow().is_microphone_muted();
+        if voices.with(Voices::take_interruption) {
+            self.capture.interrupt();
+        }
         match own.filter(|_| !self.is_suspended) {
             Some((voice, node)) => self.speak(&voice, node, is_muted),
             None => self.capture.pause(),
@@ -174,6 +177,9 @@ impl VoicePass {
             },
         };
         speaking.settings.is_muted |= is_muted;
+        if voice.class().take_mute() {
+            self.capture.interrupt();
+        }
         if config.sender.activation == Activation::PushToTalk {
             speaking.settings.is_talking |= self.is_pressed(voice, &config.push_to_talk_action);
         }

@@ -23,6 +23,8 @@ pub(crate) trait VoiceClass {
     fn player(&self) -> Option<PlayerId>;
     /// The settings from the inspector.
     fn config(&self) -> VoiceConfig;
+    /// Whether a script has muted the voice since the last call, even if only for a moment.
+    fn take_mute(&self) -> bool;
     /// Stores the status, and emits the signals for its changes. May run scripts.
     fn show(&self, status: VoiceStatus);
 }
@@ -53,6 +55,8 @@ pub(crate) struct Voices {
     entries: Vec<Entry>,
     /// The player's own switch, which applies to every voice that the player gets.
     is_microphone_muted: bool,
+    /// Whether a script has closed the microphone in this frame, even if only for a part of it.
+    was_interrupted: bool,
     /// The players whose speech is being sent or played. A radio needs no voice in this game.
     speaking: Vec<PlayerId>,
 }
@@ -91,6 +95,11 @@ impl Voices {
 
     pub(crate) const fn set_microphone_muted(&mut self, is_muted: bool) {
         self.is_microphone_muted = is_muted;
+        self.was_interrupted |= is_muted;
+    }
+
+    pub(crate) const fn take_interruption(&mut self) -> bool {
+        std::mem::replace(&mut self.was_interrupted, false)
     }
 
     pub(crate) fn is_speaking(&self, player: PlayerId) -> bool {

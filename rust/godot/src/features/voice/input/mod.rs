@@ -21,6 +21,7 @@ use std::{
 
 use godot::{classes::AudioServer, global::Error, prelude::*};
 use rtrb::{Consumer, Producer, RingBuffer};
+use synced_protocol::time::Micros;
 use synced_transport::clock;
 
 pub(crate) use microphone::MicrophoneFault;
@@ -31,6 +32,9 @@ use crate::engine::audio_input::AudioInput;
 
 /// After a long frame or a burst, only this many samples are sent. They last about 0.2 s.
 const BACKLOG_MAX: usize = 8_192;
+
+/// Samples, and for each a local time before which it cannot have been recorded.
+pub(super) type Block = (Vec<Vector2>, Vec<Micros>);
 
 #[derive(Debug)]
 enum Command {
@@ -57,7 +61,7 @@ struct EngineDriver {
 #[derive(Debug)]
 pub(super) struct Input {
     commands: Sender<Command>,
-    samples: Consumer<Vector2>,
+    samples: Consumer<(Vector2, Micros)>,
     reports: Receiver<Report>,
     status: InputStatus,
     is_listening: bool,
@@ -97,7 +101,7 @@ impl Input {
 
     /// Replaces the contents of `block` with the samples since the last call. The first call opens
     /// the microphone.
-    pub(super) fn listen(&mut self, block: &mut Vec<Vector2>) -> InputStatus {
+    pub(super) fn listen(&mut self, block: &mut Block) -> InputStatus {
         for report in self.reports.try_iter() {
             match report {
                 Report::Status(status) => self.status = status,
@@ -110,7 +114,8 @@ impl Input {
         let count = self.samples.slots();
         let kept = if self.is_listening { BACKLOG_MAX } else { 0 };
         let samples = self.samples.read_chunk(count).into_iter().flatten();
-        block.clear();
+        block.0.clear();
+        block.1.clear();
         block.extend(samples.skip(count.saturating_sub(kept)));
         self.set_listening(true);
         self.status
@@ -143,7 +148,7 @@ impl Drop for Input {
 fn run(
     mut reader: Reader<EngineDriver>,
     commands: &Receiver<Command>,
-    mut samples: Producer<Vector2>,
+    mut samples: Producer<(Vector2, Micros)>,
     reports: Sender<Report>,
 ) {
     let (mut wait, mut status) = (Duration::MAX, InputStatus::default());
@@ -161,7 +166,9 @@ fn run(
                 if std::mem::replace(&mut status, reader.status()) != status {
                     _ = reports.send(Report::Status(status));
                 }
-                _ = samples.push_entire_slice(reader.block());
+                if let Ok(free) = samples.write_chunk_uninit(reader.block().len()) {
+                    free.fill_from_iter(reader.block());
+                }
             }
         }
     }

@@ -62,6 +62,9 @@ struct Device<D> {
     read_at: Option<Micros>,
     /// When the samples that wait in the ring buffer were first seen.
     seen_at: Option<Micros>,
+    /// When the driver last had nothing more to read, and that time before the present block.
+    drained_at: Micros,
+    block_ends_after: Micros,
 }
 
 impl<D: Driver> Reader<D> {
@@ -76,6 +79,8 @@ impl<D: Driver> Reader<D> {
                 rate: 0,
                 read_at: None,
                 seen_at: None,
+                drained_at: Micros::ZERO,
+                block_ends_after: Micros::ZERO,
             },
             polled_at: Micros::ZERO,
             block: Vec::new(),
@@ -89,9 +94,12 @@ impl<D: Driver> Reader<D> {
         }
     }
 
-    /// The samples that the last poll has found.
-    pub(super) fn block(&self) -> &[Vector2] {
-        &self.block
+    /// The samples that the last poll has found, each with a local time before which it cannot have
+    /// been recorded. A driver delivers whole packets, so the first ones are older than their wait.
+    pub(super) fn block(&self) -> impl ExactSizeIterator<Item = (Vector2, Micros)> + Clone {
+        let later = (1..self.block.len() + 1).rev();
+        let time = |count| (self.device.block_ends_after).since(self.device.duration(count + 1));
+        self.block.iter().copied().zip(later.map(time))
     }
 
     pub(super) const fn resumed(&mut self) {
@@ -165,6 +173,7 @@ impl<D: Driver> Device<D> {
         {
             return Err(DeviceChanged);
         }
+        self.block_ends_after = std::mem::replace(&mut self.drained_at, now);
         if count > 0 {
             self.driver.read(count, block);
         } else {

@@ -2,13 +2,14 @@
 
 use std::cell::RefMut;
 
-use synced_protocol::time::Micros;
+use synced_protocol::{time::Micros, voice::Scope};
 
 use super::{
     driver_model::{Model, RATE, System},
     microphone::{MicrophoneFault::*, Platform},
     reader::Reader,
 };
+use crate::features::voice::shutter::Shutter;
 
 const PLATFORMS: [Platform; 4] = [
     Platform::Android,
@@ -55,7 +56,11 @@ impl Game {
         while self.system().now < end {
             let now = self.system().now;
             let wait = self.reader.poll(now);
-            let block = self.reader.block().iter().filter(|sample| sample.x > 0.0);
+            let block = self
+                .reader
+                .block()
+                .map(|(sample, _)| sample)
+                .filter(|sample| sample.x > 0.0);
             for sample in block.clone() {
                 assert!(sample.x > self.newest, "stale sound at {now:?}");
                 self.newest = sample.x;
@@ -113,6 +118,44 @@ fn what_was_recorded_before_the_game_listened_is_not_delivered() {
             let began = game.system().samples() - packet;
             game.newest = game.newest.max(began as f32);
             game.assert_works_within(1);
+        }
+    }
+}
+
+#[test]
+fn nothing_from_before_an_unmute_passes_and_little_after_it_is_lost() {
+    for (platform, frame_ms) in PLATFORMS
+        .into_iter()
+        .flat_map(|each| [7, 14, 150].map(|ms| (each, ms)))
+    {
+        let (mut game, mut shutter) = (Game::on(platform), Shutter::default());
+        game.assert_works_within(1);
+        let (mut unmuted_at, mut first) = (0, None);
+        for frame in 0..400 {
+            let end = game.system().now + Micros::from_millis(frame_ms);
+            let (mut samples, mut times) = (Vec::new(), Vec::new());
+            while game.system().now < end {
+                let now = game.system().now;
+                let wait = game.reader.poll(now);
+                for (sample, time) in game.reader.block() {
+                    samples.push(sample.x as u64);
+                    times.push(time);
+                }
+                game.system().advance(wait);
+            }
+            if frame % 40 == 10 {
+                (unmuted_at, first) = (game.system().samples(), None);
+            }
+            let audience = (frame % 40 >= 10).then_some(Scope::Room);
+            let stale = shutter.count_stale(game.system().now, audience, &times);
+            first = first.or(samples.get(stale).copied().filter(|_| audience.is_some()));
+            if frame % 40 == 39 {
+                let allowed = unmuted_at..unmuted_at + RATE / 20;
+                assert!(
+                    allowed.contains(&first.unwrap()),
+                    "{platform:?}, {frame_ms} ms"
+                );
+            }
         }
     }
 }
