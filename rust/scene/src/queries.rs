@@ -78,15 +78,25 @@ pub trait SessionQueries: Game {
     /// Whether a player may call a node outside the log. These are the checks that the server makes
     /// for a call in the log, except that the node must be public.
     fn admits_call(&self, id: NodeId, caller: PlayerId) -> bool {
-        let Some(node) = self.replicated().get(id) else {
-            return false;
-        };
-        let (rights, policy) = (self.roster().rights(caller), node.spawn().policy);
         let mut ancestry = self.replicated().ancestry(id);
-        self.roster().players().contains_key(&caller)
-            && (rights.has_access(policy.call, policy, node.owner())
-                || policy.call == Access::Owner && self.is_authority(id, caller))
+        self.replicated().get(id).is_some()
+            && self.roster().players().contains_key(&caller)
+            && self.has_call_access(id, Some(caller))
             && ancestry.all(|node| node.visibility().is_public)
+    }
+
+    /// Whether a node's call access includes a caller, who may be unknown. A node that the session
+    /// does not have refuses nobody.
+    fn has_call_access(&self, id: NodeId, caller: Option<PlayerId>) -> bool {
+        let Some(node) = self.replicated().get(id) else {
+            return true;
+        };
+        let policy = node.spawn().policy;
+        caller.map_or(policy.call == Access::Anyone, |caller| {
+            let rights = self.roster().rights(caller);
+            rights.has_access(policy.call, policy, node.owner())
+                || policy.call == Access::Owner && self.is_authority(id, caller)
+        })
     }
 
     /// The player for whom a node stands: its owner, unless the node is a gift. This player's

@@ -212,6 +212,46 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
 }
 
 #[test]
+fn an_rpc_through_the_peer_needs_call_access() -> Outcome {
+    let session = GameSession::begin_with("peer-access", &game_server().set("host_rights", true))?;
+    let mut players = session.join_all(["ann", "ben", "cat"], "game")?;
+    for player in &mut players {
+        player.run(
+            "world.api.auth_callback = Callable(); world.add_sink(); world.use_session(); \
+             var guard := SyncedNode.new(); guard.name = \"Guard\"; \
+             guard.call_access = SyncedNode.ACCESS_SERVER; \
+             world.get_node(\"/root/Sink\").add_child(guard)",
+        )?;
+    }
+    for player in &mut players {
+        player.until("world.api.get_peers().size() == 2")?;
+        player.until("world.get_node(\"/root/Sink/Guard\").is_in_view()")?;
+    }
+    // The first call names the node by its path, and the second by a number.
+    for round in 1..=2 {
+        for sender in [1, 0] {
+            players[sender].run(&format!(
+                "world.get_node(\"/root/Sink\").accept.rpc(0); world.api.send_bytes([{sender}])"
+            ))?;
+        }
+        for receiver in [0, 2] {
+            players[receiver].until(&format!(
+                "world.record.filter(func(line): return \"bytes [1]\" in line).size() == {round}"
+            ))?;
+        }
+    }
+    let calls = "world.record.filter(func(line): return line.begins_with(\"int\"))";
+    players[2].until(&format!("{calls} == [\"int <1>\", \"int <1>\"]"))?;
+    assert_eq!(players[0].get::<Vec<String>>(calls)?, [""; 0]);
+    let [ann, ben, cat] = players;
+    ben.quit()?;
+    for receiver in [cat, ann] {
+        receiver.quit_expecting(&["was ignored because of call_access"])?;
+    }
+    session.end([])
+}
+
+#[test]
 fn a_guest_poses_neither_as_peer_1_nor_as_another_guest_and_sends_no_object() -> Outcome {
     // The packets of `SceneMultiplayer`.
     const ADD_PEER: u8 = 1;

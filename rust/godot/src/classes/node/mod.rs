@@ -179,8 +179,8 @@ pub(crate) struct SyncedNode {
     #[var(get)]
     write_access: AccessValue,
 
-    /// Determines who can use [method call_synced]. The server checks this, and each receiver then
-    /// checks the method's `@rpc` annotation.
+    /// Determines who can use [method call_synced], and `rpc()` through a [SyncedMultiplayerPeer].
+    /// Each receiver also checks the method's `@rpc` annotation.
     #[export(enum = (Owner, Anyone, Server, Role))]
     #[var(get)]
     #[init(val = AccessValue(access::ANYONE))]

@@ -1,10 +1,11 @@
 //! `SyncedMultiplayerPeer`.
 
+mod call_gate;
 mod host;
 mod packet_peer;
 mod request;
 
-use std::net::IpAddr;
+use std::{cell::RefCell, net::IpAddr};
 
 use godot::{
     classes::{
@@ -17,6 +18,7 @@ use godot::{
 use synced_protocol::{id::PlayerId, limits::MAX_MESSAGE_BYTES};
 
 use self::{
+    call_gate::CallGate,
     host::SyncedPeerHost,
     packet_peer::SyncedPacketPeer,
     request::{Fault, Request},
@@ -76,6 +78,7 @@ pub(crate) struct SyncedMultiplayerPeer {
     mode: TransferMode,
     channel: i32,
     is_refusing: bool,
+    gate: RefCell<CallGate>,
     base: Base<MultiplayerPeerExtension>,
 }
 
@@ -282,6 +285,7 @@ impl SyncedMultiplayerPeer {
         }
         self.opened = Some((session, id));
         self.request = Some(request);
+        self.gate.take();
         (self.has_served, self.is_refusing) = (false, false);
         Ok(())
     }
@@ -435,7 +439,12 @@ impl IMultiplayerPeerExtension for SyncedMultiplayerPeer {
     }
 
     fn get_available_packet_count(&self) -> i32 {
-        self.with(|peer| peer.packet_count() as i32).unwrap_or(0)
+        let count = || self.with(|peer| peer.packet_count() as i32).unwrap_or(0);
+        // Godot asks before each packet, when the earlier ones have changed the tree.
+        if let Some((session, id)) = self.opened.as_ref().filter(|_| count() > 0) {
+            self.gate.borrow_mut().screen(session, *id);
+        }
+        count()
     }
 
     fn get_max_packet_size(&self) -> i32 {

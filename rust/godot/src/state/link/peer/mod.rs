@@ -8,7 +8,10 @@ mod lifetime;
 mod patience;
 mod remote_end;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::Deref,
+};
 
 use godot::{classes::multiplayer_peer::ConnectionStatus, obj::InstanceId};
 use synced_client::{
@@ -536,6 +539,12 @@ impl<'a> Peer<'a> {
             packet.channel.number,
             packet.delivery,
         ))
+    }
+
+    /// The sender's peer id and the bytes of the next packet, and whether this game is peer 1.
+    pub(crate) fn peek_packet(&self) -> Option<(i32, impl Deref<Target = [u8]> + use<>, bool)> {
+        let bytes = self.state.packets.front()?.bytes.slice(1..);
+        Some((self.next_packet()?.0, bytes, self.unique_id() == SERVER_ID))
     }
 
     pub(crate) fn take_packet<T>(&mut self, read: impl FnOnce(&[u8]) -> T) -> Option<T> {
