@@ -13,6 +13,9 @@ const NOISE_MODEL := "res://addons/synced_node/voice/rnnoise.bin"
 const NO_RULES := "The game has no scene rules, so a host knows only those of the scenes that it has opened. To see the cause, choose Project > Tools > Export Scene Rules for Servers."
 const REMEDY := "Install the addon from the archive that scripts/package builds in the source repository, which has the libraries for other platforms."
 
+## The rules of each scene. They join the export only together with their scene.
+var _rules: Dictionary[String, PackedStringArray] = {}
+
 
 func _get_name() -> String:
 	return "SyncedNode"
@@ -24,15 +27,18 @@ func _export_begin(_features: PackedStringArray, _is_debug: bool, _path: String,
 	add_file(HRTF, FileAccess.get_file_as_bytes(HRTF), false)
 	add_file(NOISE_MODEL, FileAccess.get_file_as_bytes(NOISE_MODEL), false)
 	var rules := HostRules.read()
+	_rules.clear()
 	if rules.is_empty():
 		get_export_platform().add_message(EditorExportPlatform.EXPORT_MESSAGE_INFO, "SyncedNode", NO_RULES)
 	else:
-		add_file(HostRules.EXPORTED_FILE, rules, false)
+		_rules = HostRules.split(rules.get_string_from_utf8())
 
 
 func _export_file(path: String, _type: String, features: PackedStringArray) -> void:
-	if path in [LIBRARY_CHECK, HRTF, NOISE_MODEL, HostRules.EXPORTED_FILE]:
+	if path in [LIBRARY_CHECK, HRTF, NOISE_MODEL]:
 		skip()
+	elif path in _rules:
+		add_file(HostRules.EXPORTED_FOLDER.path_join(_rules[path][0]), _rules[path][1].to_utf8_buffer(), false)
 	elif path == LibraryCheck.EXTENSION:
 		_check_library(features)
 		if "android" in features:

@@ -65,6 +65,17 @@ static func run(arguments: PackedStringArray) -> int:
 	return code
 
 
+## Reads rules, and keeps the values of [constant INTEGER_KEY] as strings.
+static func parse(text: String) -> Dictionary:
+	return JSON.parse_string(RegEx.create_from_string(INTEGER_KEY + r" ?(\d+)").sub(text, '$1"$2"', true))
+
+
+## The inverse of [method parse].
+static func stringify(rules: Dictionary) -> String:
+	var text := JSON.stringify(rules, "  ", false)
+	return RegEx.create_from_string(INTEGER_KEY + r' "(\d+)"').sub(text, "$1 $2", true) + "\n"
+
+
 ## Returns whether the file was written. A script error also makes this return false.
 func _export(path: String) -> bool:
 	var pending := Array(Project.files("res://", SCENE_EXTENSIONS))
@@ -84,8 +95,7 @@ func _export(path: String) -> bool:
 	if file == null:
 		printerr("Cannot write %s: %s" % [path, error_string(FileAccess.get_open_error())])
 		return false
-	var text := JSON.stringify(rules, "  ", false)
-	file.store_string(RegEx.create_from_string(INTEGER_KEY + r' "(\d+)"').sub(text, "$1 $2", true) + "\n")
+	file.store_string(stringify(rules))
 	print("Wrote %s with the rules of %d scenes." % [path, _scenes.size()])
 	return true
 
@@ -120,7 +130,7 @@ func _describe_level(node: Node, key: String) -> void:
 
 func _add_scene(instance: Node, key: String) -> Dictionary:
 	var text: String = Engine.get_singleton("SyncedSession").call("_describe_scene", instance)
-	var described: Dictionary = JSON.parse_string(RegEx.create_from_string(INTEGER_KEY + r"(\d+)").sub(text, '$1"$2"', true))
+	var described: Dictionary = parse(text)
 	if not (described["nodes"].is_empty() and described["spawners"].is_empty()) or "player_data" in described:
 		_scenes[key] = described
 	return described

@@ -7,8 +7,8 @@ extends "export_scene_rules.gd"
 
 ## Tells a game that the editor runs where the rules are.
 const VARIABLE := "SYNCED_HOST_RULES"
-## Where an exported game has them.
-const EXPORTED_FILE := "res://addons/synced_node/scene_rules.json"
+## Where an exported game has them, in one file for each scene that it contains.
+const EXPORTED_FOLDER := "res://addons/synced_node/scene_rules"
 const FOLDER := "res://.godot/synced_host_rules"
 ## The files that can change a scene. An import rewrites its .import file.
 const SOURCES: PackedStringArray = ["tscn", "scn", "tres", "res", "gd", "cs", "godot", "import", "so", "dll", "dylib"]
@@ -50,6 +50,22 @@ static func read() -> PackedByteArray:
 	if not FileAccess.file_exists(file):
 		OS.execute(Project.godot(), _prepare(file), [], true)
 	return FileAccess.get_file_as_bytes(file)
+
+
+## Divides rules into those of each scene's file. Returns the name and the text of each part by
+## that file. The names keep the order in which the rules of the scenes apply.
+static func split(text: String) -> Dictionary[String, PackedStringArray]:
+	var rules := parse(text)
+	var keys: Array = rules["opened"].map(func(place: Dictionary) -> String: return place["scene"])
+	var parts: Dictionary[String, PackedStringArray] = {}
+	var scenes: Dictionary[String, Dictionary] = {}
+	for key: String in keys + rules["scenes"].keys():
+		scenes.get_or_add(key.get_slice("::", 0), {})[key] = rules["scenes"][key]
+	for file in scenes:
+		var opened: Array = rules["opened"].filter(func(place: Dictionary) -> bool: return place["scene"] in scenes[file])
+		var part := {"protocol": int(rules["protocol"]), "opened": opened, "scenes": scenes[file]}
+		parts[file] = ["%06d.json" % parts.size(), stringify(part)]
+	return parts
 
 
 ## Removes the outdated files, and returns the arguments of a process that writes [param file].

@@ -31,7 +31,7 @@ const MESSAGES: Dictionary[String, String] = {
 	"host_has_password": "A hosted game cannot have a password. Clear it, or create a room.",
 	"room_not_found": "No room has this code.",
 	"room_closed": "The room has been closed.",
-	"wrong_password": "Enter the room's password, and try again.",
+	"wrong_password": "Enter the room's password, or none if it has none, and try again.",
 	"foreign_server": "This invitation is for another server, which gets no password from this game.",
 	"kicked": "You were removed from the room.",
 	"banned": "You are banned.",
@@ -295,9 +295,9 @@ func _join(code: String) -> void:
 	if _code.text != code:  # A listed room may need a second try, with its password.
 		_code.text = code
 	_password = %JoinPassword
-	if "://" in code:
+	if "://" in code or "#" in code:
 		accept_invitation(code)
-	elif "." in code or ":" in code:
+	elif "." in code.strip_edges().trim_suffix(".") or ":" in code:
 		_connect_directly(code.strip_edges())
 	elif _has_rooms():
 		_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))

@@ -11,7 +11,8 @@ extends Node
 ## mapping.opened.connect(func(url: String) -> void: print("Invite: ", url))
 ## mapping.failed.connect(func(_code: String, message: String) -> void: print(message))
 ## [/codeblock]
-## Anyone who finds the port can join the session. See [code]docs/local_network.md[/code].
+## From then on, a player from the internet needs the whole invite URL, which contains a key. See
+## [code]docs/local_network.md[/code].
 
 ## Emitted when the router forwards the port, and again if the public address changes. Friends pass
 ## [param invite_url] to [method SyncedSession.connect_to_server].
@@ -40,6 +41,8 @@ var invite_url := ""
 
 ## The invite URL on the local network of the session that wants a mapping.
 var _wanted := ""
+## What that session demands of players from the internet.
+var _key := ""
 ## The thread alone uses the lease while it runs.
 var _lease: RefCounted
 var _thread := Thread.new()
@@ -115,6 +118,7 @@ func _begin(lease_seconds: int) -> void:
 		_fail.call_deferred("unsupported")
 		return
 	_wanted = url
+	_key = SyncedSession._require_invitation(Crypto.new().generate_random_bytes(16).hex_encode())
 	_lease_seconds = lease_seconds
 	_due = 0.0
 	set_process(true)
@@ -130,15 +134,19 @@ func _close_if_ended() -> void:
 func _report(fault: Variant) -> void:
 	if fault == null:
 		_lease = null
-	elif _lease.local_url == _wanted and (fault != _fault or _lease.public_url != invite_url):
+	elif _lease.local_url == _wanted and (fault != _fault or _public_url() != invite_url):
 		if fault and not _fault and not invite_url:
 			_due = INF  # Only a mapping that has worked before is worth further attempts.
 		_fault = fault
-		invite_url = _lease.public_url
+		invite_url = _public_url()
 		if _fault:
 			_fail(_fault)
 		else:
 			opened.emit(invite_url)
+
+
+func _public_url() -> String:
+	return _lease.public_url + "&key=" + _key if _lease.public_url else ""
 
 
 func _fail(code: String) -> void:

@@ -188,6 +188,9 @@ impl Serialize for JsonValue<'_> {
             Value::Basis(content) => content.serialize(out),
             Value::Transform2D(content) => content.serialize(out),
             Value::Transform3D(content) => content.serialize(out),
+            Value::Node(_) if *self.0 == synced_protocol::dormant::SEALED => {
+                "sealed".serialize(out)
+            }
             Value::Node(content) => Hex(content.0).serialize(out),
             Value::PackedByteArray(content) => hexadecimal::encode(content).serialize(out),
             Value::PackedInt32Array(content) => content.serialize(out),

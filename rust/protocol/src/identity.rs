@@ -19,6 +19,8 @@ impl PlayerIdentity {
     /// The identity of every [game server](crate::game_server). No account or key is known to have
     /// this hash.
     pub const GAME_SERVER: Self = Self([0xff; 16]);
+    /// Stands for a player without an identity, who cannot return.
+    pub const NOBODY: Self = Self([0; 16]);
 }
 
 /// Writes 32 hexadecimal digits.

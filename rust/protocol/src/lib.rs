@@ -86,6 +86,7 @@ pub mod simulation;
 pub mod sketch;
 pub mod store;
 pub mod time;
+pub mod typed;
 pub mod update;
 pub mod value;
 pub mod versions;

@@ -80,6 +80,8 @@ pub enum TokenFault {
     UnknownKey,
     /// The token is malformed, has an invalid signature or lacks a required claim.
     Invalid,
+    /// A hosted game has opened its port, and the client lacks the key of the invitation.
+    NotInvited,
 }
 
 impl fmt::Display for TokenFault {
@@ -92,6 +94,10 @@ impl fmt::Display for TokenFault {
             Self::TooEarly => {
                 "the player's token is not valid yet: check the clocks of the server and the \
                  token issuer"
+            }
+            Self::NotInvited => {
+                "this game admits players from the internet only by its invitation: ask the host \
+                 for the whole invite URL"
             }
             Self::OtherSession => "the player's token is for another session",
             Self::UnknownKey => {

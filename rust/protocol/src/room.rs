@@ -50,6 +50,14 @@ impl RoomCode {
             seed = seed.wrapping_add(1);
         }
     }
+
+    /// Reads text that can only be meant as a code, and so ignores all punctuation too.
+    ///
+    /// # Errors
+    /// Fails if the letters of the text are no code.
+    pub fn from_pasted(text: &str) -> Result<Self, InvalidRoomCode> {
+        crate::typed::letters(text).parse()
+    }
 }
 
 /// Reduces any number to a code.
@@ -366,8 +374,8 @@ pub enum RoomRefusal {
     /// The room was closed, because it was empty or by an operator.
     #[error("the room has been closed")]
     Closed,
-    /// The password is wrong or missing.
-    #[error("the room's password is wrong or missing")]
+    /// The password is wrong or missing, or the room has none.
+    #[error("the password is wrong or missing, or the room has none and is open to anyone")]
     WrongPassword,
     /// The client's address or account has guessed, listed or created too often.
     #[error("too many requests for rooms came from this address or account: try again in a minute")]
@@ -396,6 +404,9 @@ pub enum RoomRefusal {
     /// The request needs more of a resource than the server has left for it.
     #[error("{0}")]
     Exhausted(Resource),
+    /// Several rooms have names that differ from the given one only in case, spaces or form.
+    #[error("several rooms have names like this one: type the exact name, or use the room's code")]
+    AmbiguousName,
 }
 
 #[cfg(test)]

@@ -66,6 +66,9 @@ pub enum Lifecycle {
     Load,
     /// Deletes the group, if it exists. A later write with a snapshot may create it again.
     Remove,
+    /// Deletes the files with entries that snapshots cover, of all groups. That happens once the
+    /// snapshots so far are written, and at the latest when the store is closed.
+    Erase,
 }
 
 /// Raft's persistent state other than the log.

@@ -1,4 +1,4 @@
-//! Helpers for writing files.
+//! Helpers for reading and writing files.
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
@@ -9,6 +9,22 @@ use std::{
 
 use crate::exit::Failure;
 
+/// Reads a file that a person may have saved: UTF-8, or what its byte order mark says.
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
+    match encoding_rs::UTF_8.decode(&fs::read(path)?) {
+        (text, _, false) => Ok(text.into_owned()),
+        _ => Err(io::Error::other("it is not valid text: save it as UTF-8")),
+    }
+}
+
+/// The options of a file that only its owner can read, if it is created.
+pub(crate) fn private() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options
+}
+
 /// Replaces a file atomically.
 pub(crate) fn replace_file(path: &Path, text: &str) -> Result<(), Failure> {
     let draft = path.with_extension("draft");
@@ -18,11 +34,7 @@ pub(crate) fn replace_file(path: &Path, text: &str) -> Result<(), Failure> {
 
 /// Creates a file that only its owner can read. Fails if the file exists.
 pub(crate) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let mut file = options.open(path)?;
+    let mut file = private().write(true).create_new(true).open(path)?;
     file.write_all(bytes)?;
     file.sync_all()
 }

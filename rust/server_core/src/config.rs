@@ -1,5 +1,7 @@
 //! A server's configuration, and every limit that it enforces.
 
+use std::sync::{Arc, OnceLock};
+
 use synced_protocol::{
     id::mix,
     input::MAX_BATCH_FRAMES,
@@ -251,6 +253,11 @@ pub struct ServerConfig {
     /// The player who presents this secret as a resume token becomes the host, and is granted
     /// [`Access::Server`](synced_protocol::mutation::Access::Server).
     pub host_token: Option<ResumeToken>,
+    /// Once a hosting game has set this, new players from the internet must present it as their
+    /// token.
+    pub invitation_key: Arc<OnceLock<String>>,
+    /// How a new world derives the identities of accounts. A stored one keeps its own way.
+    pub accounts: Accounts,
     /// Whether other players wait until the one with the `host_token` has joined, so that they get
     /// higher ids and cannot take its player slot. Nobody joins after it has left.
     pub waits_for_host: bool,
@@ -288,16 +295,35 @@ pub struct ServerConfig {
     pub newest_format: Format,
 }
 
+/// How identities are derived from accounts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Accounts {
+    /// With the server's secret.
+    Keyed,
+    /// With a secret that outlasts the world.
+    KeyedBy([u8; 32]),
+    /// Without a secret, as the service has done so far.
+    Unkeyed,
+}
+
+impl std::fmt::Debug for Accounts {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Accounts")
+    }
+}
+
 impl ServerConfig {
     /// The default configuration.
     #[must_use]
-    pub const fn new(game: Game) -> Self {
+    pub fn new(game: Game) -> Self {
         Self {
             game,
             other_games: Vec::new(),
             rooms: RoomsConfig::DEFAULT,
             players_max: PLAYERS_MAX,
             host_token: None,
+            invitation_key: Arc::default(),
+            accounts: Accounts::Keyed,
             waits_for_host: false,
             host_rights: false,
             trusts_localhost: true,

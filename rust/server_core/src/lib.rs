@@ -43,6 +43,7 @@ mod feed;
 mod game_server;
 mod gateway;
 mod health;
+mod identity;
 #[cfg(feature = "openapi")]
 mod latency_schema;
 mod lobby;

@@ -21,11 +21,11 @@ use crate::{
     admin::{self, Admin, PendingRequest, status},
     cluster::{
         Cluster, PeerMessage,
-        config::{ClusterConfig, HANDOVER_MAX},
+        config::{ClusterConfig, ERASURE_MAX, HANDOVER_MAX},
         formats::Formats,
     },
-    config::ServerConfig,
-    directory::{self, Directory, DirectoryEvent},
+    config::{Accounts, ServerConfig},
+    directory::{self, Directory, DirectoryEvent, change::AccountKey},
     feed::Feed,
     game_server::{GameServerDemand, GameServerStatus},
     gateway::{Clients, admission::TokenVerifier, ledger::Statement, port::PlayerPort},
@@ -379,17 +379,24 @@ impl Server {
     }
 
     /// Stops gracefully. The server first transfers the leadership of its rooms, so that their
-    /// players learn of the new leaders. It waits at most [`HANDOVER_MAX`] for the transfers.
+    /// players learn of the new leaders. It waits at most [`HANDOVER_MAX`] for the transfers, and
+    /// longer for deleted data to leave its disk.
     pub fn begin_stop(&mut self, now: Micros) {
         let mut groups = self.rooms.loaded_ids();
         groups.push(GroupId::DIRECTORY);
         groups.retain(|group| self.cluster.consensus_mut().transfer(*group, None).is_ok());
-        if groups.is_empty() {
+        let is_erasing = self.cluster.consensus().is_erasing();
+        if groups.is_empty() && !is_erasing {
             return self.stop();
         }
         self.handover = Some(Handover {
             groups,
-            deadline: now + HANDOVER_MAX,
+            deadline: now
+                + if is_erasing {
+                    ERASURE_MAX
+                } else {
+                    HANDOVER_MAX
+                },
         });
         self.port.begin_stop();
     }
@@ -457,7 +464,7 @@ impl Server {
                 }
 
                 if group == GroupId::DIRECTORY {
-                    self.directory.on_raft_event(now, event, &self.cluster);
+                    self.on_directory_log(now, event);
                 } else {
                     is_lobby_due |= matches!(event, RaftEvent::MembersChanged(_));
                     let (rooms, _, mut io) = self.split(now);
@@ -509,6 +516,7 @@ impl Server {
                 DirectoryEvent::Maintenance => {
                     rooms.for_each(&mut io, |_, io| maintenance::tell_all(io))
                 }
+                DirectoryEvent::Erase => io.cluster.erase_history(None),
                 DirectoryEvent::Everything => rooms.reconcile_all(&mut io),
                 DirectoryEvent::Room { id, is_recent } => {
                     let opening = if is_recent {
@@ -528,6 +536,20 @@ impl Server {
         lobby.retry(rooms, &mut io);
     }
 
+    fn on_directory_log(&mut self, now: Micros, event: RaftEvent) {
+        let leads = matches!(event, RaftEvent::Leading { .. });
+        self.directory.on_raft_event(now, event, &self.cluster);
+        if leads {
+            let seed = match self.config.accounts {
+                Accounts::Keyed => Some(self.secret),
+                Accounts::KeyedBy(secret) => Some(Secret::new(secret)),
+                Accounts::Unkeyed => None,
+            };
+            let key = seed.map(|seed| AccountKey(seed.hash("accounts", &[])));
+            (self.directory).found(now, key, &mut self.cluster, &self.config);
+        }
+    }
+
     fn has_handed_over(&mut self) -> bool {
         let Some(handover) = &mut self.handover else {
             return false;
@@ -541,7 +563,7 @@ impl Server {
             };
             leader.is_none_or(|leader| leader == directory.own_id())
         });
-        handover.groups.is_empty()
+        handover.groups.is_empty() && !self.cluster.consensus().is_erasing()
     }
 
     fn on_peer_message(&mut self, now: Micros, from: ServerId, bytes: &Bytes) {

@@ -216,6 +216,11 @@ impl BackgroundTasks {
         }
     }
 
+    /// Whether a snapshot has yet to be written, or to be reported.
+    pub(crate) fn is_writing(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
     /// Forgets a group's pending snapshots, because its history was replaced or removed.
     pub(crate) fn cancel(&mut self, group: GroupId) {
         self.pending.remove(&group);

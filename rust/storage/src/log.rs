@@ -170,6 +170,18 @@ impl Log {
         Ok(())
     }
 
+    /// Writes all entries of the earlier segments again, so that those become obsolete.
+    pub(crate) fn leave_earlier_segments(&mut self) -> StorageResult<()> {
+        let groups = self.groups.iter();
+        let outdated = groups.filter(|(_, state)| state.first_segment().is_some());
+        self.outdated = outdated.map(|(group, _)| *group).collect();
+        while !self.outdated.is_empty() {
+            self.append(&[])?;
+        }
+        self.review_segments();
+        Ok(())
+    }
+
     /// Takes the files that can be deleted once the records up to now are synced.
     pub(crate) fn take_obsolete(&mut self) -> Vec<PathBuf> {
         mem::take(&mut self.obsolete)

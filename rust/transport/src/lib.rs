@@ -147,6 +147,7 @@ pub use address::{
     error::{AddressError, DEFAULT_PORT},
     host_port::HostPort,
     ip_range::IpRange,
+    pasted::link_in,
     reachable_ip::{listens_publicly, reachable_ip},
     server_address::ServerAddress,
     tcp_route::TcpRoute,

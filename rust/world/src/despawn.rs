@@ -10,7 +10,7 @@ use synced_protocol::{
     mutation::{Origin, Rejection},
 };
 
-use crate::{attachments, effect::Effect, node::Node, shares::Amount, tree::Tree};
+use crate::{attachments, effect::Effect, node::Node, secrets, shares::Amount, tree::Tree};
 
 /// Whether despawned authored nodes can be spawned again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,6 +63,13 @@ pub(crate) fn despawn(
         }
     })?;
     for node in carried {
+        let savepoint = tree.savepoint();
+        if secrets::keep_hidden(tree, node, top, effects).is_err() {
+            // A node at its size limit has no space for an audience.
+            tree.roll_back(savepoint);
+            despawn(tree, node, tombstones, reserved, goes, effects)?;
+            continue;
+        }
         let parent = tree.get(top)?.parent().clone();
         let parent = Box::new(tree.detach(node, parent, reserved)?);
         if tree.get(top)?.is_uninvited() {
@@ -88,6 +95,10 @@ pub(crate) fn despawn(
         effects.push(Effect::Despawned { node });
     }
     Ok(())
+}
+
+const fn goes(_: &Node) -> Fate {
+    Fate::Goes
 }
 
 fn is_despawned_too(node: &Node, fate: Fate, is_despawned: impl Fn(NodeId) -> bool) -> bool {

@@ -223,6 +223,8 @@ pub(crate) fn hash_dormant(earlier: u64, kept: &DormantValue, value: &[u8]) -> u
     let mut hasher = Hasher::new(Domain::Dormant);
     hasher.numbers([earlier, kept.is_saved.into(), kept.is_owner_only.into()]);
     hasher.bytes(kept.path.as_bytes());
+    kept.sealed_for
+        .inspect(|identity| hasher.bytes(&identity.0));
     hasher.bytes(value);
     hasher.0
 }

@@ -33,6 +33,7 @@ mod player;
 mod reshape;
 mod room_part;
 mod round_end;
+mod secrets;
 mod shares;
 mod sketch;
 mod snapshot_writer;

@@ -848,6 +848,7 @@ impl Dormant {
             check_name(&kept.path)?;
             encode_value(&kept.value, scratch)?;
             bytes += PROPERTY_OVERHEAD_BYTES + kept.path.len() + scratch.len();
+            bytes += kept.sealed_for.map_or(0, |identity| identity.0.len());
             hash = digest::hash_dormant(hash, kept, scratch);
         }
         Ok(Self {

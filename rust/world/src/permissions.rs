@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use synced_protocol::{
     id::{NodeId, PlayerId},
+    identity::PlayerIdentity,
     intent::Rights,
     message::NetworkHash,
     moderation::Rank,
@@ -13,7 +14,7 @@ use synced_protocol::{
     whereabouts::{LevelEntry, SceneKey},
 };
 
-use crate::{despawn::Fate, node::Node, player::Player};
+use crate::{despawn::Fate, node::Node, player::Player, secrets};
 
 /// The levels that players are in, by their roots.
 pub(crate) type Levels = BTreeMap<SceneKey, LevelEntry>;
@@ -33,6 +34,7 @@ pub struct Proposer<'a> {
     pub(crate) network: NetworkHash,
     roles: &'a [Role],
     team: Team,
+    identity: Option<PlayerIdentity>,
     /// Whether no rule hides anything from the player.
     sees_all: bool,
     /// Whether the transaction is the part of an intent, which runs only once its outcome is known.
@@ -50,6 +52,7 @@ impl<'a> Proposer<'a> {
         network: NetworkHash::UNKNOWN,
         roles: &[],
         team: Team::NONE,
+        identity: None,
         sees_all: true,
         is_deferred: false,
         levels: None,
@@ -92,6 +95,7 @@ impl<'a> Proposer<'a> {
             network: rights.network,
             roles: &rights.roles,
             team: Team::NONE,
+            identity: None,
             sees_all: rights.player == PlayerId::SERVER,
             is_deferred: true,
             levels: None,
@@ -103,6 +107,7 @@ impl<'a> Proposer<'a> {
         match player {
             Some(player) => Self {
                 team: player.team,
+                identity: player.identity,
                 sees_all: player.hosts,
                 ..self
             },
@@ -121,10 +126,13 @@ impl<'a> Proposer<'a> {
     /// Returns how much of a node the player receives, provided that it sees the parent.
     pub(crate) fn sight(self, node: &Node) -> Sight {
         let rules = node.visibility();
-        if self.sees_all || self.is_authority(node.policy(), node.owner()) {
+        let is_sealable = !rules.is_public && node.owner() == PlayerId::SERVER;
+        let seal = is_sealable.then(|| secrets::sealed_for(node)).flatten();
+        if self.sees_all || seal.is_none() && self.is_authority(node.policy(), node.owner()) {
             return Sight::Full;
         }
         let is_visible = rules.is_public
+            || (seal.is_some() && seal == self.identity)
             || (self.team != Team::NONE && self.team == rules.team)
             || rules.role.is_some_and(|role| self.has_role(role))
             || node
@@ -142,6 +150,12 @@ impl<'a> Proposer<'a> {
         self.sees_all
             || self.player == PlayerId::SERVER
             || self.is_authority(node.policy(), node.owner())
+    }
+
+    /// Whether a node's secrets go with it if the player changes its owner. A player who sees them
+    /// could pass them on anyway.
+    pub(crate) fn passes_secrets_of(self, node: &Node) -> bool {
+        self.sees_all || self.player == node.owner()
     }
 
     /// Checks that the player has the rights of the owner.
@@ -175,6 +189,7 @@ impl<'a> Proposer<'a> {
         Some(Self {
             network,
             team: known.team,
+            identity: known.identity,
             levels: Some(levels),
             ..Self::new(player, known.hosts, is_acting_host, &known.roles)
         })

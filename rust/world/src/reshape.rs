@@ -4,7 +4,7 @@
 use std::fmt;
 
 use synced_protocol::{
-    dormant::DormantValue,
+    dormant::{DormantValue, SEALED},
     id::{NodeId, PropertyId},
     limits::MAX_PROPERTIES,
     mutation::{Lane, Limit, Policy, PropertyShape, PropertySpec, Rejection, Reshape},
@@ -74,9 +74,17 @@ pub fn plan_reshape<'a, 'b>(
     scene: impl Iterator<Item = SceneProperty<'b>> + Clone,
 ) -> Option<Reshape> {
     let mut synced = stored.clone().filter(|(_, lane, _)| *lane != Lane::Spawn);
-    let is_current = |listed: SceneProperty<'_>| {
+    let scene = (0..).map(PropertyId).zip(scene);
+    let keeps = |(id, listed): (PropertyId, &SceneProperty<'_>), value: &Value| {
+        if *value == SEALED {
+            policy.visibility.is_owner_only(id)
+        } else {
+            listed.accepts(value)
+        }
+    };
+    let is_current = |(id, listed): (PropertyId, SceneProperty<'_>)| {
         synced.next().is_some_and(|(path, lane, value)| {
-            (path, lane) == (listed.path, listed.lane) && listed.accepts(value)
+            (path, lane) == (listed.path, listed.lane) && keeps((id, &listed), value)
         })
     };
     if new_file.is_none()
@@ -86,9 +94,9 @@ pub fn plan_reshape<'a, 'b>(
     {
         return None;
     }
-    let properties = scene.map(|listed| {
+    let properties = scene.map(|(id, listed)| {
         let found = stored.clone().find(|(path, ..)| *path == listed.path);
-        let is_kept = found.is_some_and(|(.., value)| listed.accepts(value));
+        let is_kept = found.is_some_and(|(.., value)| keeps((id, &listed), value));
         PropertyShape {
             path: listed.path.to_owned(),
             lane: listed.lane,
@@ -137,6 +145,7 @@ pub(crate) fn exchange(
         value: property.value().clone(),
         is_saved: node.policy().is_saved(id.0.into()),
         is_owner_only: node.visibility().is_owner_only(id),
+        sealed_for: None,
     }));
     Ok((properties, dormant))
 }
@@ -154,7 +163,9 @@ fn returning(node: &Node, shape: &PropertyShape, dormant: &[DormantValue]) -> Op
         default: shape.value.as_ref().or_else(spawned)?,
         is_typed: shape.is_typed,
     };
-    let suits = |kept: &DormantValue| kept.path == shape.path && listed.accepts(&kept.value);
+    let suits = |kept: &DormantValue| {
+        kept.path == shape.path && kept.sealed_for.is_none() && listed.accepts(&kept.value)
+    };
     dormant.iter().rposition(suits)
 }
 
@@ -165,7 +176,9 @@ fn displaced<'a>(
 ) -> impl Iterator<Item = (PropertyId, &'a Property)> {
     let is_displaced = |(_, stored): &(PropertyId, &Property)| {
         let keeps = |shape: &PropertyShape| shape.path == stored.path() && shape.value.is_none();
-        stored.lane() != Lane::Spawn && !reshape.properties.iter().any(keeps)
+        stored.lane() != Lane::Spawn
+            && *stored.value() != SEALED
+            && !reshape.properties.iter().any(keeps)
     };
     let properties = (0..).map(PropertyId).zip(node.properties());
     properties.filter(is_displaced)

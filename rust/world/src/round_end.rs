@@ -16,6 +16,7 @@ use crate::{
     effect::Effect,
     node::Node,
     permissions::Proposer,
+    secrets::Seals,
     shares::Amount,
     tree::Tree,
 };
@@ -32,6 +33,7 @@ pub(crate) struct RoundEnd<'a> {
     pub(crate) level: SceneKey,
     /// The nodes that need a role which this host lacks stay as they are.
     pub(crate) host: Proposer<'a>,
+    pub(crate) seals: Seals<'a>,
 }
 
 impl RoundEnd<'_> {
@@ -144,7 +146,9 @@ impl RoundEnd<'_> {
             tree.remove(id);
             effects.push(Effect::Despawned { node: id });
         } else if !node.round().is_vacant() {
-            tree.replace(node.vacated()?)?;
+            // The new shape has the values.
+            self.seals.seal(tree, id, &mut Vec::new());
+            tree.replace(tree.get(id)?.vacated()?)?;
             effects.push(Effect::Reshaped { node: id });
         }
         Ok(())

@@ -10,8 +10,9 @@ use futures_util::{StreamExt as _, stream};
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use synced_server_core::requests::{
-    Assigned, Assignment, Empty, EraseIdentity, FindIdentity, ForgetReporter, GetRoom,
-    IdentityData, IdentityText, ListCurrentRooms, ListRooms, RoomRef, SetValue,
+    AccountIdentity, Assigned, Assignment, Empty, EraseHistory, EraseIdentity, FindIdentity,
+    ForgetReporter, GetIdentity, GetRoom, IdentityData, IdentityText, ListCurrentRooms, ListRooms,
+    RoomRef, SetValue,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -33,6 +34,7 @@ const ROOM_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()
         .routes(routes!(set_value))
+        .routes(routes!(find_identity))
         .routes(routes!(export_identity))
         .routes(routes!(delete_identity))
 }
@@ -122,6 +124,25 @@ impl Endpoint for Assign {
     fn call(&self) -> Call {
         Call::post(room_path(&self.room, "set"), &self.assignment)
             .with_idempotency_key(self.key.clone())
+    }
+}
+
+/// Returns the identity that the players of an account have in this service.
+#[utoipa::path(post, path = "/v1/identities/find", tag = "stored data", request_body = GetIdentity,
+    responses((status = 200, description = "The identity", body = AccountIdentity)),
+)]
+async fn find_identity(
+    State(state): State<ApiState>,
+    JsonBody(request): JsonBody<GetIdentity>,
+) -> Result<Json<AccountIdentity>, ApiError> {
+    cluster::ask_leader(&state, request).await.map(Json)
+}
+
+impl Endpoint for GetIdentity {
+    type Answer = AccountIdentity;
+
+    fn call(&self) -> Call {
+        Call::post("/v1/identities/find", self)
     }
 }
 
@@ -220,6 +241,11 @@ async fn search(state: &ApiState, request: &SearchIdentity) -> Result<IdentityPa
                 error: error.to_string(),
             }),
         }
+    }
+    if request.action == IdentityAction::Delete && page.next.is_none() {
+        // A room in which the player has played had a copy of the data.
+        let key = edit_key(&HeaderMap::new())?;
+        cluster::ask_leader(state, EraseHistory { key }).await?;
     }
     page.rooms.sort_by(|one, other| one.room.cmp(&other.room));
     Ok(page)

@@ -207,7 +207,7 @@ impl Consensus {
         Ok(())
     }
 
-    fn write_lifecycle(&mut self, group: GroupId, lifecycle: Lifecycle) {
+    pub(super) fn write_lifecycle(&mut self, group: GroupId, lifecycle: Lifecycle) {
         queue_write(&mut self.split().1, group, |write| {
             write.lifecycle = Some(lifecycle)
         });

@@ -2,6 +2,7 @@
 
 mod connections;
 mod dispatch;
+mod erasure;
 mod groups;
 mod lifecycle;
 mod pairs;
@@ -70,6 +71,8 @@ pub struct Consensus {
     sweep_from: Option<GroupId>,
     /// The value of `written_bytes` when the last sweep began.
     swept_at_bytes: u64,
+    /// The groups that an erasure waits for, each with the last index that it must compact.
+    erasing: Option<BTreeMap<GroupId, u64>>,
     /// The addresses of the initial members and of the servers in received rosters. Used while this
     /// server is not a member.
     known_servers: Vec<MemberAddress>,
@@ -119,6 +122,7 @@ impl Consensus {
             store_failure: None,
             sweep_from: None,
             swept_at_bytes: 0,
+            erasing: None,
             liveness: Liveness::default(),
             events: VecDeque::new(),
             last_write: WriteId(0),
@@ -277,6 +281,7 @@ impl Consensus {
         self.sweep_snapshots();
         if now >= self.next_hello {
             self.next_hello = now + HELLO_INTERVAL;
+            self.continue_erasure();
             self.peers.repeat_hellos(self.is_nonmember());
         }
         self.update_connections();

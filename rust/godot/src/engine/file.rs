@@ -22,9 +22,21 @@ pub(crate) fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> 
     flush_folder(&path.with_file_name("."))
 }
 
-/// Writes a file and flushes its content, but not its name.
+/// The options of a file that only its owner can read, if it is created.
+pub(crate) fn private() -> fs::OpenOptions {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options
+}
+
+/// Writes a private file and flushes its content, but not its name.
 pub(crate) fn write(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut file = File::create(path)?;
+    let mut file = private()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .open(path)?;
     file.write_all(content)?;
     file.sync_all()
 }
@@ -67,9 +79,7 @@ pub(crate) fn lock(path: &Path) -> io::Result<File> {
 
 /// Like [`lock`], but returns `None` instead of waiting.
 pub(crate) fn try_lock(path: &Path) -> io::Result<Option<File>> {
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let mut options = private();
     options.read(true).write(true).create(true).truncate(false);
     // A read-only disk can still be read and locked.
     let file = options

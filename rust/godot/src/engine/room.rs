@@ -1,7 +1,10 @@
 //! Rooms and their custom properties, as scripts see them.
 
 use godot::prelude::*;
-use synced_protocol::room::{RoomInfo, RoomProperty, RoomValue};
+use synced_protocol::{
+    room::{RoomInfo, RoomProperty, RoomValue},
+    typed,
+};
 
 /// The code for scripts, which is empty without a room.
 pub(crate) fn code(room: Option<&RoomInfo>) -> GString {
@@ -21,7 +24,7 @@ pub(crate) fn dictionary(room: &RoomInfo) -> VarDictionary {
     });
     let entries = [
         ("code", code(Some(room)).to_variant()),
-        ("name", room.name.to_variant()),
+        ("name", typed::displayable(&room.name).to_variant()),
         ("public", room.is_public.to_variant()),
         ("has_password", room.has_password.to_variant()),
         ("players", room.players.to_variant()),

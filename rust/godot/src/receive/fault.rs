@@ -69,6 +69,7 @@ const fn token_code(fault: TokenFault) -> &'static str {
         TokenFault::OtherSession => "token_other_session",
         TokenFault::UnknownKey => "token_unknown_key",
         TokenFault::Invalid => "token_invalid",
+        TokenFault::NotInvited => "not_invited",
     }
 }
 
@@ -112,6 +113,7 @@ pub(super) fn describe(reason: &EndReason) -> String {
 const fn room_code(refusal: RoomRefusal) -> &'static str {
     match refusal {
         RoomRefusal::UnknownCode => "room_not_found",
+        RoomRefusal::AmbiguousName => "ambiguous_name",
         RoomRefusal::Closed => "room_closed",
         RoomRefusal::WrongPassword => "wrong_password",
         RoomRefusal::TooManyAttempts => "too_many_attempts",

@@ -8,6 +8,7 @@ use synced_protocol::{
     link::{CloseCode, CloseReason},
     message::PlayerEntry,
     time::Micros,
+    typed,
     versions::Release,
     whereabouts::Whereabouts,
 };
@@ -353,7 +354,7 @@ fn show_player(session: &SessionHandle, id: PlayerId) {
         let is_shown = !player.is_game_server()
             && !state.connection.is_implicit()
             && !state.connection.is_connecting();
-        is_shown.then(|| GString::from(&player.name))
+        is_shown.then(|| GString::from(&typed::displayable(&player.name)))
     });
     if let Some(name) = name {
         session.emit("player_joined", vslice![i64::from(id.0), name]);

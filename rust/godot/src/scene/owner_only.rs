@@ -5,6 +5,7 @@
 
 use godot::{classes::Node, prelude::*};
 use synced_protocol::{
+    dormant::SEALED,
     id::{LogIndex, NodeId},
     value::Value,
 };
@@ -42,14 +43,14 @@ fn read(session: &SessionHandle, root: &Gd<Node>, path: &str) -> Option<Value> {
         .ok()
 }
 
-/// Returns the scene's own value if the session has withheld the real one.
+/// Returns the scene's own value if the session has withheld or sealed the real one.
 pub(super) fn substitute(
     state: &SessionState,
     at: PropertyKey,
     value: &Value,
     version: LogIndex,
 ) -> Option<Value> {
-    if version != LogIndex::ZERO || *value != Value::Nil {
+    if *value != SEALED && (version != LogIndex::ZERO || *value != Value::Nil) {
         return None;
     }
     state

@@ -17,7 +17,7 @@ use synced_client::{
 use synced_protocol::{
     id::LogIndex,
     link::CloseCode,
-    message::{Game, JoinKey, ResumeToken, RoomQuery},
+    message::{Game, JoinKey, ResumeToken, RoomQuery, SignedToken},
     sketch::Epsilon,
     time::Micros,
 };
@@ -91,9 +91,9 @@ pub(crate) struct HostOptions {
     pub mods: RuleFactory,
     /// The exported scenes, from which mods spawn.
     pub scene_rules: Option<SceneRules>,
-    /// Without those, the game describes its scenes while it runs. It begins with the file that the
-    /// plugin has written, which may be empty. `None` if there will be no guests.
-    pub described: Option<Vec<u8>>,
+    /// Without those, the game describes its scenes while it runs. It begins with the files that
+    /// the plugin has written, if any. `None` if there will be no guests.
+    pub described: Option<Vec<Vec<u8>>>,
     /// The path of the saved world to start with.
     pub world_file: Option<String>,
 }
@@ -105,6 +105,9 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
     }
     let predicted = GameMods::load(&route.mods)?.into_prediction();
     let mut session = route.config.clone();
+    if let Some(key) = route.address.key() {
+        session.token = SignedToken(key.to_owned());
+    }
     session.seen = seen.of(&route);
     let device = ServerKey::of(&route);
     let endpoint = endpoint(&route)?;
@@ -248,6 +251,7 @@ fn embedded_server(
     // The options limit the wait for guests, and not this game's return to its own server.
     session.retry = RetryPolicy::default();
     server_log::collect();
+    let invitation_key = Arc::clone(&config.invitation_key);
     let mut server = start_server(config, saved)?;
     let supplement = server.supplement_saves();
     let supplement = supplement.ok_or_else(|| "the server has no world".to_owned())?;
@@ -255,11 +259,11 @@ fn embedded_server(
     let mut scenes = None;
     if let Some(rules) = options.scene_rules {
         server.follow_scenes(&session.game, rules);
-    } else if let Some(file) = options.described {
+    } else if let Some(files) = options.described {
         let (sender, receiver) = mpsc::channel();
-        if !file.is_empty() {
-            // The server's thread parses the file.
-            let _ = sender.send(SceneDescription::File(file));
+        if !files.is_empty() {
+            // The server's thread parses the files.
+            let _ = sender.send(SceneDescription::Files(files));
         }
         server.follow_host(receiver);
         scenes = Some(sender);
@@ -271,6 +275,7 @@ fn embedded_server(
             is_loaded,
             scenes,
             bans,
+            invitation_key,
             supplement: Arc::new(Mutex::new(supplement)),
         },
     ))

@@ -227,9 +227,7 @@ fn replace(path: &Path, encode: impl FnOnce(&mut dyn FnMut(&[u8])) -> bool) -> i
 
 fn create_private(path: &Path) -> io::Result<File> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let mut options = crate::engine::file::private();
     options.write(true).create_new(true).open(path)
 }
 

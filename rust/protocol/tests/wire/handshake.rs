@@ -238,11 +238,12 @@ fn each_refusal_matches_golden_bytes() {
         TokenFault::OtherSession,
         TokenFault::UnknownKey,
         TokenFault::Invalid,
+        TokenFault::NotInvited,
     ];
     for (number, fault) in faults.into_iter().enumerate() {
         assert_frame(&refused(Refusal::Token(fault)), &format!("01 04 0{number}"));
     }
-    assert_no_tag::<ServerMessage>("01 04 06");
+    assert_no_tag::<ServerMessage>("01 04 07");
     assert_frame(&refused(Refusal::NetworkFull), "01 05");
     assert_frame(&refused(Refusal::Overloaded), "01 09");
     let banned = Refusal::Banned {

@@ -72,6 +72,7 @@ pub(crate) fn dormant() -> DormantValue {
         value: Value::Nil,
         is_saved: true,
         is_owner_only: false,
+        sealed_for: None,
     }
 }
 
@@ -163,7 +164,7 @@ fn each_mutation_matches_golden_bytes() {
     let values = vec![dormant()];
     assert_mutation(
         Mutation::SetDormant { node, values },
-        "16 05  01  01 61  01 00  01 00",
+        "16 05  01  01 61  01 00  01 00 00",
     );
     assert_mutation(Mutation::NameLevel(level_name()), "17  01 61  07 09");
     let player = Some(PlayerId(7));

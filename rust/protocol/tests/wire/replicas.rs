@@ -197,7 +197,7 @@ fn the_parts_of_format_24_match_golden_bytes() {
     }]);
     let names = ReplicaPart::LevelNames(vec![crate::mutations::level_name()]);
     for (part, golden) in [
-        (dormant, "08  01  05  01  01 61  01 00  01 00"),
+        (dormant, "08  01  05  01  01 61  01 00  01 00  00"),
         (names, "09  01  01 61  07 09"),
     ] {
         let (format, golden) = (Format::try_from(24).unwrap(), hex(golden));

@@ -217,11 +217,12 @@ fn each_room_refusal_matches_golden_bytes() {
         (invalid(InvalidOption::Replicas), "01 07 08 03"),
         (invalid(InvalidOption::Properties), "01 07 08 04"),
         (RoomRefusal::Exhausted(Resource::ServerDisk), "01 07 09 04"),
+        (RoomRefusal::AmbiguousName, "01 07 0a"),
     ] {
         assert_frame(&ServerMessage::Refused(Refusal::Room(refusal)), golden);
     }
     assert_no_tag::<ServerMessage>("01 07 08 05");
-    assert_no_tag::<ServerMessage>("01 07 0a");
+    assert_no_tag::<ServerMessage>("01 07 0b");
 }
 
 #[test]

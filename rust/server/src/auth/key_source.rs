@@ -2,44 +2,39 @@
 //! blocks.
 
 use std::{
-    fs,
-    io::{self, Read as _},
-    path::PathBuf,
     sync::mpsc::{self, Receiver, TryRecvError},
     thread,
-    time::{Duration, Instant},
+    time::{Duration, SystemTime},
 };
 
 use synced_transport::crypto_provider;
 use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 
 use super::keys::{self, PublicKey};
-use crate::{config::values::KeyLocation, exit::Failure};
+use crate::{config::values::KeyLocation, exit::Failure, files};
 
 /// The minimum interval between reloads triggered by players.
 const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
-/// Keys are reloaded after this time even if no token names an unknown key, so that revoked keys
-/// expire.
+/// No token is checked with older keys while newer ones can be had, so that revoked keys expire.
 const KEYS_AGE_MAX: Duration = Duration::from_secs(600);
+/// A join reloads keys of this age, so that players of a busy server never wait for that.
+const KEYS_AGE_DUE: Duration = Duration::from_secs(540);
 /// The timeout for downloading keys. Joining players wait for the download, by default for up to
 /// five seconds.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
 const KEYS_BYTES_MAX: u64 = 1 << 20;
 
+/// A clock that was set back makes the age unknown.
+fn age(time: SystemTime) -> Duration {
+    time.elapsed().unwrap_or(Duration::MAX)
+}
+
 fn read_keys(location: &KeyLocation) -> Result<Vec<PublicKey>, String> {
     let text = match location {
-        KeyLocation::File(path) => read_file(path).map_err(|error| error.to_string()),
+        KeyLocation::File(path) => files::read_text(path).map_err(|error| error.to_string()),
         KeyLocation::Address(address) => download(address).map_err(|error| error.to_string()),
     };
     keys::parse(&text?)
-}
-
-fn read_file(path: &PathBuf) -> io::Result<String> {
-    let mut text = String::new();
-    fs::File::open(path)?
-        .take(KEYS_BYTES_MAX)
-        .read_to_string(&mut text)?;
-    Ok(text)
 }
 
 fn download(address: &str) -> Result<String, ureq::Error> {
@@ -69,7 +64,10 @@ pub(super) struct KeySource {
     keys: Vec<PublicKey>,
     /// Receives the result of the reload in progress.
     reading: Option<Receiver<Result<Vec<PublicKey>, String>>>,
-    read_at: Instant,
+    /// When the last reload began, and the last one that has succeeded. A suspended machine's
+    /// monotonic clock would stand still.
+    read_at: SystemTime,
+    loaded_at: SystemTime,
     /// Whether the last reload has failed, so that the keys may include revoked ones.
     has_failed: bool,
 }
@@ -84,7 +82,8 @@ impl KeySource {
         let mut source = Self {
             keys: Vec::new(),
             reading: None,
-            read_at: Instant::now(),
+            read_at: SystemTime::now(),
+            loaded_at: SystemTime::now(),
             has_failed: false,
             location,
         };
@@ -117,31 +116,34 @@ impl KeySource {
                     "loaded token keys from {}",
                     self.location
                 );
-                self.keys = keys;
+                (self.keys, self.loaded_at) = (keys, self.read_at);
                 self.has_failed = false;
                 self.reading = None;
             }
             Some(Ok(Err(error))) => self.keep_keys(&error),
             Some(Err(TryRecvError::Disconnected)) => self.keep_keys("the loader thread exited"),
         }
-        if self.read_at.elapsed() > KEYS_AGE_MAX {
-            self.start_reading();
-        } else if self.has_failed {
+        if self.has_failed || age(self.loaded_at) > KEYS_AGE_DUE {
             self.read_again();
         }
     }
 
+    /// Whether the keys are too old, and their reload is in progress.
+    pub(super) fn is_overdue(&self) -> bool {
+        self.reading.is_some() && age(self.loaded_at) > KEYS_AGE_MAX
+    }
+
     /// Starts a reload unless the last one was recent. Returns whether a reload is in progress.
     pub(super) fn read_again(&mut self) -> bool {
-        if self.reading.is_none() && self.read_at.elapsed() > READ_INTERVAL_MIN {
+        if self.reading.is_none() && age(self.read_at) > READ_INTERVAL_MIN {
             self.start_reading();
         }
         self.reading.is_some()
     }
 
     #[cfg(test)]
-    pub(super) fn forget_last_reading(&mut self) {
-        self.read_at = self.read_at.checked_sub(2 * READ_INTERVAL_MIN).unwrap();
+    pub(super) fn let_pass(&mut self, time: Duration) {
+        (self.read_at, self.loaded_at) = (self.read_at - time, self.loaded_at - time);
     }
 
     fn keep_keys(&mut self, error: &str) {
@@ -156,7 +158,7 @@ impl KeySource {
     }
 
     fn start_reading(&mut self) {
-        self.read_at = Instant::now();
+        self.read_at = SystemTime::now();
         let (sender, receiver) = mpsc::channel();
         let location = self.location.clone();
         let read = move || drop(sender.send(read_keys(&location)));

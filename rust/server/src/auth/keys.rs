@@ -101,10 +101,10 @@ fn of_jwk(jwk: &Jwk) -> Option<PublicKey> {
         },
         _ => return None,
     };
-    let named = jwk
-        .common
-        .key_algorithm
-        .map(Algorithm::try_from)
+    let named = jwk.common.key_algorithm.map(Algorithm::try_from);
+    // The library does not know the name `Ed25519`, and such a key has only one use.
+    let named = named
+        .filter(|_| usual != Algorithm::EdDSA)
         .transpose()
         .ok()?;
     let algorithm = named.unwrap_or(usual);

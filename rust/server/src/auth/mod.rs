@@ -1,5 +1,6 @@
 //! Verifies players' tokens and the signatures of mods.
 
+mod claims;
 pub(crate) mod key_pair;
 mod key_source;
 mod keys;

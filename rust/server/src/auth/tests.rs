@@ -192,7 +192,7 @@ fn replaced_keys_are_reloaded_in_the_background() {
     fs::copy(&next.file, &issuer.file).unwrap();
     // Invalid tokens do not trigger another reload immediately.
     assert_eq!(fault(verifier.verify(&token)), TokenFault::Invalid);
-    verifier.forget_last_reading();
+    verifier.let_pass(Duration::from_secs(20));
     assert_matches!(verifier.verify(&token), TokenVerdict::Undecided);
     let granted = (0..1_000).find_map(|_| {
         std::thread::sleep(Duration::from_millis(10));
@@ -205,17 +205,53 @@ fn replaced_keys_are_reloaded_in_the_background() {
 }
 
 #[test]
+fn a_revoked_key_admits_nobody_after_ten_quiet_minutes() {
+    let (issuer, next) = (Issuer::new(), Issuer::new());
+    let mut verifier = issuer.verifier(None);
+    let old = issuer.token(6_000, json!({}));
+    fs::copy(&next.file, &issuer.file).unwrap();
+    verifier.let_pass(Duration::from_secs(601));
+    let mut verdicts = std::iter::repeat_with(|| verifier.verify(&old));
+    let first = verdicts.find(|verdict| !matches!(verdict, TokenVerdict::Undecided));
+    assert_eq!(fault(first.unwrap()), TokenFault::Invalid);
+}
+
+#[test]
+fn the_algorithm_may_be_named_ed25519_and_optional_claims_may_be_null() {
+    use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+
+    let issuer = Issuer::new();
+    let claims = json!({"sub": "anna", "exp": get_current_timestamp() + 60, "roles": null});
+    let key = EncodingKey::from_ed_der(issuer.keys.serialized_der());
+    let token = |algorithm: &str| {
+        let parts = [json!({"alg": algorithm}), claims.clone()];
+        let signed = parts
+            .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()))
+            .join(".");
+        let signature = jsonwebtoken::crypto::sign(signed.as_bytes(), &key, Algorithm::EdDSA);
+        format!("{signed}.{}", signature.unwrap())
+    };
+    let mut verifier = issuer.verifier(None);
+    assert_eq!(grant(verifier.verify(&token("Ed25519"))).roles, []);
+    assert_eq!(fault(verifier.verify(&token("none"))), TokenFault::Invalid);
+
+    let x = URL_SAFE_NO_PAD.encode(rcgen::PublicKeyData::der_bytes(&issuer.keys));
+    let set = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "alg": "Ed25519", "x": x}]});
+    assert_eq!(keys::parse(&set.to_string()).unwrap().len(), 1);
+}
+
+#[test]
 fn a_failed_reload_is_repeated_so_that_a_revoked_key_ends() {
     let (issuer, next) = (Issuer::new(), Issuer::new());
     let mut verifier = issuer.verifier(None);
     let [old, new] = [&issuer, &next].map(|issuer| issuer.token(600, json!({})));
     fs::write(&issuer.file, "").unwrap();
-    verifier.forget_last_reading();
+    verifier.let_pass(Duration::from_secs(20));
     while matches!(verifier.verify(&new), TokenVerdict::Undecided) {
         std::thread::yield_now();
     }
     fs::copy(&next.file, &issuer.file).unwrap();
-    verifier.forget_last_reading();
+    verifier.let_pass(Duration::from_secs(20));
     assert!((0..6_000).any(|_| {
         std::thread::sleep(Duration::from_millis(10));
         !matches!(verifier.verify(&old), TokenVerdict::Valid(_))

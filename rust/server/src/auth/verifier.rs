@@ -1,11 +1,7 @@
 //! Verifies players' tokens and extracts their claims.
 
-use jsonwebtoken::{
-    Validation, decode, decode_header,
-    errors::{Error, ErrorKind},
-};
+use jsonwebtoken::{crypto, get_current_timestamp};
 use ring::hmac;
-use serde::Deserialize;
 use synced_protocol::{
     limits::{MAX_NAME_BYTES, MAX_ROLE_BYTES, MAX_ROLES},
     message::{AccountHash, Admission, TokenFault},
@@ -14,11 +10,13 @@ use synced_protocol::{
 };
 use synced_server_core::{Grant, TokenVerdict, TokenVerifier};
 
-use super::{key_source::KeySource, keys::PublicKey, ring_provider};
+use super::{
+    claims::{self, Claims, Header},
+    key_source::KeySource,
+    keys::PublicKey,
+    ring_provider,
+};
 use crate::{config::settings::TokenRules, exit::Failure};
-
-/// The tolerated clock skew between the token issuer and this server.
-const CLOCK_LEEWAY_S: u64 = 10;
 
 #[derive(Debug)]
 pub(crate) struct JwtVerifier {
@@ -27,19 +25,6 @@ pub(crate) struct JwtVerifier {
     resume_max: Micros,
     /// Keys the account hash, so that players cannot test it against known account names.
     account_key: hmac::Key,
-}
-
-#[derive(Deserialize)]
-struct Claims {
-    sub: String,
-    /// Seconds since the Unix epoch.
-    exp: f64,
-    name: Option<String>,
-    #[serde(default)]
-    roles: Vec<String>,
-    /// The codes or names of the rooms that the player may join, or "default". Any room if absent.
-    rooms: Option<Vec<String>>,
-    create_rooms: Option<bool>,
 }
 
 /// Why a token is refused.
@@ -66,7 +51,11 @@ impl JwtVerifier {
     }
 
     fn check(&self, token: &str) -> Result<Grant, TokenError> {
-        let header = decode_header(token)?;
+        let [header, payload, signature] = token.split('.').collect::<Vec<_>>()[..] else {
+            return Err(TokenError::invalid("it does not have three parts"));
+        };
+        let signed = &token.as_bytes()[..header.len() + 1 + payload.len()];
+        let header: Header = claims::decode(header).map_err(TokenError::invalid)?;
         let is_named = |key: &&PublicKey| match (&key.id, &header.kid) {
             (Some(id), Some(named)) => id == named,
             _ => true,
@@ -80,42 +69,38 @@ impl JwtVerifier {
             may_need_new_keys: true,
         };
         for key in self.keys.keys().iter().filter(is_named) {
-            match decode::<Claims>(token, &key.key, &self.validation(key)) {
-                Ok(token) => return self.grant(token.claims),
-                Err(wrong) => {
-                    error = wrong.into();
-                    error.may_need_new_keys &= key.id.is_none();
-                }
+            let is_named = header.names(key.algorithm);
+            let verify = || crypto::verify(signature, signed, &key.key, key.algorithm);
+            if is_named && verify().is_ok_and(|is_valid| is_valid) {
+                return self.grant(claims::decode(payload).map_err(TokenError::invalid)?);
             }
-            // The signature is valid but a claim is not, so other keys cannot help.
-            if error.fault != TokenFault::Invalid {
-                break;
-            }
+            error = TokenError {
+                may_need_new_keys: key.id.is_none(),
+                ..TokenError::invalid(if is_named {
+                    "the signature is wrong"
+                } else {
+                    "the algorithm is not that of the key"
+                })
+            };
         }
         Err(error)
     }
 
-    fn validation(&self, key: &PublicKey) -> Validation {
-        let mut validation = Validation::new(key.algorithm);
-        validation.leeway = CLOCK_LEEWAY_S;
-        validation.validate_nbf = true;
-        if let Some(audience) = &self.audience {
-            validation.set_audience(&[audience]);
-            validation.set_required_spec_claims(&["exp", "aud"]);
-        }
-        validation
-    }
-
     fn grant(&self, claims: Claims) -> Result<Grant, TokenError> {
-        let roles = claims.roles.iter().map(|role| Role::whole(role));
+        let checked = claims.check(get_current_timestamp() as f64, self.audience.as_ref());
+        checked.map_err(|fault| TokenError {
+            fault,
+            ..TokenError::invalid("")
+        })?;
+        let named = claims.roles.unwrap_or_default();
+        let roles = named.iter().map(|role| Role::whole(role));
         let roles = roles.collect::<Option<Vec<_>>>();
         let roles = roles
             .filter(|roles| roles.len() <= MAX_ROLES)
             .ok_or_else(|| {
                 TokenError::invalid(format_args!(
-                    "the roles {:?} exceed the limit of {MAX_ROLES} roles of {MAX_ROLE_BYTES} \
-                     bytes each",
-                    claims.roles
+                    "the roles {named:?} exceed the limit of {MAX_ROLES} roles of \
+                     {MAX_ROLE_BYTES} bytes each"
                 ))
             })?;
         if claims.sub.is_empty() {
@@ -128,6 +113,7 @@ impl JwtVerifier {
             subject: claims.sub,
             may_create_rooms: claims.create_rooms.unwrap_or(claims.rooms.is_none()),
             rooms: claims.rooms,
+            identity: None,
             roles,
             admission: Some(Admission {
                 account,
@@ -140,8 +126,8 @@ impl JwtVerifier {
 #[cfg(test)]
 impl JwtVerifier {
     /// Simulates that the reload interval has passed.
-    pub(super) fn forget_last_reading(&mut self) {
-        self.keys.forget_last_reading();
+    pub(super) fn let_pass(&mut self, time: std::time::Duration) {
+        self.keys.let_pass(time);
     }
 }
 
@@ -155,6 +141,9 @@ impl TokenVerifier for JwtVerifier {
 
     fn verify(&mut self, token: &str) -> TokenVerdict {
         self.keys.update();
+        if self.keys.is_overdue() {
+            return TokenVerdict::Undecided;
+        }
         match self.check(token) {
             Ok(grant) => TokenVerdict::Valid(Box::new(grant)),
             Err(error) if error.may_need_new_keys && self.keys.read_again() => {
@@ -171,23 +160,6 @@ impl TokenError {
             fault: TokenFault::Invalid,
             detail: detail.to_string(),
             may_need_new_keys: false,
-        }
-    }
-}
-
-impl From<Error> for TokenError {
-    fn from(error: Error) -> Self {
-        let fault = match error.kind() {
-            ErrorKind::ExpiredSignature => TokenFault::Expired,
-            ErrorKind::ImmatureSignature => TokenFault::TooEarly,
-            ErrorKind::InvalidAudience => TokenFault::OtherSession,
-            ErrorKind::MissingRequiredClaim(claim) if claim == "aud" => TokenFault::OtherSession,
-            _ => TokenFault::Invalid,
-        };
-        Self {
-            fault,
-            detail: error.to_string(),
-            may_need_new_keys: matches!(error.kind(), ErrorKind::InvalidSignature),
         }
     }
 }

@@ -28,14 +28,20 @@ pub(crate) enum PlayersCommand {
     /// List the players' reports of other players, or show one, ban its player or dismiss it.
     #[command(after_help = exit::HELP)]
     Reports(Reports),
+    /// Print the identity that the players of an account have.
+    #[command(after_help = exit::HELP)]
+    Identity {
+        /// The `sub` of the account's tokens
+        account: String,
+    },
     /// Print as JSON what all rooms store under an identity, and where else it appears.
     #[command(after_help = exit::HELP)]
     ExportData(Identity),
     /// Delete the dictionary entries whose key contains an identity, in all rooms.
     ///
-    /// Other texts with the identity are listed and kept. Backups and recordings keep the entries,
-    /// and so do the logs on disk until they are compacted. The player's own reports lose their
-    /// reporter, and reports about the player are listed and kept.
+    /// Other texts with the identity are listed and kept. Backups and recordings keep the entries.
+    /// The player's own reports lose their reporter, and reports about the player are listed and
+    /// kept.
     #[command(after_help = exit::HELP)]
     DeleteData(Identity),
 }

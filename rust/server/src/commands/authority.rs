@@ -15,14 +15,19 @@ use synced_transport::cluster::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateA
 
 use crate::{
     auth::{random_secret::random_secret, resume_key},
-    config::cluster::{API_KEY_FILE, RESUME_KEY_FILE},
+    config::cluster::{ACCOUNTS_KEY_FILE, API_KEY_FILE, RESUME_KEY_FILE},
     exit::Failure,
     files::{cannot_write, replace_private},
 };
 
-/// The files in a cluster's folder or a standalone server's `data_dir`. Only the latter has an API
-/// key.
-const KEY_FILES: [&str; 3] = [AUTHORITY_KEY_FILE, AUTHORITY_FILE, API_KEY_FILE];
+/// The files in a cluster's folder or a standalone server's `data_dir`. Only the latter has the
+/// last two.
+const KEY_FILES: [&str; 4] = [
+    AUTHORITY_KEY_FILE,
+    AUTHORITY_FILE,
+    API_KEY_FILE,
+    ACCOUNTS_KEY_FILE,
+];
 
 /// It has no `Debug`, which keeps the keys out of logs.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]

@@ -23,6 +23,7 @@ pub(crate) fn run(options: Players) -> Result<(), Failure> {
         PlayersCommand::Kick(options) => kick(&options, target_dir),
         PlayersCommand::Unban(options) => unban(&options, target_dir),
         PlayersCommand::Reports(options) => reports::run(options, target_dir),
+        PlayersCommand::Identity { account } => stored_data::identity_of(account, target_dir),
         PlayersCommand::ExportData(options) => {
             stored_data::identity(IdentityAction::Export, &options, target_dir)
         }

@@ -14,6 +14,7 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
     if flags.print_default {
         return output::print(layers::DEFAULT_TOML);
     }
+    let unknown = unknown_variables()?;
     let mut settings = Settings::load(flags.config.as_deref(), &flags.settings)?;
     if let Some(file) = &flags.config {
         settings.data_dir.0 = data_dir::locate(file, &settings)?;
@@ -24,14 +25,23 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
     }
     let config = Config::new(settings)?;
     logging::start(&config.settings.log, config.settings.log_format);
-    warn_of_unknown_variables();
+    for name in unknown {
+        tracing::warn!("environment variable {name} matches no setting");
+    }
     start::run(config, flags.until_input_ends, flags.dashboard)
 }
 
-/// Only warns, since other programs may use variables with the same prefix.
-fn warn_of_unknown_variables() {
+/// Returns the variables with the settings' prefix that are none.
+///
+/// # Errors
+/// Fails for one that resembles a setting, which would be left at its default.
+fn unknown_variables() -> Result<Vec<String>, Failure> {
     let names = env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
-    for name in layers::unknown_variables(names) {
-        tracing::warn!("environment variable {name} matches no setting");
-    }
+    let check = |name: String| match layers::resembled_variable(&name) {
+        Some(known) => Err(Failure::configuration(format_args!(
+            "environment variable {name} matches no setting: rename it to {known}, or remove it"
+        ))),
+        None => Ok(name),
+    };
+    layers::unknown_variables(names).map(check).collect()
 }

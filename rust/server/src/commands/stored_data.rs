@@ -2,7 +2,7 @@
 
 use synced_api::{Assign, IdentityAction, IdentityPage, SearchIdentity};
 use synced_protocol::hexadecimal;
-use synced_server_core::requests::{Assignment, IdentityData};
+use synced_server_core::requests::{Assignment, GetIdentity, IdentityData};
 
 use super::target::Target;
 use crate::{
@@ -32,6 +32,17 @@ pub(crate) fn set(options: Set, target_dir: &TargetDirectory) -> Result<(), Fail
     };
     let index = Target::find(target_dir)?.client().ask(&request)?.log_index;
     output::print(&format!("the value is confirmed at log index {index}\n"))
+}
+
+/// Prints the identity of an account.
+///
+/// # Errors
+/// Fails if no server responds.
+pub(crate) fn identity_of(account: String, target_dir: &TargetDirectory) -> Result<(), Failure> {
+    let found = Target::find(target_dir)?
+        .client()
+        .ask(&GetIdentity { account })?;
+    output::print(&format!("{}\n", found.identity))
 }
 
 /// Exports or deletes the data of an identity.

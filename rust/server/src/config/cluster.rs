@@ -24,6 +24,8 @@ use crate::exit::Failure;
 pub(crate) const RESUME_KEY_FILE: &str = "resume.key";
 /// The secret from which a standalone server derives its API tokens, in its `data_dir`.
 pub(crate) const API_KEY_FILE: &str = "api.key";
+/// The secret from which a standalone server derives the identities of accounts in a new world.
+pub(crate) const ACCOUNTS_KEY_FILE: &str = "accounts.key";
 /// The durability of a new store, unless the operator has chosen one.
 pub(crate) const DEFAULT_DURABILITY: Durability = Durability::Disk;
 

@@ -1,10 +1,7 @@
 //! The sources of settings: built-in defaults, a file, the environment and flags, merged as TOML
 //! tables.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use serde::{Serialize, de::DeserializeOwned};
 use toml::{
@@ -46,7 +43,7 @@ impl Layer {
 
     /// Reads a configuration file. Relative paths are resolved against the file's folder.
     pub(crate) fn file(path: &Path) -> Result<Self, Failure> {
-        let text = fs::read_to_string(path).map_err(|error| {
+        let text = crate::files::read_text(path).map_err(|error| {
             Failure::configuration(format_args!("cannot read {}: {error}", path.display()))
         })?;
         Self::parse(path, text)
@@ -168,6 +165,7 @@ fn resolve_path(value: &mut Value, folder: &Path) {
     if let Value::String(path) = value
         && !path.is_empty()
         && !path.contains("://")
+        && !Path::new(path).starts_with("~")
     {
         *path = folder.join(&*path).to_string_lossy().into_owned();
     }
@@ -232,6 +230,17 @@ pub(crate) fn variables() -> Vec<String> {
         None
     });
     variables
+}
+
+/// Returns the variable of the setting that an unknown variable is probably meant for. Other
+/// programs use the same prefix, such as Kubernetes for a service named `synced`.
+pub(crate) fn resembled_variable(unknown: &str) -> Option<String> {
+    let unknown = unknown.to_uppercase();
+    variables().into_iter().find(|known| {
+        let mistakes_max = 1 + usize::from(known.len() > VARIABLE_PREFIX.len() + 6);
+        strsim::damerau_levenshtein(known, &unknown) <= mistakes_max
+            || matches!(known.strip_prefix(&unknown), Some("_DIR" | "_FILE"))
+    })
 }
 
 /// Returns the names that start with `SYNCED_` but match no setting.

@@ -449,6 +449,18 @@ mod tests {
         ];
         let unknown: Vec<_> = unknown_variables(names.map(str::to_owned).into_iter()).collect();
         assert_eq!(unknown, ["SYNCED_LISTN"]);
+        for (name, meant) in [
+            ("SYNCED_TOKEN", Some("SYNCED_TOKENS")),
+            ("SYNCED_WORLD", Some("SYNCED_WORLD_DIR")),
+            ("SYNCED_PORT", None),
+            ("SYNCED_SERVICE_HOST", None),
+            ("SYNCED_API_PORT", None),
+        ] {
+            assert_eq!(
+                crate::config::layers::resembled_variable(name).as_deref(),
+                meant
+            );
+        }
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! Types for setting values, which are validated on construction.
 
 use std::{
-    fmt,
+    env, fmt,
     net::SocketAddr,
-    path::PathBuf,
+    path::{Path, PathBuf},
     str::FromStr,
     time::{Duration, SystemTime},
 };
@@ -279,7 +279,20 @@ impl FromStr for FilePath {
         if text.is_empty() {
             return Err(InvalidValue::new(text, "a path"));
         }
-        Ok(Self(text.into()))
+        // A shell or a file with other line ends has left these, and they would name a new folder.
+        let is_quoted = text.starts_with(['"', '\'']) || text.ends_with('"');
+        if text.contains(char::is_control) || is_quoted {
+            let allowed = "a path without quotes, line breaks or other control characters";
+            return Err(InvalidValue::new(text, allowed));
+        }
+        let in_home = Path::new(text).strip_prefix("~").ok();
+        match in_home.map(|rest| env::home_dir().map(|home| home.join(rest))) {
+            Some(None) => Err(InvalidValue::new(
+                text,
+                "a full path, as there is no home folder",
+            )),
+            path => Ok(Self(path.flatten().unwrap_or_else(|| text.into()))),
+        }
     }
 }
 
@@ -360,7 +373,7 @@ impl FromStr for KeyLocation {
                 "a file, or a URL that starts with https://",
             ))
         } else {
-            Ok(Self::File(text.into()))
+            text.parse().map(|FilePath(path)| Self::File(path))
         }
     }
 }
@@ -377,6 +390,16 @@ impl fmt::Display for KeyLocation {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_path_may_begin_at_home_but_has_no_quotes_or_line_break() {
+        let home = env::home_dir().unwrap();
+        assert_eq!("~/worlds".parse(), Ok(FilePath(home.join("worlds"))));
+        assert_eq!("~worlds".parse(), Ok(FilePath("~worlds".into())));
+        for text in ["worlds\r", "\"worlds\""] {
+            assert!(error_of::<FilePath>(text).contains("without quotes"));
+        }
+    }
 
     fn error_of<T: FromStr<Err = InvalidValue> + fmt::Debug>(text: &str) -> String {
         text.parse::<T>().unwrap_err().to_string()

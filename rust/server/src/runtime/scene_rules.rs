@@ -1,6 +1,6 @@
 //! Loads the exported scene rules, or warns that the server has none.
 
-use std::{fs, net::SocketAddr, path::Path};
+use std::{net::SocketAddr, path::Path};
 
 use synced_server_core::{
     Server,
@@ -51,7 +51,7 @@ pub(crate) fn load(path: &Path) -> Result<SceneRules, Failure> {
             path.display()
         ))
     };
-    let text = fs::read_to_string(path).map_err(|error| failure(error.to_string()))?;
+    let text = crate::files::read_text(path).map_err(|error| failure(error.to_string()))?;
     Ok(SceneRules::new(
         SceneRulesFile::parse(&text).map_err(failure)?,
     ))

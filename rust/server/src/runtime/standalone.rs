@@ -7,12 +7,12 @@
 use std::{
     fs::{self, File},
     net::{Ipv4Addr, SocketAddr},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use synced_consensus::RaftConfig;
 use synced_protocol::id::ServerId;
-use synced_server_core::{Server, ServerConfig};
+use synced_server_core::{Server, ServerConfig, config::Accounts};
 use synced_transport::{
     CERTIFICATE_FILE, PeerEndpointConfig, ServerAddress, ServerEndpoint, ServerIdentity, clock,
     cluster::{
@@ -31,7 +31,11 @@ use super::{
 };
 use crate::{
     auth::random_secret::random_secret,
-    config::{cluster::API_KEY_FILE, settings::Settings, world},
+    config::{
+        cluster::{ACCOUNTS_KEY_FILE, API_KEY_FILE},
+        settings::Settings,
+        world,
+    },
     exit::{Exit, Failure},
     files::{absolute, lock, replace_private},
 };
@@ -43,6 +47,7 @@ pub(super) struct Standalone {
     data_dir: PathBuf,
     /// Keeps other servers out of `data_dir`, through which admin commands find this one.
     _lock: File,
+    accounts: Accounts,
     /// `None` for a temporary world.
     world_dir: Option<PathBuf>,
     /// A warning to log once the world has taken new keys.
@@ -71,6 +76,7 @@ impl Standalone {
         Ok(Self {
             data_dir: data_dir.clone(),
             _lock: lock,
+            accounts: accounts(data_dir)?,
             doubt: (world_dir.as_ref()).and_then(|folder| world_keys::doubt(folder, data_dir)),
             world_dir,
             public_host: settings.public_host.clone().map(|host| host.0),
@@ -121,17 +127,8 @@ impl Deployment for Standalone {
     }
 
     fn api_secret(&self) -> Result<[u8; 32], Failure> {
-        let path = self.data_dir.join(API_KEY_FILE);
-        if !path.exists() {
-            replace_private(&path, &random_secret()?)?;
-        }
-        let secret = fs::read(&path).ok().and_then(|bytes| bytes.try_into().ok());
-        secret.ok_or_else(|| {
-            Failure::storage(format_args!(
-                "{} is unreadable or damaged; delete it to get a new API token",
-                path.display()
-            ))
-        })
+        let remedy = "delete it to get a new API token";
+        secret_in(&self.data_dir.join(API_KEY_FILE), remedy)
     }
 
     fn open(&self, config: ServerConfig) -> Result<OpenedServer, Failure> {
@@ -139,6 +136,8 @@ impl Deployment for Standalone {
             "the server keeps its keys in the folder {}",
             absolute(&self.data_dir).display()
         );
+        let accounts = self.accounts;
+        let config = ServerConfig { accounts, ..config };
         let Some(folder) = &self.world_dir else {
             tracing::info!("temporary_world is set, so the world is lost when this server stops");
             let secret = random_secret()?;
@@ -180,4 +179,29 @@ impl Deployment for Standalone {
     fn on_started(&self, peer_addr: SocketAddr) -> Result<(), Failure> {
         admin_file::write(&self.data_dir, peer_addr, &self.operator)
     }
+}
+
+/// A folder with other keys but none for accounts is that of a service which has begun without one,
+/// even if it has never stored a world.
+fn accounts(data_dir: &Path) -> Result<Accounts, Failure> {
+    let has = |name| data_dir.join(name).exists();
+    if !has(ACCOUNTS_KEY_FILE) && (has(AUTHORITY_FILE) || has(API_KEY_FILE)) {
+        return Ok(Accounts::Unkeyed);
+    }
+    let remedy = "restore it from a copy, or write 32 random bytes to it";
+    secret_in(&data_dir.join(ACCOUNTS_KEY_FILE), remedy).map(Accounts::KeyedBy)
+}
+
+/// Reads a secret, and creates it first if there is none.
+fn secret_in(path: &Path, remedy: &str) -> Result<[u8; 32], Failure> {
+    if !path.exists() {
+        replace_private(path, &random_secret()?)?;
+    }
+    let secret = fs::read(path).ok().and_then(|bytes| bytes.try_into().ok());
+    secret.ok_or_else(|| {
+        Failure::storage(format_args!(
+            "{} is unreadable or damaged; {remedy}",
+            path.display()
+        ))
+    })
 }

@@ -261,6 +261,7 @@ fn real_requests_and_responses_match_the_openapi_description() {
     );
     let assignment = json!({"node": "Main", "property": "coins", "keys": ["a"], "value": 1});
     call("POST /v1/rooms/{room}/set", assignment, 422);
+    call("POST /v1/identities/find", json!({"account": "anna"}), 200);
     call("POST /v1/identities/{identity}/export", none(), 200);
     call("POST /v1/identities/{identity}/delete?from=0", none(), 200);
     let backup = call("POST /v1/rooms/{room}/backup", none(), 200);

@@ -206,7 +206,7 @@ fn logs_go_to_stderr_in_the_requested_format() {
     let folder = folder("the_log_goes");
     for (format, starts_with) in [("json", "{"), ("text", "20")] {
         let mut command = synced(&folder, &basic_and(&["--log-format", format]));
-        command.env("SYNCED_LISTN", "127.0.0.1:1");
+        command.env("SYNCED_SERVICE_HOST", "127.0.0.1");
         stop(serve_by(&mut command));
         let text = log(&folder);
         assert!(
@@ -214,10 +214,21 @@ fn logs_go_to_stderr_in_the_requested_format() {
             "{text}"
         );
         assert!(
-            text.contains("SYNCED_LISTN") && text.contains("SIGTERM"),
+            text.contains("SYNCED_SERVICE_HOST") && text.contains("SIGTERM"),
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_variable_that_resembles_a_setting_is_refused() {
+    let folder = folder("misspelled_variable");
+    let output = run(synced(&folder, &basic_and(&[])).env("SYNCED_TOKEN", "public.pem"));
+    let text = error_text(&output);
+    assert!(
+        !output.status.success() && text.contains("rename it to SYNCED_TOKENS"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod keeping;
 mod mods;
 mod operating;
 mod player_data;
+mod privacy;
 mod recovering;
 mod reports;
 mod rooms;

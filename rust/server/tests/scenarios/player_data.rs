@@ -36,12 +36,12 @@ use crate::{
     },
 };
 
-fn identity(device: u128) -> PlayerIdentity {
+pub(crate) fn identity(device: u128) -> PlayerIdentity {
     let hash = digest(&SHA256, &[b"device:", &device.to_le_bytes()[..]].concat());
     PlayerIdentity(hash.as_ref()[..16].try_into().unwrap())
 }
 
-fn enter(server: &SyncedServer, device: u128) -> Bot {
+pub(crate) fn enter(server: &SyncedServer, device: u128) -> Bot {
     let device = Some(DeviceKey(device.to_le_bytes()));
     join(server.invitation(), SessionConfig { device, ..ann() }).unwrap()
 }
@@ -67,11 +67,16 @@ fn load(bot: &mut Bot) -> Value {
 }
 
 pub(crate) fn set_coins(server: &SyncedServer, coins: i64) {
+    store(server, Int(coins));
+}
+
+/// Has the player with device 1 save a value.
+pub(crate) fn store(server: &SyncedServer, value: Value) {
     let mut bot = enter(server, 1);
     load(&mut bot);
     let (node, properties) = (
         mirror_id(bot.player(), "progress"),
-        vec![(PropertyId(0), Int(coins))],
+        vec![(PropertyId(0), value)],
     );
     bot.propose(Mutation::SetProperties { node, properties });
     bot.settle().unwrap();

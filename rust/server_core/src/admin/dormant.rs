@@ -64,7 +64,9 @@ pub(super) fn delete(
 /// Returns the dormant nodes, and the other nodes that have dormant values.
 fn all_dormant(world: &World, rules: Option<&SceneRules>) -> (Vec<NodeId>, Vec<NodeId>) {
     let is_dormant = |node: &&Node| rules.is_some_and(|rules| rules.is_dormant(world, node));
-    let holders = world.dormant_nodes().filter(|node| !is_dormant(node));
+    let holders = world
+        .dormant_nodes()
+        .filter(|node| !is_dormant(node) && crate::stored_data::has_deletable(node));
     (
         world.nodes().filter(is_dormant).map(Node::id).collect(),
         holders.map(Node::id).collect(),

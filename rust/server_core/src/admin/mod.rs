@@ -179,6 +179,12 @@ impl Admin {
             Request::ForgetReporter(request) => answer(request, |request| {
                 reports::forget_reporter(&request.identity, io)
             }),
+            Request::EraseHistory(request) => answer(request, |request| {
+                stored_data::erase_history(request.key, io)
+            }),
+            Request::Identity(request) => answer(request, |request| {
+                stored_data::identity(&request.account, io)
+            }),
             Request::Rooms(request) => answer(request, |request| Ok(rooms::list(request.from, io))),
             Request::Room(request) => answer(request, |request| {
                 Ok(rooms::entry(rooms::find(&request.room, io)?, io))

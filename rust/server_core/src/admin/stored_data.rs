@@ -12,11 +12,13 @@ use synced_protocol::{
 };
 use synced_world::World;
 
-use super::rooms;
+use super::rooms::{self, submit};
 use crate::{
+    directory::change::DirectoryChange,
     gateway::attempts::Requesters,
     requests::{
-        Assigned, Empty, EraseIdentity, FindIdentity, IdentityData, RequestError, RoomRef, SetValue,
+        AccountIdentity, Assigned, Empty, EraseIdentity, FindIdentity, IdentityData, RequestError,
+        RoomRef, SetValue,
     },
     room::{Room, io::RoomIo, log::receipts::EditReceipt},
     room_table::io::ServerIo,
@@ -74,6 +76,22 @@ pub(super) fn erase(
         }
     }
     Err(RequestError::temporary(NOT_COMMITTED))
+}
+
+pub(super) fn erase_history(key: NonZeroU64, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
+    // Before an upgrade is finalized, only the rooms that had the data erase their history.
+    if io.directory.has_erased(key) || !io.cluster.format().includes(24) {
+        return Ok(Empty {});
+    }
+    Err(submit(DirectoryChange::EraseHistory(key), io))
+}
+
+pub(super) fn identity(account: &str, io: &ServerIo<'_>) -> Result<AccountIdentity, RequestError> {
+    let identity = io.directory.identity_of(account);
+    let identity = identity.ok_or_else(|| RequestError::temporary(NOT_COMMITTED))?;
+    Ok(AccountIdentity {
+        identity: identity.to_string(),
+    })
 }
 
 pub(super) fn find(request: &FindIdentity, room: &Room, io: &RoomIo<'_>) -> IdentityData {

@@ -50,6 +50,8 @@ pub const PEER_SYNC_INTERVAL: Micros = Micros::from_millis(100);
 pub const PEER_SYNC_BYTES_MAX: usize = 256 * 1024;
 /// How long a leader that is shutting down waits for another server to take over.
 pub const HANDOVER_MAX: Micros = Micros::from_millis(500);
+/// How long a stopping server waits for the snapshots with which deleted data leaves its disk.
+pub(crate) const ERASURE_MAX: Micros = Micros::from_secs(8);
 
 /// A region's name: at most 16 bytes, padded with zeros.
 pub type RegionName = [u8; synced_protocol::limits::MAX_REGION_BYTES];

@@ -291,6 +291,13 @@ impl Cluster {
         self.is_in_memory
     }
 
+    /// See [`Consensus::erase_history`].
+    pub(crate) fn erase_history(&mut self, group: Option<GroupId>) {
+        if !self.is_in_memory {
+            self.consensus.erase_history(group);
+        }
+    }
+
     /// Stops accepting players and replicas until the process is restarted.
     pub(crate) fn begin_drain(&mut self, now: Micros) {
         (self.is_drained, self.has_changed) = (true, true);

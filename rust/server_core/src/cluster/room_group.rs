@@ -152,6 +152,11 @@ impl<'a> RoomCluster<'a> {
         self.cluster.propose(self.group.id, entry)
     }
 
+    /// Removes the applied entries from the disk.
+    pub(crate) fn erase_history(&mut self) {
+        self.cluster.erase_history(Some(self.group.id));
+    }
+
     /// Compacts the log with a snapshot whose last entry is `index`.
     pub(crate) fn store_snapshot(&mut self, index: LogIndex, parts: Vec<Bytes>) {
         self.cluster.store_snapshot(self.group.id, index, parts);

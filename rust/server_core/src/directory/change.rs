@@ -1,5 +1,7 @@
 //! The entries of the directory's log, and the parts of its snapshots.
 
+use std::{fmt, num::NonZeroU64};
+
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
     control::Message,
@@ -72,6 +74,22 @@ pub(crate) enum DirectoryChange {
     PlayerReports(ReportChange),
     /// Stores only the entry's time.
     RecordTime,
+    /// Has every server remove the history of all groups from its disk. The number tells the
+    /// requester that this has taken effect. From format 24 on.
+    EraseHistory(NonZeroU64),
+    /// Sets the key of accounts' identities, unless an earlier change exists. From format 24 on.
+    Found(AccountKey),
+}
+
+/// The secret with which a service derives the identities of accounts. It is in the directory, so
+/// that every backup has it.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AccountKey(pub(crate) [u8; 32]);
+
+impl fmt::Debug for AccountKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("AccountKey(secret)")
+    }
 }
 
 /// A request to find or create a room. It contains all that the decision depends on, so every
@@ -100,6 +118,8 @@ pub(crate) enum RoomSearch {
         /// Whether the room must have the size of the one that would be created.
         has_size: bool,
     },
+    /// Like [`Self::ByName`], but any typed form of the name matches. From format 24 on.
+    LikeName,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -122,6 +142,7 @@ pub(crate) enum DirectoryPart {
     Rooms(Vec<RoomRecord>),
     Bans(Vec<Ban>),
     Reports(Vec<ReportPart>),
+    AccountKey(AccountKey),
 }
 
 impl Message for DirectoryChange {}

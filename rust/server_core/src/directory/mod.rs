@@ -16,12 +16,13 @@ pub(crate) mod state;
 pub(crate) mod stored;
 pub(crate) mod versions;
 
-use std::{fmt, mem};
+use std::{collections::VecDeque, fmt, mem, num::NonZeroU64};
 
 use bytes::Bytes;
 use synced_consensus::RaftEvent;
 use synced_protocol::{
     id::{GroupId, LogIndex, ReplicaId},
+    identity::PlayerIdentity,
     internal_error,
     message::{Game, JoinKeyHash},
     replica::{self, ReplicaError},
@@ -30,7 +31,7 @@ use synced_protocol::{
 };
 
 use self::{
-    change::{DirectoryChange, DirectoryEntry, DirectoryPart},
+    change::{AccountKey, DirectoryChange, DirectoryEntry, DirectoryPart},
     placement::Placement,
     record::RoomRecord,
     state::{Applied, DirectoryState, Opened},
@@ -38,6 +39,7 @@ use self::{
 use crate::{
     cluster::{Cluster, config::TIME_RECORD_INTERVAL},
     config::{LOG_SNAPSHOT_PART_INTERVAL, ServerConfig},
+    identity,
     timers::earliest,
 };
 
@@ -47,6 +49,8 @@ const PLACEMENT_INTERVAL: Micros = Micros::from_millis(500);
 const BUSY_PLACEMENT_INTERVAL: Micros = Micros::from_millis(10);
 /// An entry of this age is part of catching up, and no player waits for it.
 const RECENT_ENTRY_AGE: Micros = Micros::from_secs(1);
+/// The number of earlier erasures whose requests may still be repeated.
+const ERASURES_KEPT: usize = 64;
 
 /// A change to this server's copy of the directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +65,8 @@ pub(crate) enum DirectoryEvent {
     },
     /// Any connected player may have been banned.
     Bans,
+    /// The history of all groups must leave the disk.
+    Erase,
     /// The request with this key was decided.
     Decided(JoinKeyHash, Opened),
 }
@@ -74,6 +80,8 @@ pub(crate) struct Directory {
     format: Format,
     /// Whether the log has never had a change.
     is_blank: bool,
+    /// The numbers of the latest erasures, the newest first.
+    erasures: VecDeque<NonZeroU64>,
     /// When session time is next stored. Present while this server leads a stored directory.
     record_time_at: Option<Micros>,
     events: Vec<DirectoryEvent>,
@@ -112,6 +120,7 @@ impl Directory {
             applied: LogIndex::ZERO,
             format: Format::OLDEST_WRITTEN,
             is_blank: true,
+            erasures: VecDeque::new(),
             record_time_at: None,
             events: vec![DirectoryEvent::Everything],
             leader: None,
@@ -219,10 +228,6 @@ impl Directory {
         {
             return;
         }
-        if self.is_blank {
-            // A cluster that has begun on empty disks has no earlier release to go back to.
-            _ = cluster.finalize(config.newest_format.number());
-        }
         let is_changing = self.is_changing_servers(cluster);
         let Some(leader) = &mut self.leader else {
             return;
@@ -246,6 +251,36 @@ impl Directory {
             } else {
                 PLACEMENT_INTERVAL
             };
+    }
+
+    /// Appends the first change as this server begins to lead. Its format tells for good whether
+    /// the service is new, or has players whose games know their identities.
+    pub(crate) fn found(
+        &self,
+        now: Micros,
+        key: Option<AccountKey>,
+        cluster: &mut Cluster,
+        config: &ServerConfig,
+    ) {
+        if !self.is_blank {
+            return;
+        }
+        if cluster.is_clustered() {
+            // A cluster that has begun on empty disks has no earlier release to go back to.
+            _ = cluster.finalize(config.newest_format.number());
+        }
+        let key = key.filter(|_| cluster.format().includes(24));
+        let first = key.map_or(DirectoryChange::RecordTime, DirectoryChange::Found);
+        append(now, first, cluster);
+    }
+
+    /// Returns the identity of an account, or `None` until the first change has arrived.
+    pub(crate) fn identity_of(&self, account: &str) -> Option<PlayerIdentity> {
+        (!self.is_blank).then(|| identity::of_account(account, self.state.account_key()))
+    }
+
+    pub(crate) fn has_erased(&self, key: NonZeroU64) -> bool {
+        self.erasures.contains(&key)
     }
 
     pub(crate) fn on_raft_event(&mut self, now: Micros, event: RaftEvent, cluster: &Cluster) {
@@ -309,6 +344,11 @@ impl Directory {
         match applied {
             Applied::Maintenance => self.events.push(DirectoryEvent::Maintenance),
             Applied::Servers | Applied::Reports | Applied::Time => {}
+            Applied::Erased(key) => {
+                self.erasures.truncate(ERASURES_KEPT);
+                self.erasures.push_front(key);
+                self.events.push(DirectoryEvent::Erase);
+            }
             Applied::Bans => self.events.push(DirectoryEvent::Bans),
             Applied::Room(id) => self.events.push(DirectoryEvent::Room { id, is_recent }),
             Applied::Open(request, opened) => {

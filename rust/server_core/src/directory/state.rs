@@ -3,6 +3,7 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet, VecDeque},
+    num::NonZeroU64,
     sync::Arc,
 };
 
@@ -11,13 +12,14 @@ use synced_protocol::{
     limits::MAX_LISTED_ROOMS,
     maintenance::Maintenance,
     message::{Game, JoinKeyHash},
-    room::{RoomCode, RoomFilter, RoomInfo},
+    room::{RoomCode, RoomFilter, RoomInfo, RoomRefusal},
     store::{LogSnapshot, MemberAddress},
     time::Micros,
+    typed,
 };
 
 use super::{
-    change::{DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
+    change::{AccountKey, DirectoryChange, DirectoryPart, OpenRequest, RoomSearch},
     record::{CopyState, RoomRecord, RoomSettings, RoomStatus, ServerRecord},
     ring::Ring,
     versions::GameReach,
@@ -48,6 +50,7 @@ pub(super) enum Applied {
     Bans,
     Reports,
     Time,
+    Erased(NonZeroU64),
     Room(GroupId),
     Open(JoinKeyHash, Opened),
 }
@@ -67,6 +70,8 @@ pub(crate) struct DirectoryState {
     rooms: BTreeMap<GroupId, Arc<RoomRecord>>,
     next_room: GroupId,
     default_game: Option<Game>,
+    /// `None` for a service that has begun before format 24.
+    account_key: Option<AccountKey>,
     /// It is kept when it is over, for the players who were disconnected during a cancellation.
     maintenance: Option<Maintenance>,
     closed: VecDeque<RoomCode>,
@@ -81,6 +86,7 @@ pub(crate) struct DirectoryState {
 struct RoomIndex {
     by_code: BTreeMap<RoomCode, GroupId>,
     by_request: BTreeMap<JoinKeyHash, GroupId>,
+    /// By the [key](typed::name_key) of the name.
     by_name: BTreeSet<(String, GroupId)>,
     /// Persistent rooms are counted separately, so that they never prevent a temporary one.
     by_creator: BTreeSet<(Requester, bool, GroupId)>,
@@ -93,8 +99,11 @@ impl RoomIndex {
         self.by_code.insert(settings.info.code, id);
         self.by_request.insert(settings.request, id);
         self.data_rooms += usize::from(settings.data_room.is_some());
-        self.by_name
-            .extend(settings.is_named.then(|| (settings.info.name.clone(), id)));
+        self.by_name.extend(
+            settings
+                .is_named
+                .then(|| (typed::name_key(&settings.info.name), id)),
+        );
         self.by_creator.extend(
             settings
                 .creator
@@ -107,7 +116,8 @@ impl RoomIndex {
         self.by_code.remove(&settings.info.code);
         self.by_request.remove(&settings.request);
         self.data_rooms -= usize::from(settings.data_room.is_some());
-        self.by_name.remove(&(settings.info.name.clone(), id));
+        self.by_name
+            .remove(&(typed::name_key(&settings.info.name), id));
         if let Some(creator) = settings.creator {
             self.by_creator
                 .remove(&(creator, settings.info.is_persistent, id));
@@ -194,24 +204,60 @@ impl DirectoryState {
         self.maintenance
     }
 
+    pub(crate) const fn account_key(&self) -> Option<AccountKey> {
+        self.account_key
+    }
+
     pub(super) const fn default_game(&self) -> Option<&Game> {
         self.default_game.as_ref()
     }
 
-    /// Returns the room that a name leads to in every version of a game: an operator's if there is
-    /// one, or else the oldest.
-    pub(crate) fn by_name(&self, name: &str, game: &str) -> Option<&RoomRecord> {
-        let ids = (name.to_owned(), GroupId(0))..=(name.to_owned(), GroupId(u32::MAX));
+    /// Returns the room with exactly this name in every version of a game: an operator's if there
+    /// is one, or else the oldest.
+    fn by_exact_name(&self, name: &str, game: &str) -> Option<&RoomRecord> {
+        let rooms = self.alike(name, game);
+        rooms
+            .filter(|(_, settings)| settings.info.name == name)
+            .min_by_key(|(_, settings)| !settings.is_operators)
+            .map(|(room, _)| room)
+    }
+
+    /// Returns the room that a typed name leads to.
+    ///
+    /// # Errors
+    /// Returns [`RoomRefusal::AmbiguousName`] if rooms have several other forms of the name.
+    pub(crate) fn by_name(
+        &self,
+        name: &str,
+        game: &str,
+    ) -> Result<Option<&RoomRecord>, RoomRefusal> {
+        let names = self.alike(name, game).map(|(_, room)| &*room.info.name);
+        let names = BTreeSet::from_iter(names);
+        let found = match names.first() {
+            _ if names.contains(name) => name,
+            Some(only) if names.len() == 1 => only,
+            Some(_) => return Err(RoomRefusal::AmbiguousName),
+            None => return Ok(None),
+        };
+        Ok(self.by_exact_name(found, game))
+    }
+
+    /// The rooms of a game that have a form of a name, the oldest first.
+    fn alike<'a>(
+        &'a self,
+        name: &str,
+        game: &str,
+    ) -> impl Iterator<Item = (&'a RoomRecord, &'a RoomSettings)> {
+        let key = typed::name_key(name);
+        let ids = (key.clone(), GroupId(0))..=(key, GroupId(u32::MAX));
         let rooms = self
             .index
             .by_name
             .range(ids)
             .filter_map(|(_, id)| self.room(*id));
         rooms
-            .filter_map(|room| Some((room, room.settings.as_ref()?)))
-            .filter(|(_, settings)| settings.game.name == game)
-            .min_by_key(|(_, settings)| !settings.is_operators)
-            .map(|(room, _)| room)
+            .filter_map(|room| Some((room, &**room.settings.as_ref()?)))
+            .filter(move |(_, settings)| settings.game.name == game)
     }
 
     pub(crate) fn was_closed(&self, code: RoomCode) -> bool {
@@ -271,6 +317,7 @@ impl DirectoryState {
             rooms: BTreeMap::new(),
             next_room: GroupId::FIRST_ROOM,
             default_game: None,
+            account_key: None,
             maintenance: None,
             closed: VecDeque::new(),
             bans: BanList::default(),
@@ -284,9 +331,15 @@ impl DirectoryState {
 
     /// Applies a change that was appended at session time `now`.
     pub(super) fn apply(&mut self, now: Micros, change: DirectoryChange) -> Applied {
+        let is_first = self.time == Micros::ZERO && self.account_key.is_none();
         self.advance_to(now);
         match change {
             DirectoryChange::RecordTime => Applied::Time,
+            DirectoryChange::EraseHistory(key) => Applied::Erased(key),
+            DirectoryChange::Found(key) => {
+                self.account_key = self.account_key.or(is_first.then_some(key));
+                Applied::Time
+            }
             DirectoryChange::PlayerReports(change) => {
                 self.reports.apply(change);
                 Applied::Reports
@@ -403,8 +456,12 @@ impl DirectoryState {
         let found = match &request.search {
             RoomSearch::None => None,
             RoomSearch::ByName => self
-                .by_name(&settings.info.name, &settings.game.name)
+                .by_exact_name(&settings.info.name, &settings.game.name)
                 .map(|room| room.id),
+            RoomSearch::LikeName => match self.by_name(&settings.info.name, &settings.game.name) {
+                Ok(found) => found.map(|room| room.id),
+                Err(_) => return Opened::Nothing,
+            },
             RoomSearch::ByFilter { filter, has_size } => self
                 .public(&request.reach, filter)
                 .filter(is_open)
@@ -613,6 +670,7 @@ impl DirectoryState {
             .chain(rooms)
             .chain(bans)
             .chain(reports)
+            .chain(self.account_key.map(DirectoryPart::AccountKey))
     }
 
     /// Adds a part of a snapshot to a new directory.
@@ -635,6 +693,7 @@ impl DirectoryState {
             DirectoryPart::Reports(parts) => {
                 parts.into_iter().for_each(|part| self.reports.add(part))
             }
+            DirectoryPart::AccountKey(key) => self.account_key = Some(key),
             DirectoryPart::Bans(bans) => bans.into_iter().for_each(|ban| self.bans.insert(ban)),
         }
     }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use synced_protocol::{
+    identity::PlayerIdentity,
     limits::MAX_TOKEN_BYTES,
     link::ConnectionId,
     message::{self, AccountHash, Hello, TokenFault},
@@ -50,6 +51,8 @@ pub struct Grant {
     pub rooms: Option<Vec<String>>,
     /// Whether the player may create rooms, and join those.
     pub may_create_rooms: bool,
+    /// The account's identity. The room sets it, because only the directory has the key.
+    pub identity: Option<PlayerIdentity>,
 }
 
 /// The rights of a player without a token.
@@ -62,6 +65,7 @@ impl Default for Grant {
             admission: None,
             rooms: None,
             may_create_rooms: true,
+            identity: None,
         }
     }
 }

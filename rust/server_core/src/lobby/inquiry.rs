@@ -302,7 +302,7 @@ impl Inquiry {
         }
         if let RoomRequest::JoinOrCreate(options) = &hello.room {
             self.pay_for_guess(Attempt::Name, io)?;
-            if let Some(room) = state.by_name(&options.name, &hello.game.name) {
+            if let Some(room) = state.by_name(&options.name, &hello.game.name)? {
                 self.refund_guess(Attempt::Name, io);
                 return Ok(room);
             }

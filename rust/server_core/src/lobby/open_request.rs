@@ -4,12 +4,13 @@ use synced_protocol::{
     message::{Game, JoinKeyHash},
     presence::RESUME_GRACE_MAX,
     room::{InvalidOption, Password, RoomFilter, RoomInfo, RoomOptions, RoomRequest},
+    typed,
 };
 
 use crate::{
     directory::{
         change::{OpenRequest, RoomSearch},
-        record::RoomSettings,
+        record::{RoomRecord, RoomSettings},
         versions::GameReach,
     },
     room_table::io::ServerIo,
@@ -23,7 +24,9 @@ pub(super) fn search_and_options(
     Some(match request {
         RoomRequest::Default | RoomRequest::Code { .. } => return None,
         RoomRequest::Create(options) => Ok((RoomSearch::None, (**options).clone())),
-        RoomRequest::JoinOrCreate(options) if options.name.is_empty() => Err(InvalidOption::Name),
+        RoomRequest::JoinOrCreate(options) if typed::name_key(&options.name).is_empty() => {
+            Err(InvalidOption::Name)
+        }
         RoomRequest::JoinOrCreate(options) => Ok((RoomSearch::ByName, (**options).clone())),
         RoomRequest::QuickMatch { filter, options } => filter.check().map(|()| {
             (
@@ -80,10 +83,10 @@ pub(crate) fn open_request(
     } else {
         options.players_max
     };
-    let password = io.port.password_hash(&options.password.0);
+    let password = io.port.password_hash(&typed::password(&options.password.0));
     let info = RoomInfo {
         code: io.port.room_code(key),
-        name: options.name,
+        name: typed::displayable(&options.name),
         is_public: options.is_public,
         has_password: password.is_some(),
         players: 0,
@@ -96,7 +99,20 @@ pub(crate) fn open_request(
         },
         properties: options.properties,
     };
-    let is_named = !info.name.is_empty() && (info.is_public || search == RoomSearch::ByName);
+    // Another form of a name must not draw the players who type it away from that name's room.
+    let namesake = io.directory.state().by_name(&info.name, &game.name);
+    let is_other_form = |room: &RoomRecord| {
+        room.settings
+            .as_ref()
+            .is_some_and(|room| room.info.name != info.name)
+    };
+    let is_own_name = namesake.is_ok_and(|room| !room.is_some_and(is_other_form));
+    let is_named =
+        !info.name.is_empty() && (info.is_public && is_own_name || search == RoomSearch::ByName);
+    let search = match search {
+        RoomSearch::ByName if io.cluster.format().includes(24) => RoomSearch::LikeName,
+        search => search,
+    };
     let servers = io.directory.state().servers().map(|(server, _)| server);
     Ok(OpenRequest {
         search,

@@ -268,7 +268,7 @@ impl Recovery {
                 encode_directory(self.format, &self.directory)?
             } else {
                 let mut world = read_snapshot(parts)?;
-                world.set_time(from, to);
+                world.set_time(from, to, self.format);
                 encode_snapshot(self.format, world, HlcTimestamp::from_physical(to))?
             };
         }

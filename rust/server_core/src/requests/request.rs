@@ -22,7 +22,10 @@ use super::{
     },
     servers::{AddServers, Drain, ListMembers, Member, RemoveServers, ServerIds},
     status::{GetStatus, ServerStatus, Versions},
-    stored_data::{Assigned, EraseIdentity, FindIdentity, IdentityData, SetValue},
+    stored_data::{
+        AccountIdentity, Assigned, EraseHistory, EraseIdentity, FindIdentity, GetIdentity,
+        IdentityData, SetValue,
+    },
     worlds::{
         BackupParts, DeleteDormant, Despawn, GetBackupParts, NodeCount, Repair, Respawn,
         RestorePart,
@@ -86,6 +89,8 @@ requests! {
     CurrentRooms(ListCurrentRooms) -> RoomPage,
     FindIdentity(FindIdentity) -> IdentityData,
     EraseIdentity(EraseIdentity) -> Empty,
+    EraseHistory(EraseHistory) -> Empty,
+    Identity(GetIdentity) -> AccountIdentity,
     Respawn(Repair<Respawn>) -> NodeCount,
     Despawn(Repair<Despawn>) -> NodeCount,
     DeleteDormant(Repair<DeleteDormant>) -> NodeCount,
@@ -111,10 +116,11 @@ requests! {
 
 const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
     reports, report, report_voice, ban_reported, dismiss_report, forget_reporter, \
-    unban_in_room, current_rooms, find_identity, erase_identity, respawn, despawn, \
-    delete_dormant, service, secret, hold_cut, copies, copy_parts, release_cut, recover_room, \
-    backup, restore, rooms, room, led, create_room, close_room, move_room, ticket, transfer, \
-    maintenance, announce, cancel_maintenance, finalize, drain, add or remove";
+    unban_in_room, current_rooms, find_identity, erase_identity, erase_history, identity, \
+    respawn, despawn, delete_dormant, service, secret, hold_cut, copies, copy_parts, \
+    release_cut, recover_room, backup, restore, rooms, room, led, create_room, close_room, \
+    move_room, ticket, transfer, maintenance, announce, cancel_maintenance, finalize, drain, \
+    add or remove";
 
 impl Request {
     /// Returns the JSON that a server executes.

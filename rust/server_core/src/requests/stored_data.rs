@@ -107,6 +107,32 @@ pub struct EraseIdentity {
     pub identity: IdentityText,
 }
 
+/// Has every server remove the history of all rooms from its disk, and succeeds when it is repeated
+/// after the commit.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EraseHistory {
+    /// A random number, which is the same in each repetition.
+    pub key: NonZeroU64,
+}
+
+/// Asks for the identity of an account.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct GetIdentity {
+    /// The `sub` of the account's tokens.
+    pub account: String,
+}
+
+/// The identity of an account.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct AccountIdentity {
+    /// 32 hexadecimal digits.
+    pub identity: String,
+}
+
 /// What one room stores about an identity.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]

@@ -34,7 +34,7 @@ use super::{
     rules::Trigger,
     views::Views,
 };
-use crate::{config::SKIPPED_REJECTIONS_MAX, gateway::ledger::price};
+use crate::{config::SKIPPED_REJECTIONS_MAX, gateway::ledger::price, stored_data};
 
 impl Room {
     pub(crate) fn on_raft_event(&mut self, event: RaftEvent, io: &mut RoomIo<'_>) {
@@ -301,6 +301,10 @@ impl Room {
                 self.log
                     .receipts()
                     .set_applied(key, commit.log_index, &commit.entry.change);
+                // The directory's order to erase may have overtaken this entry.
+                if stored_data::is_erasure(&commit.entry.change) {
+                    io.cluster.erase_history();
+                }
                 self.on_applied(commit, edits, io);
             }
             (Err(reason), Some((PlayerId::SERVER, key @ ClientSeq(1..)))) => {

@@ -2,7 +2,9 @@
 
 use synced_events::json;
 use synced_protocol::{
+    dormant::DormantValue,
     id::PropertyId,
+    identity::PlayerIdentity,
     mutation::{Mutation, Transaction},
     player_data::{RECORD_DATA, record_id},
     value::Value,
@@ -44,7 +46,12 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
             search.visit(node, Some(json::property_name(property)), property.value());
         }
         for kept in node.dormant() {
-            search.visit(node, Some(&kept.path), &kept.value);
+            if is_sealed_for(identity, kept) {
+                let entry = search.describe(node, Some(&kept.path), &kept.value);
+                search.found.entries.extend(entry);
+            } else {
+                search.visit(node, Some(&kept.path), &kept.value);
+            }
         }
     }
     let player = world.players().find(|(_, player)| {
@@ -65,6 +72,10 @@ pub(super) fn stored_nodes(world: &World) -> impl Iterator<Item = &Node> {
 
 fn is_record_of(identity: &IdentityText, node: &Node) -> bool {
     identity.is_in(node.name()) && node.id() == record_id(node.name())
+}
+
+fn is_sealed_for(identity: &IdentityText, kept: &DormantValue) -> bool {
+    (kept.sealed_for).is_some_and(|owner| identity.is_in(&owner.to_string()))
 }
 
 struct Search<'a> {
@@ -159,10 +170,17 @@ pub(super) fn plan_erasure(identity: &IdentityText, world: &World) -> Vec<Transa
         });
     let dormant = world.dormant_nodes().filter_map(|node| {
         let (node, mut values) = (node.id(), node.dormant().to_vec());
-        let erased = values
-            .iter_mut()
-            .map(|kept| erase(&mut kept.value, identity));
-        (erased.sum::<usize>() > 0).then(|| Mutation::SetDormant { node, values }.into())
+        let mut erased = 0;
+        values.retain_mut(|kept| {
+            let is_own = is_sealed_for(identity, kept);
+            erased += usize::from(is_own) + erase(&mut kept.value, identity);
+            if is_own {
+                kept.sealed_for = Some(PlayerIdentity::NOBODY);
+            }
+            // A private node would be revealed without its seal.
+            !is_own || kept.is_mark()
+        });
+        (erased > 0).then(|| Mutation::SetDormant { node, values }.into())
     });
     transactions
         .chain(dormant)

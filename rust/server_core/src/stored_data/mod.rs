@@ -8,9 +8,10 @@ mod json_value;
 use synced_protocol::{
     id::{NodeId, PlayerId},
     limits::MAX_TRANSACTION_STEPS,
+    message::Change,
     mutation::{Mutation, Transaction},
 };
-use synced_world::World;
+use synced_world::{Node, World};
 
 use crate::requests::{Assignment, IdentityText};
 
@@ -35,12 +36,24 @@ impl OperatorEdit {
     pub(crate) fn plan(&self, world: &World) -> Result<Vec<Transaction>, String> {
         match self {
             Self::Set(assignment) => Ok(vec![assignment::plan(assignment, world)?]),
-            Self::Erase(identity) => Ok(identity::plan_erasure(identity, world)),
+            Self::Erase(identity) => {
+                let mut planned = identity::plan_erasure(identity, world);
+                if let Some(last) = planned.last_mut() {
+                    last.steps.push(Mutation::NOTHING);
+                }
+                Ok(planned)
+            }
             Self::Unban(id) => Ok(vec![Mutation::Unban { player: Some(*id) }.into()]),
             Self::End(nodes) => Ok(plan_end(nodes, world)),
             Self::DeleteDormant(nodes, holders) => Ok(plan_deletion(nodes, holders, world)),
         }
     }
+}
+
+/// Whether an operator's entry completes an erasure, which no other edit ends with an empty step.
+pub(crate) fn is_erasure(change: &Change) -> bool {
+    matches!(change, Change::Transaction { transaction, .. }
+        if transaction.steps.last() == Some(&Mutation::NOTHING))
 }
 
 fn plan_end(nodes: &[NodeId], world: &World) -> Vec<Transaction> {
@@ -54,17 +67,20 @@ fn plan_end(nodes: &[NodeId], world: &World) -> Vec<Transaction> {
         .collect()
 }
 
+/// Whether an operator can delete one of a node's dormant values.
+pub(crate) fn has_deletable(node: &Node) -> bool {
+    node.dormant().iter().any(|kept| !kept.is_mark())
+}
+
 fn plan_deletion(nodes: &[NodeId], holders: &[NodeId], world: &World) -> Vec<Transaction> {
-    let has_values = |id: &&NodeId| {
-        world
-            .node(**id)
-            .is_some_and(|node| !node.dormant().is_empty())
+    // A private node would be revealed without its seal.
+    let empty = |&id: &NodeId| {
+        let node = world.node(id).filter(|node| has_deletable(node))?;
+        let marks = node.dormant().iter().filter(|kept| kept.is_mark());
+        let values = marks.cloned().collect();
+        Some(Mutation::SetDormant { node: id, values })
     };
-    let empty = |&node| Mutation::SetDormant {
-        node,
-        values: Vec::new(),
-    };
-    let steps = Vec::from_iter(holders.iter().filter(has_values).map(empty));
+    let steps = Vec::from_iter(holders.iter().filter_map(empty));
     let emptied = steps
         .chunks(MAX_TRANSACTION_STEPS)
         .map(|steps| Transaction {

@@ -74,7 +74,7 @@ fn bell(write: Access, state: bool) -> Spawn {
 #[test]
 fn the_exported_file_applies_at_once_and_the_hosts_scene_overrides_it() {
     let mut game = Hosted::new();
-    game.describe(SceneDescription::File(file(false).into()));
+    game.describe(SceneDescription::Files(vec![file(false).into()]));
     let room = "Main/Room/SyncedNode";
     game.propose(Mutation::Spawn(declared(room, under(NodeId::ROOT))));
     assert_eq!(game.state(node(room)).unwrap().0, Access::Server);

@@ -48,6 +48,34 @@ fn refusal(session: &TestSession, id: ConnectionId) -> Option<TokenFault> {
 }
 
 #[test]
+fn once_a_port_is_open_a_player_from_the_internet_needs_the_key_of_the_invitation() {
+    let config = config();
+    let key = config.invitation_key.clone();
+    let mut session = TestSession::with(config);
+    let mut end_of = |address: [u8; 4], token: &str| {
+        let id = session.connect_from(address);
+        let hello = Hello {
+            token: SignedToken(token.to_owned()),
+            ..session.client(id).hello("somebody")
+        };
+        session.send_first(id, &ClientMessage::Hello(hello));
+        assert_eq!(
+            session.client(id).has_world(),
+            refusal(&session, id).is_none()
+        );
+        refusal(&session, id)
+    };
+    let far = [203, 0, 113, 9];
+    assert_eq!(end_of(far, ""), None);
+    key.set("sesame".to_owned()).unwrap();
+    for wrong in ["", "sesam"] {
+        assert_eq!(end_of(far, wrong), Some(TokenFault::NotInvited));
+    }
+    assert_eq!(end_of(far, "sesame"), None);
+    assert_eq!(end_of([192, 168, 1, 7], ""), None);
+}
+
+#[test]
 fn a_client_without_a_valid_token_gets_no_player_slot_and_no_snapshot() {
     let mut session = session(letters());
     let before = session.log_index();

@@ -24,6 +24,9 @@ use crate::{
 
 pub use salvage::Salvage;
 
+/// How often a store that is being closed looks for the snapshots that an erasure waits for.
+const ERASURE_POLL: std::time::Duration = std::time::Duration::from_millis(1);
+
 /// How the last run ended, for a store whose data can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LastStop {
@@ -75,6 +78,8 @@ pub struct Store {
     background: Option<BackgroundTasks>,
     /// The reason, if a write has failed.
     failure: Option<String>,
+    /// Whether an [erasure](Lifecycle::Erase) waits for snapshots.
+    is_erasing: bool,
     lock: FolderLock,
 }
 
@@ -93,6 +98,7 @@ impl Store {
             mark,
             background: None,
             failure: None,
+            is_erasing: false,
             lock,
         }
     }
@@ -158,6 +164,7 @@ impl Store {
                 store.append(writes)?;
                 store.finish_lifecycle(&writes[writes.len() - 1])?;
             }
+            store.finish_erasure()?;
             let asks_for_disk = |write: &StoreWrite| write.durability == Durability::Disk;
             store.acknowledge(if writes.iter().any(asks_for_disk) {
                 Durability::Disk
@@ -165,6 +172,13 @@ impl Store {
                 store.identity.durability
             })
         })
+    }
+
+    /// Whether an [erasure](Lifecycle::Erase) is unfinished. It continues with the next batch,
+    /// which may be empty, and can make that slow.
+    #[must_use]
+    pub const fn is_erasing(&self) -> bool {
+        self.is_erasing
     }
 
     /// Whether a snapshot needs its own file. The snapshot of a new room does not, so that creating
@@ -181,6 +195,11 @@ impl Store {
     /// Same as [`Store::write`].
     pub fn close(mut self) -> StorageResult<()> {
         self.attempt(|store| {
+            while store.is_erasing {
+                std::thread::sleep(ERASURE_POLL);
+                store.use_written_snapshots()?;
+                store.finish_erasure()?;
+            }
             if let Some(background) = store.background.take() {
                 let written = background.end().map_err(|reason| store.failed(reason))?;
                 for (compaction, is_wanted) in written {
@@ -281,17 +300,37 @@ impl Store {
     /// Appends one record, and then deletes the files that it makes obsolete.
     fn append(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
         if self.log.wants_segment(writes) {
-            if self.identity.durability == Durability::Disk {
-                // After a power loss, a segment must not exist without the end of the previous one.
-                self.log.sync()?;
-            }
-            self.log.begin_segment(writes)?;
-            if let Some(background) = &self.background {
-                background.switch(self.log.file());
-            }
+            self.begin_segment(writes)?;
         } else {
             self.log.append(writes)?;
         }
+        self.delete_obsolete()
+    }
+
+    fn begin_segment(&mut self, writes: &[StoreWrite]) -> StorageResult<()> {
+        if self.identity.durability == Durability::Disk {
+            // After a power loss, a segment must not exist without the end of the previous one.
+            self.log.sync()?;
+        }
+        self.log.begin_segment(writes)?;
+        if let Some(background) = &self.background {
+            background.switch(self.log.file());
+        }
+        Ok(())
+    }
+
+    fn finish_erasure(&mut self) -> StorageResult<()> {
+        let is_writing = (self.background.as_ref()).is_some_and(BackgroundTasks::is_writing);
+        if !self.is_erasing || is_writing {
+            return Ok(());
+        }
+        self.is_erasing = false;
+        self.begin_segment(&[])?;
+        self.log.leave_earlier_segments()?;
+        self.delete_obsolete()
+    }
+
+    fn delete_obsolete(&mut self) -> StorageResult<()> {
         let obsolete = self.log.take_obsolete();
         match &self.background {
             _ if obsolete.is_empty() => {}
@@ -308,6 +347,7 @@ impl Store {
     fn finish_lifecycle(&mut self, write: &StoreWrite) -> StorageResult<()> {
         let group = write.group;
         match (write.lifecycle, &mut self.background, self.log.group(group)) {
+            (Some(Lifecycle::Erase), ..) => self.is_erasing = true,
             (Some(Lifecycle::Remove), Some(background), _) => background.cancel(group),
             (Some(Lifecycle::Load), Some(background), Some(state)) => background.load(group, state),
             (Some(Lifecycle::Load), ..) => {

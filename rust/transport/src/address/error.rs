@@ -7,6 +7,7 @@ pub const DEFAULT_PORT: u16 = 4870;
 
 pub(crate) const SCHEME: &str = "synced";
 pub(crate) const TCP_KEY: &str = "tcp=";
+pub(crate) const INVITATION_KEY: &str = "&key=";
 pub(crate) const FINGERPRINT_KEY: &str = "sha256=";
 
 /// An error from parsing a server address.
@@ -15,6 +16,9 @@ pub enum AddressError {
     /// The address has no host.
     #[error("the server address is empty; expected an address such as \"game.example.org:4870\"")]
     Empty,
+    /// The text has several links, or one that a line break may have cut.
+    #[error("the text has several links, or a line break in its link; copy only the link")]
+    Ambiguous,
     /// The part before `://` is not `synced`.
     #[error("unsupported scheme \"{0}://\"; use \"{SCHEME}://\" or omit the scheme")]
     Scheme(String),

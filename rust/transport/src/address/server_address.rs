@@ -3,8 +3,9 @@
 use std::{fmt, str::FromStr};
 
 use super::{
-    error::{AddressError, FINGERPRINT_KEY, SCHEME, TCP_KEY},
+    error::{AddressError, FINGERPRINT_KEY, INVITATION_KEY, SCHEME, TCP_KEY},
     host_port::HostPort,
+    pasted,
     tcp_route::TcpRoute,
 };
 use crate::{limits::SERVERS_MAX, tls::fingerprint::Fingerprint};
@@ -15,12 +16,14 @@ use crate::{limits::SERVERS_MAX, tls::fingerprint::Fingerprint};
 /// One host is enough; see [`HostPort`] for the syntax. If the address has a fingerprint, only that
 /// certificate is trusted, for all hosts. The fingerprint identifies either the server's
 /// certificate or the certificate authority that signed it. An optional `?tcp=` before the
-/// fingerprint gives the [`TcpRoute`] of all hosts.
+/// fingerprint gives the [`TcpRoute`] of all hosts, and an optional `&key=` after it admits a
+/// player to a hosted game.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServerAddress {
     hosts: Vec<HostPort>,
     tcp: TcpRoute,
     fingerprint: Option<Fingerprint>,
+    key: Option<String>,
 }
 
 impl ServerAddress {
@@ -34,6 +37,12 @@ impl ServerAddress {
     #[must_use]
     pub fn fingerprint(&self) -> Option<Fingerprint> {
         self.fingerprint
+    }
+
+    /// The key of an invitation to a hosted game.
+    #[must_use]
+    pub fn key(&self) -> Option<&str> {
+        self.key.as_deref()
     }
 
     /// Where a client connects if UDP is blocked.
@@ -69,7 +78,8 @@ impl fmt::Display for ServerAddress {
             write!(f, "?{TCP_KEY}{}", self.tcp)?;
         }
         self.fingerprint
-            .map_or(Ok(()), |pin| write!(f, "#{FINGERPRINT_KEY}{pin}"))
+            .map_or(Ok(()), |pin| write!(f, "#{FINGERPRINT_KEY}{pin}"))?;
+        (self.key()).map_or(Ok(()), |key| write!(f, "{INVITATION_KEY}{key}"))
     }
 }
 
@@ -77,10 +87,17 @@ impl FromStr for ServerAddress {
     type Err = AddressError;
 
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        let (hosts, fragment) = match text.trim().split_once('#') {
-            Some((hosts, fragment)) => (hosts, Some(fragment)),
-            None => (text.trim(), None),
+        let link = pasted::link_in(text)?;
+        let (hosts, fragment) = match link.split_once('#') {
+            Some((hosts, fragment)) => (hosts, Some(fragment.to_ascii_lowercase())),
+            None => (&*link, None),
         };
+        let parts = fragment
+            .as_deref()
+            .and_then(|all| all.split_once(INVITATION_KEY));
+        let (fragment, key) = parts.map_or((fragment.as_deref(), None), |(pin, key)| {
+            (Some(pin), Some(key))
+        });
         let (hosts, tcp) = match hosts.split_once('?') {
             Some((hosts, query)) => (hosts, tcp_route(query)?),
             None => (hosts, TcpRoute::Automatic),
@@ -94,17 +111,16 @@ impl FromStr for ServerAddress {
             hosts: hosts.split(',').map(str::parse).collect::<Result<_, _>>()?,
             tcp,
             fingerprint: fragment.map(pin).transpose()?,
+            key: key.map(str::to_owned),
         })
     }
 }
 
 fn without_scheme(hosts: &str) -> Result<&str, AddressError> {
-    let rest = match hosts.split_once("://") {
-        Some((SCHEME, rest)) => rest.strip_suffix('/').unwrap_or(rest),
-        Some((other, _)) => return Err(AddressError::Scheme(other.to_owned())),
-        None => hosts,
-    };
-    match rest {
+    if let Some((other, _)) = hosts.split_once("://") {
+        return Err(AddressError::Scheme(other.to_owned()));
+    }
+    match hosts.strip_suffix('/').unwrap_or(hosts) {
         "" => Err(AddressError::Empty),
         rest => Ok(rest),
     }
@@ -211,7 +227,7 @@ mod tests {
             ("[host]:1", AddressError::Host(owned("[host]:1"))),
             ("[::1]4870", AddressError::Host(owned("[::1]4870"))),
             ("host/path", AddressError::Host(owned("host/path"))),
-            ("host,", AddressError::Host(owned(""))),
+            ("host,,other", AddressError::Host(owned(""))),
             ("host:1,other:x", AddressError::Port(owned("x"))),
             ("host#", AddressError::Fingerprint(owned(""))),
             (
@@ -224,36 +240,37 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn parsing_arbitrary_text_never_panics(text in ".{0,80}") {
-            let _ = parse(&text);
-        }
+            #[test]
+            fn parsing_arbitrary_text_never_panics(text in ".{0,80}") {
+                let _ = parse(&text);
+            }
 
-        #[test]
-        fn an_address_survives_formatting_and_parsing(
-            hosts in proptest::collection::vec(
-                (
-                    "([a-z][a-z0-9-]{0,10}[a-z0-9]\\.){0,2}[a-z][a-z0-9]{0,5}|([1-9]{1,2}\\.\
-                     ){3}[1-9]|2001:db8::[1-9a-f]{1,4}",
-                    1_u16..,
+            #[test]
+            fn an_address_survives_formatting_and_parsing(
+                hosts in proptest::collection::vec(
+                    (
+                        "([a-z][a-z0-9-]{0,10}[a-z0-9]\\.){0,2}[a-z][a-z0-9]{0,5}|([1-9]{1,2}\\.\
+                         ){3}[1-9]|2001:db8::[1-9a-f]{1,4}",
+                        1_u16..,
+                    ),
+                    1..=SERVERS_MAX,
                 ),
-                1..=SERVERS_MAX,
-            ),
-            pin in proptest::option::of(any::<[u8; 32]>()),
-        ) {
-            let hosts = hosts.into_iter().map(|(host, port)| {
-                let text = if host.contains(':') { format!("[{host}]") } else { host.clone() };
-                let parsed: HostPort = format!("{text}:{port}").parse().unwrap();
-                assert_eq!((parsed.host(), parsed.port()), (&*host, port));
-                parsed
-            });
-            let hosts = hosts.collect();
-            let address = ServerAddress {
-                hosts,
-                tcp: TcpRoute::Automatic,
-                fingerprint: pin.map(Fingerprint),
-            };
-            prop_assert_eq!(parse(&address.to_string()), Ok(address));
+                pin in proptest::option::of(any::<[u8; 32]>()),
+            ) {
+                let hosts = hosts.into_iter().map(|(host, port)| {
+                    let text = if host.contains(':') { format!("[{host}]") } else { host.clone() };
+                    let parsed: HostPort = format!("{text}:{port}").parse().unwrap();
+                    assert_eq!((parsed.host(), parsed.port()), (&*host, port));
+                    parsed
+                });
+                let hosts = hosts.collect();
+                let address = ServerAddress {
+                    hosts,
+                    tcp: TcpRoute::Automatic,
+                    fingerprint: pin.map(Fingerprint),
+    key: None,
+                };
+                prop_assert_eq!(parse(&address.to_string()), Ok(address));
+            }
         }
-    }
 }

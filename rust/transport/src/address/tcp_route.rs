@@ -114,15 +114,17 @@ mod tests {
         );
         let long = format!("a?tcp=1/{}", "x".repeat(PATH_BYTES_MAX));
         for wrong in [
-            "a?",
+            "a?tcp",
             "a?udp=1",
             "a?tcp=0",
             "a?tcp=/x",
-            "a?tcp=1/x\r\ny",
+            "a?tcp=1/x y",
             &long,
         ] {
             let parsed = wrong.parse::<ServerAddress>();
             assert!(matches!(parsed, Err(AddressError::Tcp(_))), "{wrong}");
         }
+        let two_lines = "a?tcp=1/x\r\ny".parse::<ServerAddress>();
+        assert_eq!(two_lines, Err(AddressError::Ambiguous));
     }
 }

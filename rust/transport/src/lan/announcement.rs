@@ -115,22 +115,9 @@ impl Subnet {
 
 /// Reduces text to one short line, without the characters that hide text or reorder it.
 fn displayable(text: &str) -> String {
-    let is_invisible = |letter: char| {
-        letter.is_control()
-            || matches!(
-                letter,
-                '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}'
-            )
-            || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}')
-    };
-    let mut line = String::new();
-    for letter in text.chars().filter(|letter| !is_invisible(*letter)) {
-        if line.len() + letter.len_utf8() > MAX_ROOM_NAME_BYTES {
-            break;
-        }
-        line.push(letter);
-    }
-    line.trim().to_owned()
+    let line = synced_protocol::typed::displayable(text);
+    let end = line.floor_char_boundary(MAX_ROOM_NAME_BYTES);
+    line[..end].trim_end().to_owned()
 }
 
 #[cfg(test)]

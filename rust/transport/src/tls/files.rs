@@ -10,6 +10,7 @@ use crate::error::TransportError;
 
 pub(crate) fn read(path: &Path) -> Result<String, TransportError> {
     fs::read_to_string(path)
+        .map(|text| text.trim_start_matches('\u{feff}').to_owned())
         .map_err(|error| TransportError::file(path, format!("cannot be read: {error}")))
 }
 

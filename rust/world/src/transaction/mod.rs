@@ -30,6 +30,7 @@ use crate::{
     node::{Node, check_name, encode_value, is_gift_from},
     permissions::{Levels, Proposer},
     player::Player,
+    secrets::Seals,
     shares::Amount,
     spawn::use_counter,
     tree::Tree,
@@ -371,6 +372,11 @@ impl<'a> TransactionExecutor<'a> {
         }
         if !self.tree.get(node)?.visibility().is_open() {
             self.tree.charge_reveal(node)?;
+        }
+        let target = self.tree.get(node)?;
+        if target.owner() != to && !self.proposer.passes_secrets_of(target) {
+            let (players, version) = (self.players, self.version);
+            Seals { players, version }.seal(self.tree, node, self.effects);
         }
         let target = self.tree.get(node)?;
         let may_simulate = |player| {

@@ -18,6 +18,7 @@ use crate::{
     permissions::Proposer,
     player::Player,
     round_end::RoundEnd,
+    secrets::Seals,
     world::World,
 };
 
@@ -241,6 +242,8 @@ impl World {
     fn remove_ended(&mut self, planned: &Move, effects: &mut Vec<Effect>) -> Result<(), Rejection> {
         let host = Proposer::find(&self.players, &self.levels, self.host, self.host);
         let host = host.ok_or(Rejection::ServerOnly(NodeId::ROOT))?;
+        let (players, version) = (&self.players, self.log_index);
+        let seals = Seals { players, version };
         for &last in &planned.ended {
             // A key does not tell which level contains a nested scene.
             let open = planned
@@ -250,7 +253,13 @@ impl World {
                 .map(|scene| scene.round.level)
                 .filter(|_| last.level.is_nested());
             for level in open.chain([last.level]).filter(|level| !level.is_nested()) {
-                RoundEnd { last, level, host }.run(&mut self.tree, effects)?;
+                RoundEnd {
+                    last,
+                    level,
+                    host,
+                    seals,
+                }
+                .run(&mut self.tree, effects)?;
             }
         }
         Ok(())

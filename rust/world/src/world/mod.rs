@@ -44,6 +44,7 @@ use crate::{
     node::{Node, Property, check_name},
     permissions::{Levels, Proposer, is_protected},
     player::Player,
+    secrets::{self, Seals},
     shares::Amount,
     spawn_counts::Account,
     transaction::{self, TransactionExecutor},
@@ -350,6 +351,23 @@ impl World {
         }
         self.log_index = log_index;
         self.tree.follow_rules_of(entry.format);
+        let first = effects.len();
+        let outcome = self.apply_entry(entry, effects)?;
+        for index in first..effects.len() {
+            if let Effect::OwnerChanged { node, .. } = effects[index] {
+                let (players, version) = (&self.players, log_index);
+                Seals { players, version }.unseal(&mut self.tree, node, effects);
+                self.tree.commit();
+            }
+        }
+        Ok(outcome)
+    }
+
+    fn apply_entry(
+        &mut self,
+        entry: &LogEntry,
+        effects: &mut Vec<Effect>,
+    ) -> Result<ApplyOutcome, Rejection> {
         let now = entry.hlc.physical();
         self.moderation.expire(now);
         match &entry.change {
@@ -452,11 +470,19 @@ impl World {
         Ok(ApplyOutcome::Applied)
     }
 
+    fn seal(&mut self, node: NodeId, effects: &mut Vec<Effect>) {
+        let (players, version) = (&self.players, self.log_index);
+        Seals { players, version }.seal(&mut self.tree, node, effects);
+    }
+
     fn leave(
         &mut self,
         id: PlayerId,
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {
+        for node in self.nodes_where(|node| node.owner() == id && secrets::has_secrets(node)) {
+            self.seal(node, effects);
+        }
         let player = self
             .players
             .remove(&id)

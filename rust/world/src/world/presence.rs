@@ -14,6 +14,7 @@ use crate::{
     effect::{ApplyOutcome, Effect},
     node::Node,
     player::Player,
+    secrets::Seals,
     tree::Tree,
     world::World,
 };
@@ -56,7 +57,8 @@ impl World {
                 && node.attachment().is_some_and(|held| held.mount.is_hand())
                 && Possession::of(node).is_left_behind(|id| world.node(id).map(Possession::of))
         };
-        self.detach_where(is_in_hand, effects, |tree, node, effects| {
+        self.detach_where(is_in_hand, effects, |tree, seals, node, effects| {
+            seals.seal(tree, node, effects);
             attachments::change_owner(tree, node, PlayerId::SERVER, false, effects)
         });
         let is_seated = |world: &Self, node: &Node| {
@@ -64,7 +66,7 @@ impl World {
                 && node.attachment().is_some_and(|held| held.mount.is_loose())
                 && Possession::of(node).is_seated(|id| world.node(id).map(Possession::of))
         };
-        self.detach_where(is_seated, effects, |tree, node, effects| {
+        self.detach_where(is_seated, effects, |tree, _, node, effects| {
             attachments::set(tree, node, None, effects)
         });
     }
@@ -75,7 +77,10 @@ impl World {
             node.attachment()
                 .is_some_and(|held| held.partner.is_some() && held.hand_of(player).is_some())
         };
-        self.detach_where(is_shared, effects, |tree, node, effects| {
+        self.detach_where(is_shared, effects, |tree, seals, node, effects| {
+            if tree.get(node)?.owner() == player {
+                seals.seal(tree, node, effects);
+            }
             attachments::let_go(tree, node, player, effects)
         });
     }
@@ -86,7 +91,7 @@ impl World {
         &mut self,
         is_wanted: impl Fn(&Self, &Node) -> bool,
         effects: &mut Vec<Effect>,
-        detach: impl Fn(&mut Tree, NodeId, &mut Vec<Effect>) -> Result<(), Rejection>,
+        detach: impl Fn(&mut Tree, Seals<'_>, NodeId, &mut Vec<Effect>) -> Result<(), Rejection>,
     ) {
         let wanted = self.attached_nodes().filter(|id| {
             !self.intents.locks_properties(*id)
@@ -94,7 +99,9 @@ impl World {
         });
         for node in BTreeSet::from_iter(wanted) {
             let (savepoint, effects_before) = (self.tree.savepoint(), effects.len());
-            let result = detach(&mut self.tree, node, effects).map(|()| 0);
+            let (players, version) = (&self.players, self.log_index);
+            let result =
+                detach(&mut self.tree, Seals { players, version }, node, effects).map(|()| 0);
             _ = self.finish(savepoint, result, effects, effects_before);
         }
     }

@@ -140,6 +140,7 @@ impl World {
     /// # Errors
     /// Returns a [`SnapshotError`] if the world exceeds a limit.
     pub fn continuing(mut self, previous: &Self) -> Result<Self, SnapshotError> {
+        self.tree.follow_rules_of(previous.tree.format());
         self.remove_players();
         let (last_player, log_index) = (
             self.last_player.max(previous.last_player),
@@ -182,8 +183,9 @@ impl World {
 
     /// Moves a world without open transactions between rooms from one session time to another.
     /// Bans and mutes keep the time that they have left. The players leave, as their clocks cannot
-    /// follow.
-    pub fn set_time(&mut self, from: Micros, to: Micros) {
+    /// follow. The world will be stored in `format`.
+    pub fn set_time(&mut self, from: Micros, to: Micros, format: Format) {
+        self.tree.follow_rules_of(format);
         self.remove_players();
         self.shared_touched = TouchBucket::default();
         self.intents.restart_at(to);

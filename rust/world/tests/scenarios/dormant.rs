@@ -138,6 +138,7 @@ fn dormant_values_take_no_property_and_an_update_beyond_their_limit_changes_noth
 fn only_the_server_sets_dormant_values_and_they_count_toward_the_size() {
     let (mut session, node) = with_purse(OWNED);
     let values = vec![DormantValue {
+        sealed_for: None,
         path: "gold".to_owned(),
         value: Value::PackedByteArray(vec![0; 1_000]),
         is_saved: false,

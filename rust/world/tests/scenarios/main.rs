@@ -26,6 +26,7 @@ mod memory;
 mod moderation;
 mod reshaping;
 mod room_parts;
+mod secrets;
 mod shares;
 mod simulation;
 mod snapshot;

@@ -153,7 +153,11 @@ fn a_mute_moves_along_when_the_time_is_set() {
         },
     );
     session.now = Micros::from_secs(1_000_000);
-    session.world.set_time(Micros::ZERO, session.now);
+    session.world.set_time(
+        Micros::ZERO,
+        session.now,
+        synced_protocol::versions::Format::NEWEST,
+    );
     let again = join(&mut session, 2, "guest");
     assert!(session.world.player(again).unwrap().is_muted());
 }
@@ -169,7 +173,11 @@ fn a_record_keeps_its_age_when_the_time_is_set() {
         ..spawn(node, OPEN)
     };
     session.must(A, Mutation::Spawn(record));
-    session.world.set_time(Micros(100), Micros(1_000));
+    session.world.set_time(
+        Micros(100),
+        Micros(1_000),
+        synced_protocol::versions::Format::NEWEST,
+    );
     assert_eq!(
         session.world.node(node).unwrap().used_until(),
         Some(Micros(970))

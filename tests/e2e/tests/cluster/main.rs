@@ -11,6 +11,7 @@ mod catching_up;
 mod certificates;
 mod disk;
 mod drills;
+mod erasure;
 mod export;
 mod failover;
 mod health;

@@ -70,7 +70,7 @@ fn an_export_has_the_scene_rules_unless_a_scene_is_broken() -> Outcome {
     let synced = "[node name=\"SyncedNode\" type=\"SyncedNode\" parent=\".\"]";
     let (pack, faults) = export("synced", synced)?;
     assert!(pack.contains(rules) && faults.is_empty(), "{faults}");
-    assert!(pack.contains("addons/synced_node/scene_rules.json\0"));
+    assert!(pack.contains("addons/synced_node/scene_rules/000000.json"));
     fs::write(project.join("broken.scn"), "").map_err(failed())?;
     assert!(!export("broken", synced)?.0.contains(rules));
     Ok(())

@@ -367,6 +367,40 @@ thing('Board').value.list.append(thing('Key')); thing('Board').value.ages[thing(
 }
 
 #[test]
+fn whoever_takes_the_node_of_a_crashed_owner_gets_the_scenes_value() -> Outcome {
+    let session = GameSession::begin_with(
+        "view-sealed",
+        &game_server().set("resume_grace_ms", 300_000),
+    )?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    let add_bag = |player: &mut Player| {
+        player.run(
+            "add_synced('Bag', Thing.new(), \
+             {confirmed_properties = ['label'], owner_only_properties = ['label']})",
+        )?;
+        player.until("not journal.of(synced('Bag'), 'entered_view').is_empty() and is_settled()")
+    };
+    let take = "synced('Bag').request_ownership(); await synced('Bag').ownership_changed";
+    add_bag(&mut ann)?;
+    add_bag(&mut ben)?;
+    let blank: String = ann.get("thing('Bag').label")?;
+    ben.run(take)?;
+    ben.run("thing('Bag').label = 'werewolf'; await synced('Bag').property_confirmed")?;
+    ben.kill()?;
+    ann.until("SyncedSession.is_absent(2)")?;
+    ann.run(take)?;
+    ann.until("is_settled()")?;
+    assert_eq!(ann.get::<String>("thing('Bag').label")?, blank);
+
+    ann.run("synced('Bag').release_ownership()")?;
+    let mut ben = session.join("ben", "views")?;
+    add_bag(&mut ben)?;
+    ben.run(take)?;
+    ben.until("thing('Bag').label == 'werewolf'")?;
+    session.end([ben, ann])
+}
+
+#[test]
 fn a_handler_of_ownership_changed_has_the_owner_only_values() -> Outcome {
     let session = GameSession::begin_hosted("view-handover")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;

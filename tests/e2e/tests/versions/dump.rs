@@ -12,6 +12,7 @@ use std::{
 use synced_events::{json, recording::Recording};
 use synced_protocol::{
     attachment::Mount,
+    dormant::SEALED,
     id::{GroupId, NodeId, PlayerId},
     intent::{Intent, RoomRole, StoredIntent},
     message::PlayerEntry,
@@ -76,7 +77,16 @@ pub(crate) fn of(path: &Path, format: u8, read: Reader) -> String {
 pub(crate) fn values(world: &World) -> String {
     let line = |node: &Node| {
         let values = node.properties().iter();
-        let values = values.map(|value| format!(" {}={:?}", value.path(), value.value()));
+        let values = values.map(|property| {
+            // A secret is sealed if its owner's place expires while the world is served.
+            let mut sealed = node
+                .dormant()
+                .iter()
+                .filter(|_| *property.value() == SEALED);
+            let sealed = sealed.find(|kept| kept.path == property.path());
+            let value = sealed.map_or(property.value(), |kept| &kept.value);
+            format!(" {}={value:?}", property.path())
+        });
         let path = json::path(world, node.id());
         format!("  {path}{}\n", values.collect::<String>())
     };

@@ -268,6 +268,7 @@ impl TokenVerifier for RoleTokens {
             },
             rooms: None,
             may_create_rooms: true,
+            identity: None,
             admission: None,
         }))
     }

@@ -2,6 +2,7 @@
 
 use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId},
+    identity::PlayerIdentity,
     view::{Location, Sight},
 };
 use synced_world::{Node, World};
@@ -93,7 +94,8 @@ fn may_receive(history: &History, player: PlayerId, marker: Marker) -> bool {
             .calls_after(marker.since)
             .any(|(_, call, world)| call.op == marker.op && world.node(marker.node).is_none())
     };
-    history.worlds_since(marker.since).any(|world| {
+    let mut custody = Custody::default();
+    history.worlds_since(marker.since).any(|(world, author)| {
         let Some((node, property)) = world
             .node(marker.node)
             .and_then(|node| Some((node, node.property(id)?)))
@@ -108,8 +110,39 @@ fn may_receive(history: &History, player: PlayerId, marker: Marker) -> bool {
         // The log does not have live values.
         let has_marker =
             property.lane().is_live() || *property.value() == marker.value() || is_fleeting();
-        has_marker && world.sight(player, marker.node) >= needed
+        let is_secret = has_marker && node.visibility().is_owner_only(id);
+        let is_sealed = custody.follow(world, node.owner(), author, is_secret);
+        has_marker && !is_sealed && world.sight(player, marker.node) >= needed
     })
+}
+
+/// Follows a secret from owner to owner, without asking the world whether it is sealed.
+#[derive(Debug, Default)]
+struct Custody {
+    /// The player who has had the secret after the previous entry, and its identity.
+    keeper: Option<(PlayerId, Option<PlayerIdentity>)>,
+    is_sealed: bool,
+}
+
+impl Custody {
+    /// Returns whether the secret is sealed after an entry of `author`.
+    fn follow(
+        &mut self,
+        world: &World,
+        owner: PlayerId,
+        author: Option<PlayerId>,
+        is_secret: bool,
+    ) -> bool {
+        let identity = world.player(owner).and_then(|known| known.identity());
+        if let Some((keeper, own)) = self.keeper {
+            let is_passed = !self.is_sealed && author == Some(keeper);
+            self.is_sealed = owner != keeper && !is_passed && (own.is_none() || own != identity);
+        }
+        if !self.is_sealed {
+            self.keeper = (is_secret && owner != PlayerId::SERVER).then_some((owner, identity));
+        }
+        self.is_sealed
+    }
 }
 
 /// Checks that the `received` calls are those after the first index, up to the second.

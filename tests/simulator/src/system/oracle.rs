@@ -128,7 +128,11 @@ impl WorldOracle {
         let calls = Vec::from_iter(calls_of(&entry_of_log.change).filter(|_| applied));
         self.ops.extend(calls.iter().map(|call| Op(call.op)));
         if let Some(history) = &mut self.history {
-            history.record(entry.index, &self.world, calls);
+            let author = match entry_of_log.change {
+                Change::Transaction { player, .. } => Some(player),
+                _ => None,
+            };
+            history.record(&self.world, author, calls);
         }
         if let Some(levels) = self
             .levels

@@ -13,6 +13,8 @@ use synced_world::World;
 pub struct History {
     worlds: BTreeMap<LogIndex, World>,
     calls: BTreeMap<LogIndex, Vec<CommittedCall>>,
+    /// The player of each entry that is a transaction.
+    authors: BTreeMap<LogIndex, PlayerId>,
 }
 
 /// The call that ends a committed transaction.
@@ -29,8 +31,10 @@ pub struct CommittedCall {
 }
 
 impl History {
-    /// Records the world after an entry, and the entry's calls.
-    pub fn record(&mut self, index: LogIndex, world: &World, calls: Vec<CommittedCall>) {
+    /// Records the world after an entry, the player who has proposed that, and the entry's calls.
+    pub fn record(&mut self, world: &World, author: Option<PlayerId>, calls: Vec<CommittedCall>) {
+        let index = world.log_index();
+        self.authors.extend(author.map(|author| (index, author)));
         self.worlds.insert(index, world.clone());
         self.calls.insert(index, calls);
     }
@@ -44,10 +48,16 @@ impl History {
             .map(|(_, world)| world)
     }
 
-    /// Returns the world at an index and all later ones, the newest first.
-    pub fn worlds_since(&self, index: LogIndex) -> impl Iterator<Item = &World> {
-        let later = self.worlds.range(index.next()..).rev();
-        later.map(|(_, world)| world).chain(self.world_at(index))
+    /// Returns the world at an index and all later ones, each with the player whose transaction has
+    /// led to it.
+    pub fn worlds_since(
+        &self,
+        index: LogIndex,
+    ) -> impl Iterator<Item = (&World, Option<PlayerId>)> {
+        let later = self.worlds.range(index.next()..);
+        let later = later.map(|(index, world)| (world, self.authors.get(index).copied()));
+        let first = self.world_at(index).map(|world| (world, None));
+        first.into_iter().chain(later)
     }
 
     /// Returns the calls after an index in log order, each with the world after its entry.

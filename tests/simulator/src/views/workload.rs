@@ -90,6 +90,10 @@ impl<'a> Turn<'a> {
             if self.random.chance(0.8) {
                 transaction.steps.push(self.locate(node));
             }
+        } else if let Some(node) = self.any_node().filter(|_| self.random.chance(0.15)) {
+            // This succeeds if the owner is absent or has left.
+            let to = self.player;
+            *transaction = Mutation::TransferOwnership { node, to }.into();
         } else if let Some(node) = self.own_node().filter(|_| self.random.chance(0.7)) {
             // Several steps could reveal a state in between.
             let steps = (0..self.random.between([1, 3])).map(|_| self.step(node));

@@ -155,7 +155,7 @@ impl GroupImage {
             }
             Some(Lifecycle::Unload) => self.is_unloaded = true,
             Some(Lifecycle::Load) => self.is_unloaded = false,
-            Some(Lifecycle::Remove) | None => {}
+            Some(Lifecycle::Remove | Lifecycle::Erase) | None => {}
         }
         Ok(())
     }

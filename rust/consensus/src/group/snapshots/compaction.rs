@@ -92,6 +92,18 @@ impl Group {
         }
     }
 
+    /// The index of the last applied entry.
+    pub(crate) const fn applied(&self) -> u64 {
+        self.applied
+    }
+
+    /// Whether the snapshot does not cover an entry yet, and another one can be taken.
+    pub(crate) fn can_compact_to(&self, index: u64) -> bool {
+        self.engine.store().snapshot().index.0 < index
+            && self.failure.is_none()
+            && self.trust != Trust::Suspect
+    }
+
     /// Whether the snapshot and the hard state are all that this replica needs in order to restart.
     pub(crate) fn is_compacted(&self) -> bool {
         self.engine.store().snapshot().index.0 == self.engine.raft.raft_log.last_index()

@@ -17,6 +17,18 @@ impl SyncedSession {
         i64::from(PROTOCOL_VERSION)
     }
 
+    /// For the port mapping: from now on, the hosted session admits a player from the internet
+    /// only with the returned key. The first `key` of a session stays.
+    #[func(rename = _require_invitation)]
+    fn require_invitation(key: GString) -> GString {
+        context::state().with(|state| {
+            let world = state.connection.hosted_world();
+            world.map_or_default(|world| {
+                GString::from(world.invitation_key.get_or_init(|| key.to_string()))
+            })
+        })
+    }
+
     /// Returns the first name of the session's paths at a scene's root, or at a node inside of it.
     /// Returns an empty string for an inner node at which no paths start.
     #[func(rename = _get_root_name)]

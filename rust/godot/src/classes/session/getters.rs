@@ -4,7 +4,10 @@ use godot::{
     classes::{Engine, Node},
     prelude::*,
 };
-use synced_protocol::id::{NodeId, PlayerId};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    typed,
+};
 use synced_transport::clock;
 
 use super::{SyncedSession, enums::StateValue, players::read_player, single_player::ONLY_PLAYER};
@@ -33,14 +36,16 @@ impl SyncedSession {
     /// (this player was absent for too long), `displaced` (by a newcomer, during an absence),
     /// `suspended` (the game has slept), `superseded` (by another connection of this
     /// player), `kicked` (by an operator, by [method SyncedSessionModeration.kick_player], or for
-    /// sending too much or reading too slowly), `banned` (for a time), `out_of_memory` and
+    /// sending too much or reading too slowly), `banned` (for a time), `out_of_memory`,
+    /// `not_invited` and
     /// `failed`. A server that requires signed tokens can also refuse a player with
     /// `token_missing`, `token_expired`, `token_too_early`, `token_other_session`,
     /// `token_unknown_key` or `token_invalid`.
     ///
     /// The codes for rooms are `malformed_code`, `room_not_found`, `room_closed` (also during
-    /// play), `wrong_password`, `too_many_attempts`, `too_many_rooms`, `room_not_allowed` (by the
-    /// token), `rooms_disabled`, `rooms_unavailable` and `invalid_option`. A full room gives
+    /// play), `wrong_password`, `ambiguous_name`, `too_many_attempts`, `too_many_rooms`,
+    /// `room_not_allowed` (by the token), `rooms_disabled`, `rooms_unavailable` and
+    /// `invalid_option`. A full room gives
     /// `full`, and a room of another version gives `other_version`. A refused [method change_room]
     /// can also give a code of [signal mutation_rejected]. [method SyncedSessionReplay.play] can
     /// give `bad_recording`. A server that is short of a resource gives `address_work`,
@@ -103,7 +108,7 @@ impl SyncedSession {
         let players = state.roster.listed_players();
         players
             .map(|(id, player)| {
-                let name = GString::from(&player.name);
+                let name = GString::from(&typed::displayable(&player.name));
                 (i64::from(id.0).to_variant(), name.to_variant())
             })
             .collect()

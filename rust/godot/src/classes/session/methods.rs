@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use godot::classes::FileAccess;
+use godot::classes::{ClassDb, FileAccess};
 use godot::{global::Error, prelude::*};
 use synced_protocol::mutation::Mutation;
 use synced_protocol::{
@@ -392,13 +392,23 @@ pub(super) fn host_options(options: &Options) -> Result<HostOptions, String> {
 }
 
 /// The scene rules that the plugin has written for this run or this export, if any.
-fn written_rules() -> Vec<u8> {
-    let exported = "res://addons/synced_node/scene_rules.json";
-    let path = std::env::var("SYNCED_HOST_RULES").unwrap_or_else(|_| exported.to_owned());
-    let read = || FileAccess::get_file_as_bytes(&path).to_vec();
-    FileAccess::file_exists(&path)
-        .then(read)
-        .unwrap_or_default()
+fn written_rules() -> Vec<Vec<u8>> {
+    // An export has one file for each scene that it contains.
+    let folder = "res://addons/synced_node/scene_rules";
+    let ask = |method| ClassDb::singleton().class_call_static("DirAccess", method, vslice![folder]);
+    let paths = match std::env::var("SYNCED_HOST_RULES") {
+        Ok(path) => vec![path],
+        Err(_) if ask("dir_exists_absolute").booleanize() => {
+            let names: PackedStringArray = ask("get_files_at").to();
+            let names = names.as_slice().iter();
+            names.map(|name| format!("{folder}/{name}")).collect()
+        }
+        Err(_) => Vec::new(),
+    };
+    let existing = paths.iter().filter(|path| FileAccess::file_exists(*path));
+    existing
+        .map(|path| FileAccess::get_file_as_bytes(path).to_vec())
+        .collect()
 }
 
 /// Disconnects all signals. The singleton outlives the script languages, but scripts' lambdas must

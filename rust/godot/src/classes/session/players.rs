@@ -74,8 +74,8 @@ impl SyncedSession {
     /// `player_id` of `0` means this player. Returns an empty string for an unknown player, and for
     /// a player without an identity.
     ///
-    /// An account's identity is the start of the SHA-256 hash of `account:` followed by the token's
-    /// `sub`. The device's key is `user://synced_node/device_key`. The environment variable
+    /// `synced players identity` prints an account's identity. The device's key is
+    /// `user://synced_node/device_key`. The environment variable
     /// `SYNCED_NODE_IDENTITY` selects a profile, like the option `identity`.
     #[func]
     fn get_player_identity(&self, #[opt(default = 0)] player_id: i64) -> GString {

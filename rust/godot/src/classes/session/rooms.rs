@@ -85,7 +85,7 @@ impl SyncedSession {
         code: GString,
         #[opt(default = &OptionalDictionary::default())] options: OptionalDictionary,
     ) -> Signal {
-        let code = code.to_string().parse::<RoomCode>();
+        let code = RoomCode::from_pasted(&code.to_string());
         if code.is_err() && context::session().with(|state| state.connection.is_offline()) {
             // A player's typing error is no error in the script, so it is reported like a refusal.
             context::session().with(|state| state.connection.set_fault(fault::MALFORMED_CODE));

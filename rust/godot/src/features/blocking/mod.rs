@@ -10,7 +10,7 @@ use std::{
 };
 
 use godot::prelude::*;
-use synced_protocol::{id::PlayerId, identity::PlayerIdentity, message::PlayerEntry};
+use synced_protocol::{id::PlayerId, identity::PlayerIdentity, message::PlayerEntry, typed};
 
 pub(crate) use self::file::parse_identity;
 use self::file::{BlockFile, Names};
@@ -86,10 +86,10 @@ impl Blocks {
                 .find(|entry| entry.0 == who)
                 .map(|entry| &entry.1);
             let name = player
-                .map(|player| &player.name)
-                .or(recent)
-                .map_or("", String::as_str);
-            self.file.set(who, to.then_some(name));
+                .map(|player| typed::displayable(&player.name))
+                .or(recent.cloned())
+                .unwrap_or_default();
+            self.file.set(who, to.then_some(&name));
         }
     }
 
@@ -101,7 +101,8 @@ impl Blocks {
         for (&id, player) in state.roster.listed_players() {
             if let Some(identity) = player.identity.filter(|_| id > self.newest) {
                 self.recent.truncate(RECENT_MAX - 1);
-                self.recent.push_front((identity, player.name.clone()));
+                self.recent
+                    .push_front((identity, typed::displayable(&player.name)));
                 self.newest = id;
             }
             let is_blocked = self.contains(state, player);

@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr};
 
 use synced_protocol::room::{RoomCode, RoomRequest};
-use synced_transport::{ServerAddress, Trust};
+use synced_transport::{ServerAddress, Trust, link_in};
 
 use super::connection::SessionConnection;
 
@@ -89,17 +89,26 @@ impl FromStr for Invitation {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let Some(rest) = text.trim().strip_prefix(Self::PREFIX) else {
-            return Err(format!("it does not begin with \"{}\"", Self::PREFIX));
-        };
         if text.len() > READ_BYTES_MAX {
             return Err(format!("it is longer than {READ_BYTES_MAX} bytes"));
         }
-        if !rest.bytes().all(|byte| byte.is_ascii_graphic()) {
+        let link = link_in(text).map_err(|fault| fault.to_string())?;
+        // Any word could be the name of a host.
+        if !text.to_ascii_lowercase().contains(Self::PREFIX) && !link.contains(['/', '#']) {
+            return Err(format!("it has no \"{}\"", Self::PREFIX));
+        }
+        if !link.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err("it contains a space, a line break or a special character".to_owned());
         }
-        let (path, suffix) = split_suffix(rest);
+        let (path, suffix) = split_suffix(&link);
+        if let Some((scheme, _)) = path.split_once("://") {
+            return Err(format!(
+                "it begins with \"{scheme}://\" instead of \"{}\"",
+                Self::PREFIX
+            ));
+        }
         let (hosts, code) = path.split_once('/').unwrap_or((path, ""));
+        let code = code.trim_end_matches('/');
         let server = format!("{hosts}{suffix}").parse::<ServerAddress>();
         let room = (!code.is_empty()).then(|| code.parse::<RoomCode>());
         Ok(Self {

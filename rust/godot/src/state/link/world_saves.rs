@@ -73,6 +73,8 @@ pub(crate) struct HostedWorld {
     pub scenes: Option<Sender<SceneDescription>>,
     /// The bans of the saved world and of this game, which the client's copy of the world lacks.
     pub bans: Vec<RoomBan>,
+    /// See [`ServerConfig::invitation_key`](synced_server_core::config::ServerConfig).
+    pub invitation_key: Arc<std::sync::OnceLock<String>>,
     /// The rest of what that copy lacks. Only the threads that save lock it, one after the other.
     pub supplement: Arc<Mutex<SaveSupplement>>,
 }

@@ -2,7 +2,7 @@
 
 use std::{
     env,
-    fs::{File, OpenOptions},
+    fs::File,
     io::{self, BufRead, BufReader, Seek, SeekFrom},
     path::PathBuf,
     process::{Child, Command, ExitStatus, Stdio},
@@ -187,7 +187,7 @@ impl ServerChild {
     }
 
     fn open_log(&self) -> io::Result<(File, File)> {
-        let log = OpenOptions::new()
+        let log = crate::files::private()
             .create(true)
             .append(true)
             .open(&self.log)?;

@@ -1,9 +1,6 @@
 //! The operator's folder of a cluster, and its file `cluster.toml`.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use synced_protocol::{id::ServerId, store::MemberAddress};
@@ -58,7 +55,7 @@ impl ClusterFolder {
     /// Fails if `cluster.toml` is missing or invalid.
     pub(crate) fn open(path: &Path) -> Result<Self, Failure> {
         let file = path.join(CLUSTER_FILE);
-        let text = fs::read_to_string(&file).map_err(|error| {
+        let text = crate::files::read_text(&file).map_err(|error| {
             Failure::configuration(format_args!(
                 "cannot read {}: {error}; pass the cluster's folder with --directory, or create \
                  a cluster with `synced cluster init`",

@@ -1,7 +1,5 @@
 //! `synced cluster move`: changes the addresses of a server.
 
-use std::fs;
-
 use synced_protocol::store::MemberAddress;
 use synced_server_core::requests::{AddServers, ListMembers, NewServers};
 
@@ -74,7 +72,7 @@ fn update_folder(
         if !path.exists() {
             continue;
         }
-        let before = fs::read_to_string(&path).map_err(|error| cannot_write(&path, error))?;
+        let before = crate::files::read_text(&path).map_err(|error| cannot_write(&path, error))?;
         let after = with_moved_server(&before, member.peer.server, old, new).map_err(|error| {
             Failure::configuration(format_args!(
                 "correct {}, then repeat this command: {error}",

@@ -3,7 +3,7 @@
 
 use std::{io, vec::Drain};
 
-use synced_protocol::store::{Durability, StoreWrite};
+use synced_protocol::store::{Durability, Lifecycle, StoreWrite};
 use synced_storage::Store;
 use synced_transport::WriteOutcome;
 
@@ -73,5 +73,8 @@ impl DiskWriter {
 fn takes_long(write: &StoreWrite) -> bool {
     let is_restored =
         write.snapshot.as_deref().is_some_and(Store::needs_file) && write.hard_state.is_some();
-    is_restored || write.entry_bytes() >= INLINE_BYTES_MAX || write.durability == Durability::Disk
+    is_restored
+        || write.lifecycle == Some(Lifecycle::Erase)
+        || write.entry_bytes() >= INLINE_BYTES_MAX
+        || write.durability == Durability::Disk
 }

@@ -5,9 +5,10 @@ use std::{
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicUsize, Ordering},
-        mpsc::{self, Receiver, Sender},
+        mpsc::{self, Receiver, RecvTimeoutError, Sender},
     },
     thread::{self, JoinHandle},
+    time::Duration,
 };
 
 use synced_protocol::store::StoreWrite;
@@ -19,6 +20,8 @@ use super::report::WriteReport;
 const BATCH_WRITES_MAX: usize = 4096;
 /// A disk that falls more than this many bytes behind counts as failed.
 pub(super) const WAITING_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// How often a store without writes continues an erasure.
+const ERASURE_INTERVAL: Duration = Duration::from_millis(20);
 /// The bytes charged for each write in addition to its content.
 const WRITE_OVERHEAD_BYTES: usize = 256;
 
@@ -62,12 +65,12 @@ impl WriteQueue {
         *self.shared.store() = Some(store);
     }
 
-    /// Takes the store back if the queue is empty.
+    /// Takes the store back if the queue is empty, and no erasure is unfinished.
     pub(super) fn take_back(&self) -> Option<Store> {
         if self.shared.waiting_bytes.load(Ordering::Acquire) > 0 {
             return None;
         }
-        self.shared.store().take()
+        self.shared.store().take_if(|store| !store.is_erasing())
     }
 
     /// Adds a write, without waiting.
@@ -104,8 +107,13 @@ impl SharedStore {
     }
 
     fn write(&self, waiting: &Receiver<StoreWrite>, report: &WriteReport) {
-        while let Ok(first) = waiting.recv() {
-            let mut writes = vec![first];
+        let mut wait = Duration::MAX;
+        loop {
+            let mut writes = match waiting.recv_timeout(wait) {
+                Ok(first) => vec![first],
+                Err(RecvTimeoutError::Timeout) => Vec::new(),
+                Err(RecvTimeoutError::Disconnected) => return,
+            };
             writes.extend(waiting.try_iter().take(BATCH_WRITES_MAX));
             let Some(mut store) = self.store().take() else {
                 return;
@@ -113,10 +121,17 @@ impl SharedStore {
             if let Err(error) = store.write_all(&writes) {
                 return report.send(Err(self.failure.get_or_init(|| error.to_string()).clone()));
             }
+            wait = if store.is_erasing() {
+                ERASURE_INTERVAL
+            } else {
+                Duration::MAX
+            };
             *self.store() = Some(store);
             let bytes = writes.iter().map(bytes_of).sum();
             self.waiting_bytes.fetch_sub(bytes, Ordering::Release);
-            report.send(Ok(writes.last().map(|write| write.id).unwrap_or_default()));
+            if let Some(last) = writes.last() {
+                report.send(Ok(last.id));
+            }
         }
     }
 }

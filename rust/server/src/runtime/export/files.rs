@@ -150,7 +150,7 @@ impl Sink for FileSink {
             None => self.path(room, 1),
         };
         let lines = batch.events.join("\n") + "\n";
-        OpenOptions::new()
+        crate::files::private()
             .create(true)
             .append(true)
             .open(&path)?

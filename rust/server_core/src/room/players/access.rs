@@ -1,6 +1,8 @@
 //! Checks a new player against the room's password, and against the rooms that its token names.
 
-use synced_protocol::{message::JoinKeyHash, room::RoomRefusal, time::Micros};
+use std::net::IpAddr;
+
+use synced_protocol::{message::JoinKeyHash, room::RoomRefusal, time::Micros, typed};
 
 use crate::{
     directory::record::RoomSettings,
@@ -9,6 +11,7 @@ use crate::{
         attempts::{Attempt, Requesters},
         port::PlayerPort,
     },
+    room::io::RoomIo,
 };
 
 pub(crate) fn check_access(
@@ -29,7 +32,8 @@ pub(crate) fn check_access(
         return Err(RoomRefusal::NotAllowed);
     }
     let Some(expected) = settings.and_then(|settings| settings.password) else {
-        return Ok(());
+        // A player with a password expects to meet only those who know it.
+        return password.is_empty().ok_or(RoomRefusal::WrongPassword);
     };
 
     // A client tries without a password first, to learn whether it must ask the player for one.
@@ -40,9 +44,20 @@ pub(crate) fn check_access(
         return Err(RoomRefusal::TooManyAttempts);
     }
     // The hashes are keyed, so the time of the comparison reveals nothing about the password.
-    if given != expected {
+    // An earlier release has stored a password as it was typed.
+    if given != expected && port.password_hash(&typed::password(password)) != Some(expected) {
         return Err(RoomRefusal::WrongPassword);
     }
     port.ledger.refund_attempt(who, Attempt::Guess);
     Ok(())
+}
+
+/// Whether a player may join a hosted game that has opened its port to the internet.
+pub(super) fn is_invited(token: &str, ip: IpAddr, io: &RoomIo<'_>) -> bool {
+    let hash = |key| io.gateway.port().password_hash(key);
+    let key = io.config.invitation_key.get();
+    // A router forwards only IPv4, and the players of a carrier have IPv6 aliases.
+    let is_far = matches!(ip.to_canonical(), IpAddr::V4(ip)
+        if !(ip.is_private() || ip.is_loopback() || ip.is_link_local()));
+    key.is_none_or(|key| !is_far || hash(token) == hash(key))
 }

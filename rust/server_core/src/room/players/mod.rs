@@ -1,7 +1,6 @@
 //! The players of a room as one server sees them: joining, resuming and leaving.
 
 pub(super) mod access;
-mod identity;
 mod recent_redirects;
 pub(super) mod resume_tokens;
 mod sessions;
@@ -45,6 +44,7 @@ use crate::{
         event::ConnectionState,
         ledger::price,
     },
+    identity,
     secret::Secret,
     stats::ServerStats,
 };
@@ -323,19 +323,29 @@ impl Players {
         if known.is_some() && expiry.is_none() {
             return Some(Grant::default());
         }
+        if !access::is_invited(&hello.token.0, io.gateway.address(id)?.0.ip(), io) {
+            let refusal = Refusal::Token(TokenFault::NotInvited);
+            io.gateway.refuse(io.now, id, refusal, "");
+            return None;
+        }
         match io
             .gateway
             .port_mut()
             .admission
             .verify(&hello.token.0, expiry)
         {
-            TokenVerdict::Valid(grant) => Some(*grant),
+            TokenVerdict::Valid(grant) if grant.admission.is_none() => Some(*grant),
+            TokenVerdict::Valid(grant)
+                if let identity @ Some(_) = io.directory.identity_of(&grant.subject) =>
+            {
+                Some(Grant { identity, ..*grant })
+            }
             TokenVerdict::Refused { fault, detail } => {
                 io.gateway
                     .refuse(io.now, id, Refusal::Token(fault), &detail);
                 None
             }
-            TokenVerdict::Undecided => {
+            TokenVerdict::Valid(_) | TokenVerdict::Undecided => {
                 io.gateway.retry_hello(io.now, id, hello.clone());
                 None
             }

@@ -111,7 +111,8 @@ fn look_up<'a>(name: &str, io: &RoomIo<'a>) -> Result<&'a RoomRecord, RoomFault>
     let found = match code {
         Some(code) => state.joinable(code),
         None if name == "default" => state.room(GroupId::DEFAULT_ROOM),
-        None => state.by_name(name, &io.game().name),
+        // The log of an earlier format has no reason for an ambiguous name.
+        None => state.by_name(name, &io.game().name).unwrap_or_default(),
     };
     let is_visible = |room: &&RoomRecord| {
         io.directory.game_of(room, io.config, io.cluster).name == io.game().name

@@ -41,6 +41,7 @@ impl TokenVerifier for Letters {
             roles: vec![Role::new("guest")],
             rooms: None,
             may_create_rooms: true,
+            identity: None,
             admission: Some(Admission {
                 account,
                 resumes_until: self.resumes_until,

@@ -161,6 +161,7 @@ impl SceneRulesFile {
         struct Version {
             protocol: u16,
         }
+        let text = text.trim_start_matches('\u{feff}');
         let Version { protocol } = serde_json::from_str(text)
             .map_err(|error| format!("not a scene rules file: {error}"))?;
         if protocol < FIRST_RELEASED_PROTOCOL {

@@ -26,8 +26,9 @@ use super::{
 /// What a hosting game tells its server about its scenes.
 #[derive(Debug)]
 pub enum SceneDescription {
-    /// The text of an exported [`SceneRulesFile`]. It must precede all other descriptions.
-    File(Vec<u8>),
+    /// The texts of exported [`SceneRulesFile`]s, which add up. They must precede all other
+    /// descriptions.
+    Files(Vec<Vec<u8>>),
     /// An authored node, as the host would declare it.
     Node {
         /// The declaration, with the values that guests may not replace.
@@ -125,7 +126,7 @@ impl HostedScenes {
         let mut steps = Vec::new();
         while let Ok(description) = self.descriptions.try_recv() {
             match description {
-                SceneDescription::File(text) => self.load(&text, world),
+                SceneDescription::Files(texts) => self.load(&texts, world),
                 SceneDescription::Node {
                     spawn,
                     is_continued,
@@ -155,11 +156,19 @@ impl HostedScenes {
         steps.into_iter().map(Transaction::from).collect()
     }
 
-    fn load(&mut self, text: &[u8], world: &World) {
-        match SceneRulesFile::parse(&String::from_utf8_lossy(text)) {
-            Ok(mut file) => {
-                // Balances and players' data are features of dedicated servers.
-                file.balances.clear();
+    fn load(&mut self, texts: &[Vec<u8>], world: &World) {
+        // Balances and players' data are features of dedicated servers.
+        let all = texts
+            .iter()
+            .try_fold(SceneRulesFile::default(), |mut all, text| {
+                let mut file = SceneRulesFile::parse(&String::from_utf8_lossy(text))?;
+                all.protocol = file.protocol;
+                all.opened.append(&mut file.opened);
+                all.scenes.append(&mut file.scenes);
+                Ok::<_, String>(all)
+            });
+        match all {
+            Ok(file) => {
                 let mut rules = SceneRules::new(file);
                 rules.adapt_to(world);
                 self.rules = partial(rules);
