@@ -298,7 +298,10 @@ func _join(code: String) -> void:
 	if "://" in code or "#" in code:
 		accept_invitation(code)
 	elif "." in code.strip_edges().trim_suffix(".") or ":" in code:
-		_connect_directly(code.strip_edges())
+		if _password.text:
+			_show_error("wrong_password", "")
+		else:
+			_connect_directly(code.strip_edges())
 	elif _has_rooms():
 		_enter(SyncedSession.join_room.bind(code, {password = _password.text}.merged(connection_options)))
 	else:

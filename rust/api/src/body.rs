@@ -42,9 +42,11 @@ impl<S: Sync, T: DeserializeOwned, const BYTES_MAX: usize> FromRequest<S>
         if let Some(arguments) = audited {
             arguments.record(json);
         }
-        let value = serde_json::from_slice(json);
-        value
-            .map(Self)
-            .map_err(|error| ApiError::bad_request(format_args!("invalid request: {error}")))
+        let invalid = |error| ApiError::bad_request(format_args!("invalid request: {error}"));
+        let mut parser = serde_json::Deserializer::from_slice(json);
+        let value = serde_path_to_error::deserialize(&mut parser);
+        let value = value.map_err(|error| invalid(error.to_string()))?;
+        parser.end().map_err(|error| invalid(error.to_string()))?;
+        Ok(Self(value))
     }
 }

@@ -61,6 +61,10 @@ impl Guard {
             let message = "too many requests: try again in a second";
             ApiError::new(StatusCode::TOO_MANY_REQUESTS, message).into_response()
         };
+        if access == Access::ReadOnly {
+            // The dashboard then offers no actions.
+            (response.headers_mut()).insert(READ_ONLY, HeaderValue::from(1));
+        }
         for (name, value) in [
             (header::CACHE_CONTROL, "no-store"),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),

@@ -43,8 +43,9 @@ pub use self::{
     monitoring::{Monitor, Sample},
     routes::{
         internal::{ApiTokens, GetTokens},
-        players::{Kicked, PlayerList, Unban},
+        players::{BanList, Kicked, ListBans, PlayerList, Unban},
         reports::ReportVoice,
+        rooms::Closed,
         servers::DrainServer,
         stored_data::{Assign, IdentityAction, IdentityPage, RoomFailure, SearchIdentity},
         worlds::BackUp,

@@ -31,10 +31,10 @@ impl FromStr for RoomName {
     type Err = <RoomCode as FromStr>::Err;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        Ok(Self(if text == "default" {
+        Ok(Self(if text.trim().eq_ignore_ascii_case("default") {
             None
         } else {
-            Some(text.parse()?)
+            Some(RoomCode::from_pasted(text)?)
         }))
     }
 }

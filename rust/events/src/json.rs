@@ -17,6 +17,8 @@ use synced_protocol::{
 };
 use synced_world::{Node, Property, World};
 
+use crate::floats::Floats;
+
 /// Players choose the names, and each change repeats the path of its node.
 const PATH_BYTES_MAX: usize = 1024;
 
@@ -174,20 +176,20 @@ impl Serialize for JsonValue<'_> {
             Value::Nil => out.serialize_none(),
             Value::Bool(content) => content.serialize(out),
             Value::Int(content) => content.serialize(out),
-            Value::Float(content) => content.serialize(out),
+            Value::Float(content) => Floats(content).serialize(out),
             Value::String(content) | Value::StringName(content) | Value::NodePath(content) => {
                 content.serialize(out)
             }
-            Value::Vector2(content) => content.serialize(out),
+            Value::Vector2(content) => Floats(content).serialize(out),
             Value::Vector2i(content) => content.serialize(out),
-            Value::Vector3(content) => content.serialize(out),
+            Value::Vector3(content) => Floats(content).serialize(out),
             Value::Vector3i(content) => content.serialize(out),
             Value::Vector4(content) | Value::Quaternion(content) | Value::Color(content) => {
-                content.serialize(out)
+                Floats(content).serialize(out)
             }
-            Value::Basis(content) => content.serialize(out),
-            Value::Transform2D(content) => content.serialize(out),
-            Value::Transform3D(content) => content.serialize(out),
+            Value::Basis(content) => Floats(content).serialize(out),
+            Value::Transform2D(content) => Floats(content).serialize(out),
+            Value::Transform3D(content) => Floats(content).serialize(out),
             Value::Node(_) if *self.0 == synced_protocol::dormant::SEALED => {
                 "sealed".serialize(out)
             }
@@ -195,13 +197,13 @@ impl Serialize for JsonValue<'_> {
             Value::PackedByteArray(content) => hexadecimal::encode(content).serialize(out),
             Value::PackedInt32Array(content) => content.serialize(out),
             Value::PackedInt64Array(content) => content.serialize(out),
-            Value::PackedFloat32Array(content) => content.serialize(out),
-            Value::PackedFloat64Array(content) => content.serialize(out),
+            Value::PackedFloat32Array(content) => Floats(&content[..]).serialize(out),
+            Value::PackedFloat64Array(content) => Floats(&content[..]).serialize(out),
             Value::PackedStringArray(content) => content.serialize(out),
-            Value::PackedVector2Array(content) => content.serialize(out),
-            Value::PackedVector3Array(content) => content.serialize(out),
+            Value::PackedVector2Array(content) => Floats(&content[..]).serialize(out),
+            Value::PackedVector3Array(content) => Floats(&content[..]).serialize(out),
             Value::PackedVector4Array(content) | Value::PackedColorArray(content) => {
-                content.serialize(out)
+                Floats(&content[..]).serialize(out)
             }
             Value::Array(items) => out.collect_seq(items.iter().map(value)),
             Value::Dictionary(pairs) => {
@@ -212,12 +214,15 @@ impl Serialize for JsonValue<'_> {
                     out.collect_seq(converted)
                 }
             }
-            Value::Body(body) => out.collect_map([
-                ("position", &body.position[..]),
-                ("rotation", &body.rotation),
-                ("linear_velocity", &body.linear_velocity),
-                ("angular_velocity", &body.angular_velocity),
-            ]),
+            Value::Body(body) => out.collect_map(
+                [
+                    ("position", &body.position[..]),
+                    ("rotation", &body.rotation),
+                    ("linear_velocity", &body.linear_velocity),
+                    ("angular_velocity", &body.angular_velocity),
+                ]
+                .map(|(name, numbers)| (name, Floats(numbers))),
+            ),
         }
     }
 }
@@ -255,7 +260,10 @@ mod tests {
     fn values_become_plain_json() {
         let (one, text) = (Value::Int(1), Value::String("1".to_owned()));
         for (given, expected) in [
-            (Value::Vector3([0.1, 1.0, f32::INFINITY]), "[0.1,1.0,null]"),
+            (
+                Value::Vector3([0.1, 1.0, f32::INFINITY]),
+                r#"[0.1,1.0,"inf"]"#,
+            ),
             (Value::Node(NodeId(255)), r#""00000000000000ff""#),
             (
                 Value::Dictionary(vec![(one.clone(), Value::Nil)]),

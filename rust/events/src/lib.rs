@@ -10,6 +10,7 @@ mod cloud_event;
 mod cursor;
 mod exporter;
 mod feed;
+mod floats;
 mod history;
 pub mod json;
 pub mod recording;

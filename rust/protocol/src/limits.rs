@@ -59,6 +59,8 @@ pub const MAX_GAME_BYTES: usize = 64;
 /// The maximum length of a rejection [reason](crate::short_text::Reason) from the game's rules, in
 /// bytes.
 pub const MAX_REASON_BYTES: usize = 95;
+/// The maximum length of an operator's reason for a kick or a ban, in characters.
+pub const MAX_OPERATOR_REASON_CHARS: usize = 1_000;
 /// The maximum length of a player's signed token, in bytes.
 pub const MAX_TOKEN_BYTES: usize = 8 * 1024;
 /// The maximum number of roles per player.

@@ -105,7 +105,10 @@ impl RoomBan {
     /// Returns the answer of `room` to the client, at the session time `now`.
     #[must_use]
     pub fn refusal(&self, now: Micros, room: Option<RoomCode>) -> Refusal {
-        let (reason, minutes) = (self.reason, self.until.since(now).0.div_ceil(60_000_000));
+        let (reason, minutes) = (
+            self.reason.to_string(),
+            self.until.since(now).0.div_ceil(60_000_000),
+        );
         match self.by {
             None => Refusal::Removed { reason, minutes: 0 },
             Some(_) => Refusal::Banned {

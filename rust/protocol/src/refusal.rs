@@ -8,7 +8,6 @@ use crate::{
     bounded,
     id::mix,
     room::{RoomCode, RoomRefusal},
-    short_text::Reason,
 };
 
 /// Why a handshake failed.
@@ -42,7 +41,8 @@ pub enum Refusal {
     /// The server's operator has kicked or banned the player, or another player has kicked it.
     Removed {
         /// The reason that was given, which may be empty.
-        reason: Reason,
+        #[serde(deserialize_with = "crate::bounded::text")]
+        reason: String,
         /// The number of minutes until the player may join again.
         minutes: u32,
     },
@@ -51,7 +51,8 @@ pub enum Refusal {
     /// The host or a moderator has banned the player from one room.
     Banned {
         /// The reason that was given, which may be empty.
-        reason: Reason,
+        #[serde(deserialize_with = "crate::bounded::text")]
+        reason: String,
         /// The number of minutes until the player may join again.
         minutes: u32,
         /// The room, or `None` for the default room.

@@ -1,5 +1,6 @@
 //! The one entrance for names and passwords as people type and paste them.
 
+use unicase::UniCase;
 use unicode_normalization::UnicodeNormalization as _;
 
 /// Returns text as one line, without the characters that hide text or reorder it, and without
@@ -14,15 +15,18 @@ pub fn displayable(text: &str) -> String {
             )
             || matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}')
     };
-    let visible = text.chars().filter(|letter| !is_invisible(letter));
+    let spaced = text.replace('\t', " ");
+    let visible = spaced.chars().filter(|letter| !is_invisible(letter));
     visible.collect::<String>().trim().to_owned()
 }
 
 /// Returns what names have in common that differ only in case, surrounding spaces or Unicode form.
 #[must_use]
 pub fn name_key(name: &str) -> String {
-    let lower = displayable(name).nfkc().collect::<String>().to_lowercase();
-    lower.nfkc().collect()
+    // A keyboard may or may not add a soft hyphen, or the selector of an emoji's style.
+    let is_optional = |letter| matches!(letter, '\u{ad}' | '\u{fe00}'..='\u{fe0f}');
+    let plain: String = displayable(name).replace(is_optional, "").nfkc().collect();
+    UniCase::new(plain).to_folded_case().nfkc().collect()
 }
 
 /// Returns a password without surrounding spaces, in one Unicode form. One that has nothing else
@@ -58,6 +62,14 @@ mod tests {
             "Ｃａｆé",
         ] {
             assert_eq!(name_key(form), name_key("Café"), "{form:?}");
+        }
+        for (one, other) in [
+            ("Straße", "STRASSE"),
+            ("ΟΔΟΣ", "οδοσ"),
+            ("❤\u{fe0f}", "❤"),
+            ("a\tb", "a b"),
+        ] {
+            assert_eq!(name_key(one), name_key(other));
         }
         assert_ne!(name_key("Cafe"), name_key("Café"));
     }

@@ -9,14 +9,6 @@ use std::{
 
 use crate::exit::Failure;
 
-/// Reads a file that a person may have saved: UTF-8, or what its byte order mark says.
-pub(crate) fn read_text(path: &Path) -> io::Result<String> {
-    match encoding_rs::UTF_8.decode(&fs::read(path)?) {
-        (text, _, false) => Ok(text.into_owned()),
-        _ => Err(io::Error::other("it is not valid text: save it as UTF-8")),
-    }
-}
-
 /// The options of a file that only its owner can read, if it is created.
 pub(crate) fn private() -> OpenOptions {
     let mut options = OpenOptions::new();

@@ -14,8 +14,6 @@ mod runtime;
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
-
 use crate::{
     cli::{Cli, Command},
     commands::{cluster, maintenance, mods, players, rooms, serve, status, token},
@@ -26,7 +24,7 @@ fn main() -> ExitCode {
     runtime::allocator::configure();
     #[cfg(windows)]
     runtime::windows_timer::wake_within(1);
-    let done = match Cli::parse().command {
+    let done = match Cli::read().command {
         Command::Serve(flags) => serve::run(&flags),
         Command::Cluster(command) => cluster::run(command),
         Command::Status(options) => status::show(&options),

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use synced_protocol::{
+    hexadecimal,
     identity::PlayerIdentity,
     limits::MAX_NAME_BYTES,
     message::{AccountHash, NetworkHash, Refusal},
     moderation::KnownPlayer,
-    short_text::Reason,
     time::Micros,
 };
 use synced_world::Player;
@@ -65,19 +66,25 @@ pub struct Ban {
     pub(crate) who: String,
     pub(crate) target: BanTarget,
     pub(crate) until: Micros,
-    pub(crate) reason: Reason,
+    pub(crate) reason: String,
 }
 
 impl Ban {
     /// Returns `None` for the server's own machine.
-    pub(crate) fn new(who: &str, target: BanTarget, until: Micros, reason: Reason) -> Option<Self> {
+    pub(crate) fn new(who: &str, target: BanTarget, until: Micros, reason: &str) -> Option<Self> {
         (target != BanTarget::Network(NetworkHash::UNKNOWN)).then(|| Self {
             // The length of an account is unlimited, but that of a log entry is not.
             who: who.chars().take(MAX_NAME_BYTES).collect(),
             target,
             until,
-            reason,
+            reason: reason.to_owned(),
         })
+    }
+
+    /// A ban that replaces this one has another id, so that an outdated list cannot lift it.
+    pub(crate) fn id(&self) -> String {
+        let text = serde_json::json!([self.target, self.until]).to_string();
+        hexadecimal::encode(&digest(&SHA256, text.as_bytes()).as_ref()[..6])
     }
 
     /// Returns the remaining seconds, rounded up.
@@ -87,7 +94,7 @@ impl Ban {
 
     pub(crate) fn refusal(&self, now: Micros) -> Refusal {
         Refusal::Removed {
-            reason: self.reason,
+            reason: self.reason.clone(),
             minutes: self.seconds_left(now).div_ceil(60),
         }
     }
@@ -126,16 +133,14 @@ impl BanList {
             .max_by_key(|ban| ban.until)
     }
 
-    /// Whether the target is banned for at least as long.
-    pub(crate) fn covers(&self, ban: &Ban) -> bool {
-        self.0
-            .get(&ban.target)
-            .is_some_and(|existing| existing.until >= ban.until)
+    /// Returns the ban of the same target, if it lasts at least as long.
+    pub(crate) fn covering(&self, ban: &Ban) -> Option<&Ban> {
+        (self.0.get(&ban.target)).filter(|existing| existing.until >= ban.until)
     }
 
     /// A ban never shortens another one, which must be lifted first.
     pub(crate) fn insert(&mut self, ban: Ban) {
-        if !self.covers(&ban) {
+        if self.covering(&ban).is_none() {
             self.0.insert(ban.target, ban);
         }
     }

@@ -175,6 +175,7 @@ pub use socket::simulated::{PacketNetwork, PacketSocket};
 pub use stats::{TransportCounters, TransportStats};
 pub use tls::{
     crypto::crypto_provider,
+    files::read_text,
     fingerprint::{Fingerprint, InvalidFingerprint},
     first_contact::FirstContact,
     identity::{CERTIFICATE_FILE, KEY_FILE, ServerIdentity},

@@ -24,6 +24,7 @@ macro_rules! files {
 const FILES: &[(&str, &str)] = &files![
     "actions.js",
     "api.js",
+    "bans.js",
     "chart.js",
     "cluster.js",
     "dialog.js",
@@ -35,6 +36,7 @@ const FILES: &[(&str, &str)] = &files![
     "overview.js",
     "players.js",
     "plot.js",
+    "refusal.js",
     "reports.js",
     "room.js",
     "rooms.js",

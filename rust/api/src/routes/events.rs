@@ -24,8 +24,8 @@ use crate::{
     state::ApiState,
 };
 
-/// How long a stream may be silent. Proxies and clients give up on a longer silence.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
+/// How long a stream may be silent. The dashboard marks its values as old after three times this.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(400);
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()

@@ -7,8 +7,8 @@ use axum::{
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use synced_server_core::requests::{
-    ActiveBan, AddBan, DEFAULT_ROOM, Empty, FindBans, GetStatus, Kick, LiftBan, LiftRoomBan,
-    ListPlayers, Player, RemovedPlayer,
+    ActiveBan, AddBan, DEFAULT_ROOM, Empty, FindBan, GetStatus, Kick, LiftBan, LiftRoomBan,
+    ListPlayers, ListRoomBans, Player, RemovedPlayer,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -43,22 +43,36 @@ pub struct PlayerList {
 pub struct Kicked {
     /// Empty if a ban matches no connected player.
     pub removed: Vec<RemovedPlayer>,
-    /// Whether a ban was added.
+    /// Whether a ban was added. It is not if a longer one exists.
     pub banned: bool,
+    /// The ban that is now in force, if one was requested.
+    pub ban: Option<ActiveBan>,
     /// The servers that have missed a kick. Empty for a ban, which they apply when they are back.
     pub failures: Vec<ServerFailure>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-struct BanList {
-    bans: Vec<ActiveBan>,
+/// The active bans.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct BanList {
+    /// The bans from all rooms, by name.
+    pub bans: Vec<ActiveBan>,
+    /// The bans by hosts and moderators: those of the requested room, or else of the loaded rooms.
+    pub room_bans: Vec<ActiveBan>,
 }
 
-/// Lifts the bans with a name or on an address.
+/// Lists the bans.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListBans {
+    /// The code of a room, which need not be loaded, or `default`.
+    pub room: Option<String>,
+}
+
+/// Lifts one ban.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Unban {
-    /// The `who` of the ban, or an IP address. In a room, a player's former id, identity or name.
+    /// The `id` or the `who` of the ban, or an IP address. In a room, also a player's identity.
     pub who: String,
     /// The code of the room whose host or moderator has banned the player, or `default`.
     pub room: Option<String>,
@@ -118,21 +132,22 @@ async fn kick_players(
     let ban = responses
         .answers()
         .find_map(|(_, answer)| answer.ban.clone());
-    let (banned, failures) = match ban {
-        Some(ban) => {
-            cluster::ask_leader(&state, AddBan { ban }).await?;
-            (true, Vec::new())
-        }
+    let (outcome, failures) = match ban {
+        Some(ban) => (
+            Some(cluster::ask_leader(&state, AddBan { ban }).await?),
+            Vec::new(),
+        ),
         None if removed.is_empty() => {
             let unknown = || ApiError::not_found(kick.no_match());
             let error = responses.rejection().unwrap_or_else(unknown);
             return Err(unless_uncertain(error, &responses.failures()));
         }
-        None => (false, responses.failures()),
+        None => (None, responses.failures()),
     };
     Ok(Json(Kicked {
         removed,
-        banned,
+        banned: outcome.as_ref().is_some_and(|outcome| outcome.banned),
+        ban: outcome.map(|outcome| outcome.ban),
         failures,
     }))
 }
@@ -160,20 +175,43 @@ impl Endpoint for Kick {
 }
 
 /// Lists the active bans.
-#[utoipa::path(get, path = "/v1/bans", tag = "players", responses(
-    (status = 200, description = "The bans, by name", body = BanList),
-))]
-async fn list_bans(State(state): State<ApiState>) -> Result<Json<BanList>, ApiError> {
+#[utoipa::path(get, path = "/v1/bans", tag = "players",
+    params(("room" = Option<String>, Query,
+        description = "The code of a room, which need not be loaded, or `default`")),
+    responses((status = 200, description = "The bans, by name", body = BanList)),
+)]
+async fn list_bans(
+    State(state): State<ApiState>,
+    Query(ListBans { room }): Query<ListBans>,
+) -> Result<Json<BanList>, ApiError> {
     let mut bans = state.ask_here(GetStatus {}).await?.bans;
+    let mut room_bans = match room {
+        Some(room) => cluster::ask_leader(&state, ListRoomBans { room: room.into() }).await?,
+        None => {
+            (cluster::ask_all(&state, GetStatus {}).await?).distinct(|status| &status.room_bans)
+        }
+    };
     bans.sort();
-    Ok(Json(BanList { bans }))
+    room_bans.sort();
+    Ok(Json(BanList { bans, room_bans }))
+}
+
+impl Endpoint for ListBans {
+    type Answer = BanList;
+
+    fn call(&self) -> Call {
+        match &self.room {
+            Some(room) => Call::get(format!("/v1/bans?room={room}")),
+            None => Call::get("/v1/bans"),
+        }
+    }
 }
 
 /// Lifts a ban.
 #[utoipa::path(delete, path = "/v1/bans", tag = "players",
     params(
-        ("who" = String, Query, description = "The `who` of the ban, or an IP address. With \
-            `room`, the player's former id, identity or name"),
+        ("who" = String, Query, description = "The `id` of the ban, or its `who` or an IP \
+            address if that matches only one. With `room`, also the player's identity"),
         ("room" = Option<String>, Query,
             description = "For a ban by a host or a moderator: the room's code, or `default`"),
     ),
@@ -188,10 +226,8 @@ async fn lift_ban(
         let request = LiftRoomBan { room, key, who };
         return cluster::ask_leader(&state, request).await.map(Json);
     }
-    for ban in cluster::ask_leader(&state, FindBans { who }).await? {
-        cluster::ask_leader(&state, LiftBan { ban }).await?;
-    }
-    Ok(Json(Empty {}))
+    let ban = cluster::ask_leader(&state, FindBan { who }).await?;
+    cluster::ask_leader(&state, LiftBan { ban }).await.map(Json)
 }
 
 impl Endpoint for Unban {

@@ -7,8 +7,8 @@ use axum::{
 use serde::{Deserialize, Serialize};
 use synced_protocol::hexadecimal;
 use synced_server_core::requests::{
-    AddBan, BanReported, BanTerms, DismissReport, Empty, GetReport, GetReportVoice, ListReports,
-    ReportDetails, Reports,
+    AddBan, BanReported, BanTerms, Banned, DismissReport, Empty, GetReport, GetReportVoice,
+    ListReports, ReportDetails, Reports,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -104,19 +104,19 @@ impl Endpoint for GetReportVoice {
 /// Bans the reported player, who need not be connected. The report is kept.
 #[utoipa::path(post, path = "/v1/reports/{report}/ban", tag = "reports", request_body = BanTerms,
     params(("report" = String, Path, description = "The report's id")),
-    responses((status = 200, description = "The ban is committed", body = Empty)),
+    responses((status = 200, description = "The player is banned", body = Banned)),
 )]
 async fn ban_reported_player(
     State(state): State<ApiState>,
     Path(report): Path<String>,
     JsonBody(terms): JsonBody<BanTerms>,
-) -> Result<Json<Empty>, ApiError> {
+) -> Result<Json<Banned>, ApiError> {
     let ban = cluster::ask_leader(&state, BanReported { report, terms }).await?;
     cluster::ask_leader(&state, AddBan { ban }).await.map(Json)
 }
 
 impl Endpoint for BanReported {
-    type Answer = Empty;
+    type Answer = Banned;
 
     fn call(&self) -> Call {
         Call::post(format!("/v1/reports/{}/ban", self.report), &self.terms)

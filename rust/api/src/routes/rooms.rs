@@ -1,5 +1,7 @@
 //! Lists, creates, moves and closes rooms.
 
+use std::time::Duration;
+
 use axum::{
     Json,
     extract::{Path, Query, State},
@@ -10,12 +12,14 @@ use ring::{
     digest,
     rand::{self, SystemRandom},
 };
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use synced_protocol::hexadecimal;
 use synced_server_core::requests::{
     CloseRoom, CreateRoom, Empty, GetLedRooms, GetRoom, GetTicket, InRoom, ListRooms, Move,
     NewRoom, Room, RoomActivity, RoomPage, RoomRef, Ticket, Transfer, Transferred,
 };
+use tokio::time::{self, Instant};
+use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
@@ -23,8 +27,12 @@ use crate::{
     cluster,
     endpoint::{Call, Endpoint, room_path},
     error::ApiError,
+    limits,
     state::ApiState,
 };
+
+/// How often a transfer of leadership is checked, and repeated if it has failed.
+const TRANSFER_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::default()
@@ -40,6 +48,13 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 struct CloseQuery {
     #[serde(default)]
     force: bool,
+}
+
+/// A room is closed.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Closed {
+    /// Whether this request has closed it.
+    pub was_open: bool,
 }
 
 /// Lists the rooms, up to 500 per page. The first page starts with the default room.
@@ -85,7 +100,7 @@ async fn get_room(
 #[utoipa::path(post, path = "/v1/rooms", tag = "rooms", request_body = NewRoom,
     params(("Idempotency-Key" = Option<String>, Header,
         description = "Any unique text. While the room is open, a request with the same key \
-            returns it")),
+            and settings returns it. Other settings are refused")),
     responses((status = 201, description = "The room", body = Room)),
 )]
 async fn create_room(
@@ -135,20 +150,21 @@ pub(super) fn request_key(headers: &HeaderMap) -> Result<Vec<u8>, ApiError> {
         ("force" = Option<bool>, Query,
             description = "Close the room at once, and give up its transactions with other rooms"),
     ),
-    responses((status = 200, description = "The room is closed", body = Empty)),
+    responses((status = 200, description = "The room is closed", body = Closed)),
 )]
 async fn close_room(
     State(state): State<ApiState>,
     Path(room): Path<String>,
     Query(CloseQuery { force }): Query<CloseQuery>,
-) -> Result<Json<Empty>, ApiError> {
-    let room = room.into();
-    let closed = cluster::ask_leader(&state, CloseRoom { room, force }).await;
-    closed.map(Json)
+) -> Result<Json<Closed>, ApiError> {
+    let room = RoomRef::from(room);
+    let was_open = state.ask_here(GetRoom { room: room.clone() }).await.is_ok();
+    cluster::ask_leader(&state, CloseRoom { room, force }).await?;
+    Ok(Json(Closed { was_open }))
 }
 
 impl Endpoint for CloseRoom {
-    type Answer = Empty;
+    type Answer = Closed;
 
     fn call(&self) -> Call {
         Call::delete(format!("/v1/rooms/{}?force={}", self.room, self.force))
@@ -188,18 +204,36 @@ impl Endpoint for InRoom<Move> {
     }
 }
 
-/// Makes another of a room's servers its leader.
+/// Makes another of a room's servers its leader, and keeps the room there.
 #[utoipa::path(post, path = "/v1/rooms/{room}/transfer", tag = "rooms", request_body = Transfer,
     params(("room" = String, Path, description = "The room's code, or `default`")),
-    responses((status = 202, description = "The transfer has begun", body = Transfer)),
+    responses((status = 200, description = "The server `to` leads", body = Transferred)),
 )]
 async fn transfer_room(
     State(state): State<ApiState>,
     Path(room): Path<String>,
     JsonBody(body): JsonBody<Transfer>,
-) -> Result<(StatusCode, Json<Transferred>), ApiError> {
-    let transfer = cluster::ask_leader(&state, InRoom::new(room, body)).await?;
-    Ok((StatusCode::ACCEPTED, Json(transfer)))
+) -> Result<Json<Transferred>, ApiError> {
+    let ask = |body| cluster::ask_leader(&state, InRoom::new(room.clone(), body));
+    let (first, deadline) = (ask(body).await?, Instant::now() + limits::LEADER_TIMEOUT);
+    let (to, mut leader) = (first.to, first.from);
+    while leader != Some(to) {
+        if Instant::now() > deadline {
+            return Err(ApiError::unavailable(format_args!(
+                "server {to} has not taken over the room: check `synced status`"
+            )));
+        }
+        time::sleep(TRANSFER_INTERVAL).await;
+        // A repetition can be refused while the new leader campaigns.
+        leader = match ask(Transfer { to: Some(to) }).await {
+            Ok(answer) => answer.from,
+            Err(_) => find(&state, room.clone())
+                .await?
+                .activity
+                .and_then(|now| now.leader),
+        };
+    }
+    Ok(Json(first))
 }
 
 impl Endpoint for InRoom<Transfer> {

@@ -100,7 +100,7 @@ pub struct RoomFailure {
         ("room" = String, Path, description = "The room's code, or `default`"),
         ("Idempotency-Key" = Option<String>, Header,
             description = "Any unique text. While the room stays loaded, a request with the key of \
-                a recent one has no further effect"),
+                a recent one has no further effect. One with another body is refused"),
     ),
     responses((status = 200, description = "The value is committed", body = Assigned)),
 )]

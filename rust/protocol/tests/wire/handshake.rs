@@ -11,7 +11,6 @@ use synced_protocol::{
     },
     room::RoomRequest,
     scene_file::WorldFiles,
-    short_text::Reason,
     sketch::Epsilon,
     time::Micros,
     versions::Release,
@@ -253,7 +252,7 @@ fn each_refusal_matches_golden_bytes() {
     };
     assert_frame(&refused(banned), "01 08 00 02 01 05");
     let removed = Refusal::Removed {
-        reason: Reason::new("bye"),
+        reason: "bye".to_owned(),
         minutes: 30,
     };
     assert_frame(&refused(removed), "01 06  03 62 79 65  1e");

@@ -36,8 +36,8 @@ pub(crate) fn private_key(
             format_args!("{}: {error}", private.display()),
         )
     };
-    let key = fs::read(&private).map_err(|error| unusable(&error))?;
-    EncodingKey::from_ed_pem(&key).map_err(|_| {
+    let key = synced_transport::read_text(&private).map_err(|error| unusable(&error))?;
+    EncodingKey::from_ed_pem(key.as_bytes()).map_err(|_| {
         unusable(&"not an Ed25519 private key in PEM format; delete the file to generate a new key")
     })
 }

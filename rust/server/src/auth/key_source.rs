@@ -11,7 +11,7 @@ use synced_transport::crypto_provider;
 use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 
 use super::keys::{self, PublicKey};
-use crate::{config::values::KeyLocation, exit::Failure, files};
+use crate::{config::values::KeyLocation, exit::Failure};
 
 /// The minimum interval between reloads triggered by players.
 const READ_INTERVAL_MIN: Duration = Duration::from_secs(10);
@@ -31,7 +31,9 @@ fn age(time: SystemTime) -> Duration {
 
 fn read_keys(location: &KeyLocation) -> Result<Vec<PublicKey>, String> {
     let text = match location {
-        KeyLocation::File(path) => files::read_text(path).map_err(|error| error.to_string()),
+        KeyLocation::File(path) => {
+            synced_transport::read_text(path).map_err(|error| error.to_string())
+        }
         KeyLocation::Address(address) => download(address).map_err(|error| error.to_string()),
     };
     keys::parse(&text?)

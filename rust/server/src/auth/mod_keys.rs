@@ -30,7 +30,7 @@ impl ModKeys {
     /// Fails if the file contains no usable public key.
     pub(crate) fn read(FilePath(file): &FilePath) -> Result<Self, Failure> {
         ring_provider::install();
-        let text = crate::files::read_text(file).map_err(|error| error.to_string());
+        let text = synced_transport::read_text(file).map_err(|error| error.to_string());
         let keys = text.and_then(|text| keys::parse(&text)).map_err(|error| {
             Failure::configuration(format_args!(
                 "mod_key_file: {}: {error}; `synced mod sign FILE` generates a key pair",
@@ -48,13 +48,14 @@ impl ModKeys {
     /// # Errors
     /// Fails if the signature is missing, unreadable or invalid.
     pub(crate) fn check(&self, game_mod: &Path, program: &[u8]) -> Result<(), String> {
-        let signature = crate::files::read_text(&signature_file(game_mod)).map_err(|error| {
-            if error.kind() == io::ErrorKind::NotFound {
-                "the mod has no signature; create one with `synced mod sign`".to_owned()
-            } else {
-                format!("cannot read the signature: {error}")
-            }
-        })?;
+        let signature =
+            synced_transport::read_text(&signature_file(game_mod)).map_err(|error| {
+                if error.kind() == io::ErrorKind::NotFound {
+                    "the mod has no signature; create one with `synced mod sign`".to_owned()
+                } else {
+                    format!("cannot read the signature: {error}")
+                }
+            })?;
         let is_signed_with = |key: &PublicKey| {
             crypto::verify(signature.trim_end(), program, &key.key, key.algorithm)
                 .is_ok_and(|is_right| is_right)

@@ -4,9 +4,9 @@ use std::{net::IpAddr, path::PathBuf};
 
 use clap::Args;
 use synced_events::RoomName;
-use synced_protocol::{limits::MAX_REASON_BYTES, room::RoomCode};
+use synced_protocol::room::RoomCode;
 
-use crate::config::values::{BoundedInt, HumanDuration, TEN_YEARS, Text};
+use crate::config::values::{BoundedInt, HumanDuration, TEN_YEARS};
 
 #[derive(Debug, Args)]
 pub(crate) struct TargetDirectory {
@@ -75,9 +75,9 @@ pub(crate) struct Kick {
     /// account, or to the IP address if there is no account
     #[arg(long, value_name = "TIME")]
     pub(crate) ban: Option<HumanDuration<TEN_YEARS>>,
-    /// The message shown to the player
+    /// The message shown to the player, of at most 1,000 characters
     #[arg(long, value_name = "TEXT", default_value = "")]
-    pub(crate) reason: Text<MAX_REASON_BYTES>,
+    pub(crate) reason: String,
     /// The code of the player's room, or `default`. Without it, ids and names refer to the default
     /// room, and --account and --address cover all rooms
     #[arg(long, value_name = "CODE")]
@@ -86,7 +86,7 @@ pub(crate) struct Kick {
 
 #[derive(Debug, Args)]
 pub(crate) struct Unban {
-    /// The name or account that `synced status` lists, or the banned address
+    /// The id that `synced players bans` lists, or a name, account or address with only one ban
     #[arg(value_name = "WHO")]
     pub(crate) who: String,
     /// Lift a ban by the host or a moderator of the room with this code, or of `default`. WHO is

@@ -12,9 +12,12 @@ mod serve;
 mod stored_data;
 mod token;
 
-use std::path::PathBuf;
+use std::{any::TypeId, path::PathBuf};
 
-use clap::{Parser, Subcommand};
+use clap::{
+    Arg, CommandFactory as _, FromArgMatches as _, Parser, Subcommand,
+    builder::{PathBufValueParser, TypedValueParser as _},
+};
 use synced_events::RoomName;
 
 pub(crate) use self::{
@@ -35,7 +38,7 @@ pub(crate) use self::{
     stored_data::{Identity, Set},
     token::{ApiToken, PlayerToken, TokenCommand},
 };
-use crate::exit;
+use crate::{config::values::FilePath, exit};
 
 /// The SyncedNode server for multiplayer Godot VR games.
 #[derive(Debug, Parser)]
@@ -43,6 +46,30 @@ use crate::exit;
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
+}
+
+impl Cli {
+    /// Parses the process's arguments, or exits with the usage.
+    pub(crate) fn read() -> Self {
+        let matches = with_typed_paths(Self::command()).get_matches();
+        Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    }
+}
+
+/// Makes every command read its paths as a setting's.
+fn with_typed_paths(command: clap::Command) -> clap::Command {
+    let adjust = |argument: Arg| {
+        if argument.get_value_parser().type_id() != TypeId::of::<PathBuf>() {
+            return argument;
+        }
+        argument.value_parser(
+            PathBufValueParser::new().try_map(|path| match path.to_str() {
+                Some(text) => text.parse().map(|FilePath(path)| path),
+                None => Ok(path),
+            }),
+        )
+    };
+    command.mut_args(adjust).mut_subcommands(with_typed_paths)
 }
 
 #[derive(Debug, Subcommand)]
@@ -158,7 +185,7 @@ pub(crate) enum ModCommand {
 
 #[cfg(test)]
 mod tests {
-    use clap::{CommandFactory as _, error::ErrorKind};
+    use clap::error::ErrorKind;
 
     use super::*;
 

@@ -22,6 +22,13 @@ pub(crate) enum PlayersCommand {
     /// Disconnect a player, and optionally ban the player.
     #[command(after_help = exit::HELP)]
     Kick(Kick),
+    /// List the bans from all rooms, and those by hosts and moderators in the loaded rooms.
+    #[command(after_help = exit::HELP)]
+    Bans {
+        /// List the hosts' and moderators' bans of only this room, which need not be loaded
+        #[arg(long, value_name = "CODE")]
+        room: Option<synced_events::RoomName>,
+    },
     /// Lift a ban.
     #[command(after_help = exit::HELP)]
     Unban(Unban),

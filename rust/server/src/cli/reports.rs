@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use synced_protocol::limits::MAX_REASON_BYTES;
 
 use crate::{
-    config::values::{HumanDuration, TEN_YEARS, Text},
+    config::values::{HumanDuration, TEN_YEARS},
     exit,
 };
 
@@ -40,7 +39,7 @@ pub(crate) enum ReportsCommand {
         duration: HumanDuration<TEN_YEARS>,
         /// The message shown to the player
         #[arg(long, value_name = "TEXT", default_value = "")]
-        reason: Text<MAX_REASON_BYTES>,
+        reason: String,
     },
     /// Delete a report and its evidence. A ban stays in force
     #[command(after_help = exit::HELP)]

@@ -4,6 +4,7 @@ mod admin_client;
 mod api_token;
 mod authority;
 mod backup;
+mod bans;
 mod check_update;
 pub(crate) mod cluster;
 pub(crate) mod maintenance;

@@ -1,12 +1,12 @@
 //! `synced players`, and the player list of `synced status`.
 
-use synced_api::{IdentityAction, ServerFailure};
+use synced_api::{IdentityAction, ListBans, ServerFailure};
 use synced_events::RoomName;
 use synced_server_core::requests::{
     self, DEFAULT_ROOM, ListPlayers, Player, RemovedPlayer, ServerStatus, Who,
 };
 
-use super::{reports, stored_data, table::Table, target::Target};
+use super::{bans, reports, stored_data, table::Table, target::Target};
 use crate::{
     cli::{Kick, PlayerSelector, Players, PlayersCommand, TargetDirectory, Unban},
     exit::{Exit, Failure},
@@ -21,6 +21,7 @@ pub(crate) fn run(options: Players) -> Result<(), Failure> {
     let target_dir = &options.target_dir;
     match options.command {
         PlayersCommand::Kick(options) => kick(&options, target_dir),
+        PlayersCommand::Bans { room } => list_bans(room, target_dir),
         PlayersCommand::Unban(options) => unban(&options, target_dir),
         PlayersCommand::Reports(options) => reports::run(options, target_dir),
         PlayersCommand::Identity { account } => stored_data::identity_of(account, target_dir),
@@ -43,10 +44,13 @@ fn kick(options: &Kick, target_dir: &TargetDirectory) -> Result<(), Failure> {
         who: selected(&options.selector)?,
         room: options.room.map(|room| room.to_string()),
         ban_s: u32::try_from(ban_s).unwrap_or(u32::MAX),
-        reason: options.reason.0.clone(),
+        reason: options.reason.clone(),
     };
     let answer = Target::find(target_dir)?.client().ask(&request)?;
     let removed: Vec<_> = answer.removed.iter().map(description).collect();
+    if let Some(longer) = answer.ban.filter(|_| !answer.banned) {
+        return output::print(&format!("{}\n", bans::unchanged(&longer)));
+    }
     output::print(&match (
         removed.join(", ").as_str(),
         options.ban.map(|ban| ban.end()),
@@ -68,6 +72,13 @@ pub(super) fn selected(selector: &PlayerSelector) -> Result<Who, Failure> {
         .ok_or_else(|| Failure::internal("no player is selected"))
 }
 
+fn list_bans(room: Option<RoomName>, target_dir: &TargetDirectory) -> Result<(), Failure> {
+    let room = room.map(|room| room.to_string());
+    let list = Target::find(target_dir)?.client().ask(&ListBans { room })?;
+    let table = bans::table(list.bans.iter().chain(&list.room_bans));
+    output::print(table.strip_prefix('\n').unwrap_or("nobody is banned\n"))
+}
+
 /// Lifts a ban.
 ///
 /// # Errors
@@ -76,7 +87,7 @@ fn unban(options: &Unban, target_dir: &TargetDirectory) -> Result<(), Failure> {
     let (target, who) = (Target::find(target_dir)?, options.who.clone());
     let room = options.room.clone();
     target.client().ask(&synced_api::Unban { who, room })?;
-    output::print(&format!("{} is no longer banned\n", options.who))
+    output::print(&format!("lifted the ban {:?}\n", options.who))
 }
 
 /// Returns the players of all responding servers, in one room or in all.
@@ -116,16 +127,7 @@ pub(crate) fn table(players: &[Player]) -> String {
 
 /// Formats a table of all servers' bans, or an empty string if there are none.
 pub(crate) fn ban_table<'a>(answers: impl Iterator<Item = &'a ServerStatus>) -> String {
-    let mut bans: Vec<_> = answers.flat_map(|answer| &answer.bans).collect();
-    bans.sort();
-    bans.dedup_by_key(|ban| &ban.who);
-    let mut table = Table::with_left(&[2]);
-    table.row(["banned", "minutes", "reason"]);
-    for ban in &bans {
-        let minutes = ban.remaining_s.div_ceil(60);
-        table.row([shown(&ban.who), minutes.to_string(), ban.reason.clone()]);
-    }
-    below(!bans.is_empty(), &table)
+    bans::table(answers.flat_map(|answer| answer.bans.iter().chain(&answer.room_bans)))
 }
 
 fn below(is_needed: bool, table: &Table) -> String {

@@ -6,6 +6,7 @@ use synced_server_core::requests::{
     ReportParty,
 };
 
+use super::bans::unchanged;
 use super::target::Target;
 use crate::{
     cli::{ReportId, Reports, ReportsCommand, TargetDirectory},
@@ -45,16 +46,21 @@ pub(super) fn run(options: Reports, target_dir: &TargetDirectory) -> Result<(), 
         }) => {
             let terms = BanTerms {
                 ban_s: u32::try_from(duration.0.as_secs()).unwrap_or(u32::MAX),
-                reason: reason.0,
+                reason,
             };
-            client.ask(&BanReported {
+            let outcome = client.ask(&BanReported {
                 report: id.report,
                 terms,
             })?;
             let end = duration.end();
-            format!(
-                "the reported player is banned until {end}; the report is kept until you dismiss it"
-            )
+            if outcome.banned {
+                format!(
+                    "the reported player is banned until {end}; the report is kept until you \
+                     dismiss it"
+                )
+            } else {
+                unchanged(&outcome.ban)
+            }
         }
         Some(ReportsCommand::Dismiss(ReportId { report })) => {
             client.ask(&DismissReport { report })?;

@@ -59,11 +59,15 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
             output::print(&format!("{code}\n"))
         }
         RoomsCommand::Close { room, force } => {
-            target()?.client().ask(&CloseRoom {
+            let closed = target()?.client().ask(&CloseRoom {
                 room: room.0.into(),
                 force,
             })?;
-            output::print(&format!("closed room {room}\n"))
+            output::print(&if closed.was_open {
+                format!("closed room {room}\n")
+            } else {
+                format!("room {room} was already closed\n")
+            })
         }
         RoomsCommand::Move(options) => move_room(target()?.client(), &options),
         RoomsCommand::Backup(options) => backup::back_up(&options, target_dir),
@@ -206,6 +210,7 @@ fn creation(options: CreateRoom) -> NewRoom {
         replicas: options.replicas.map(|replicas| replicas.0),
         properties: Some(options.property.into_iter().collect()),
         data_room: None,
+        fit: false,
     }
 }
 
@@ -321,6 +326,7 @@ fn ensure_room(
         replicas: Some(saved.replicas),
         properties: Some(saved.properties),
         data_room: saved.data_room.filter(|_| is_original),
+        fit: true,
     };
     create(client, settings).map(drop)
 }

@@ -41,6 +41,9 @@ fn unknown_variables() -> Result<Vec<String>, Failure> {
         Some(known) => Err(Failure::configuration(format_args!(
             "environment variable {name} matches no setting: rename it to {known}, or remove it"
         ))),
+        None if name.starts_with("SYNCED_CONFIG") => Err(Failure::configuration(format_args!(
+            "environment variable {name} matches no setting: remove it, and pass --config"
+        ))),
         None => Ok(name),
     };
     layers::unknown_variables(names).map(check).collect()

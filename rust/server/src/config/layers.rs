@@ -1,7 +1,10 @@
 //! The sources of settings: built-in defaults, a file, the environment and flags, merged as TOML
 //! tables.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use serde::{Serialize, de::DeserializeOwned};
 use toml::{
@@ -43,7 +46,7 @@ impl Layer {
 
     /// Reads a configuration file. Relative paths are resolved against the file's folder.
     pub(crate) fn file(path: &Path) -> Result<Self, Failure> {
-        let text = crate::files::read_text(path).map_err(|error| {
+        let text = synced_transport::read_text(path).map_err(|error| {
             Failure::configuration(format_args!("cannot read {}: {error}", path.display()))
         })?;
         Self::parse(path, text)
@@ -238,9 +241,21 @@ pub(crate) fn resembled_variable(unknown: &str) -> Option<String> {
     let unknown = unknown.to_uppercase();
     variables().into_iter().find(|known| {
         let mistakes_max = 1 + usize::from(known.len() > VARIABLE_PREFIX.len() + 6);
+        let (meant, given) = (words(known), words(&unknown));
+        // A single word could be anyone's, such as VERSION or SERVER.
+        let is_telling = given.len() > 1 || given.iter().any(|word| word.len() > 7);
         strsim::damerau_levenshtein(known, &unknown) <= mistakes_max
-            || matches!(known.strip_prefix(&unknown), Some("_DIR" | "_FILE"))
+            || meant == given
+            || is_telling && meant.is_superset(&given)
     })
+}
+
+/// The words of a variable, except those that only say that it is a path.
+fn words(variable: &str) -> BTreeSet<&str> {
+    let words = variable.split('_').skip(1);
+    words
+        .filter(|word| !["DIR", "FILE", "PATH"].contains(word))
+        .collect()
 }
 
 /// Returns the names that start with `SYNCED_` but match no setting.

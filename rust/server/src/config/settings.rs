@@ -452,6 +452,11 @@ mod tests {
         for (name, meant) in [
             ("SYNCED_TOKEN", Some("SYNCED_TOKENS")),
             ("SYNCED_WORLD", Some("SYNCED_WORLD_DIR")),
+            ("SYNCED_TOKENS_FILE", Some("SYNCED_TOKENS")),
+            ("SYNCED_MAX_PLAYERS", Some("SYNCED_PLAYERS_MAX")),
+            ("SYNCED_AUDIENCE", Some("SYNCED_TOKEN_AUDIENCE")),
+            ("SYNCED_VERSION", None),
+            ("SYNCED_NODE_GAME_SERVER", None),
             ("SYNCED_PORT", None),
             ("SYNCED_SERVICE_HOST", None),
             ("SYNCED_API_PORT", None),

@@ -11,6 +11,7 @@ use std::{
 use clap::ValueEnum;
 use jiff::{Span, Timestamp, tz::Offset};
 use serde::{Deserialize, Deserializer, Serialize, de};
+use synced_protocol::typed;
 use synced_protocol::{sketch::Epsilon, store::Durability, time::Micros};
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
@@ -280,9 +281,12 @@ impl FromStr for FilePath {
             return Err(InvalidValue::new(text, "a path"));
         }
         // A shell or a file with other line ends has left these, and they would name a new folder.
-        let is_quoted = text.starts_with(['"', '\'']) || text.ends_with('"');
-        if text.contains(char::is_control) || is_quoted {
-            let allowed = "a path without quotes, line breaks or other control characters";
+        let quotes = ['"', '“', '”', '„', '‘'];
+        let is_quoted =
+            text.starts_with(quotes) || text.starts_with('\'') || text.ends_with(quotes);
+        if typed::displayable(text) != text || is_quoted {
+            let allowed =
+                "a path without quotes, surrounding spaces, line breaks or invisible characters";
             return Err(InvalidValue::new(text, allowed));
         }
         let in_home = Path::new(text).strip_prefix("~").ok();

@@ -84,7 +84,7 @@ fn read_token(path: &Path) -> Result<Token, Failure> {
     let failure = |error: &dyn std::fmt::Display| {
         Failure::configuration(format_args!("the API token in {}: {error}", path.display()))
     };
-    let text = crate::files::read_text(path).map_err(|error| failure(&error))?;
+    let text = synced_transport::read_text(path).map_err(|error| failure(&error))?;
     // Only warns, because a container's secrets are often mounted like this.
     #[cfg(unix)]
     if fs::metadata(path)

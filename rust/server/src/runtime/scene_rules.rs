@@ -51,7 +51,7 @@ pub(crate) fn load(path: &Path) -> Result<SceneRules, Failure> {
             path.display()
         ))
     };
-    let text = crate::files::read_text(path).map_err(|error| failure(error.to_string()))?;
+    let text = synced_transport::read_text(path).map_err(|error| failure(error.to_string()))?;
     Ok(SceneRules::new(
         SceneRulesFile::parse(&text).map_err(failure)?,
     ))

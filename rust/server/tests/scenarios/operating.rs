@@ -1,7 +1,7 @@
 //! Admin commands for a standalone server.
 
 use std::{
-    fs,
+    assert_matches, fs,
     net::{Ipv4Addr, UdpSocket},
     os::unix::fs::PermissionsExt as _,
     path::Path,
@@ -10,7 +10,7 @@ use std::{
 use jiff::{SignedDuration, Timestamp};
 use synced_client::event::EndReason;
 use synced_harness::attack::{Attacker, Ending, Target};
-use synced_protocol::{link::CloseCode, message::Refusal, short_text::Reason};
+use synced_protocol::{link::CloseCode, message::Refusal};
 use synced_transport::cluster::AUTHORITY_FILE;
 use tokio::task::spawn_blocking;
 
@@ -60,7 +60,7 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
     assert!((before.as_second()..=Timestamp::now().as_second()).contains(&start.as_second()));
     let removed = || {
         EndReason::Refused(Refusal::Removed {
-            reason: Reason::new("Be kind."),
+            reason: "Be kind.".to_owned(),
             minutes: 30,
         })
     };
@@ -73,8 +73,19 @@ fn a_ban_reports_its_reason_and_survives_a_restart_until_lifted() {
         Some(removed())
     );
     let (status, _) = ask(&folder, &["status"]);
-    assert!(status.contains("anna         30  Be kind."), "{status}");
-    ask(&folder, &["players", "unban", "anna"]);
+    let row = status
+        .lines()
+        .find(|line| line.starts_with("anna"))
+        .unwrap();
+    let row = Vec::from_iter(row.split_whitespace());
+    assert_matches!(row[..], ["anna", "30", _, "account", "all", "Be", "kind."]);
+    let (shorter, _) = ask(
+        &folder,
+        &["players", "kick", "--account", "anna", "--ban", "1m"],
+    );
+    assert!(shorter.starts_with("nothing has changed"), "{shorter}");
+    assert!(ask(&folder, &["players", "bans"]).0.contains(row[2]));
+    ask(&folder, &["players", "unban", row[2]]);
     let _player = join(server.invitation(), with_token(&anna)).unwrap();
     stop(server);
 }
@@ -134,7 +145,10 @@ fn failed_admin_commands_explain_the_reason() {
             &["players", "kick", "--address", "192.0.2.1"],
             "no player in any room",
         ),
-        (&["players", "kick", "Ann", "--ban", "1h"], "omit --ban"),
+        (
+            &["players", "kick", "Ann", "--ban", "1h"],
+            "kick the player instead",
+        ),
         (
             &["players", "kick", "--account", "ann"],
             "requires no tokens",

@@ -15,12 +15,13 @@ use synced_protocol::{
 };
 
 use crate::{
+    operating::ask,
     player_data::{enter, identity, store},
     rooms::{by_code, done, refused},
     support::{
         files, folder,
-        joining::{in_room, join},
-        serve, stop,
+        joining::{in_room, join, with_token},
+        run, serve, stop, synced,
     },
 };
 
@@ -52,7 +53,7 @@ fn a_password_leads_only_into_a_room_that_has_it() {
 }
 
 #[test]
-fn each_form_of_a_name_leads_to_one_room_unless_an_operator_has_made_several() {
+fn each_form_of_a_name_leads_to_one_room_unless_several_are_stored() {
     let folder = folder("forms-of-a-name");
     let server = serve(&folder, &[]);
     let room_of = |name| {
@@ -65,10 +66,17 @@ fn each_form_of_a_name_leads_to_one_room_unless_an_operator_has_made_several() {
     }
     assert_ne!(room_of("Cafe").unwrap(), first);
 
-    for name in ["Den", "DEN"] {
-        let code = done(&folder, &format!("rooms create --name {name}"));
-        assert_eq!(room_of(name), Ok(code));
-    }
+    let den = done(&folder, "rooms create --name Den --persistent");
+    let (refusal, _) = ask(&folder, &["rooms", "create", "--name", "DEN"]);
+    assert!(
+        refusal.contains(&format!("room {den} is named")),
+        "{refusal}"
+    );
+    done(&folder, &format!("rooms backup saved --room {den}"));
+    done(&folder, &format!("rooms close {den}"));
+    let shouted = done(&folder, "rooms create --name DEN");
+    done(&folder, "rooms restore saved");
+    assert_eq!([room_of("Den"), room_of("DEN")], [Ok(den), Ok(shouted)]);
     assert_eq!(room_of("den").err(), refused(RoomRefusal::AmbiguousName));
     stop(server);
 }
@@ -138,4 +146,52 @@ fn deleted_data_has_left_the_disk_when_the_server_has_stopped() {
     stop(server);
     assert_eq!(holders(), Vec::<PathBuf>::new());
     stop(serve(&folder, &[]));
+}
+
+#[test]
+fn a_token_admits_to_each_form_of_its_rooms_name() {
+    let folder = folder("forms-in-a-token");
+    let token = done(&folder, "token player --player ann --room café");
+    let token = token.lines().next().unwrap();
+    let server = serve(&folder, &["--tokens", "synced-tokens/public.pem"]);
+    for (name, is_admitted) in [("CAFÉ", true), ("Cafe", false)] {
+        done(&folder, &format!("rooms create --name {name}"));
+        let token = with_token(token).token;
+        let joined = join(
+            server.invitation(),
+            SessionConfig {
+                token,
+                ..by_name(name, "")
+            },
+        );
+        assert_eq!(joined.is_ok(), is_admitted, "{name}");
+    }
+    stop(server);
+}
+
+#[test]
+fn every_command_reads_a_path_like_a_setting() {
+    let folder = folder("typed-paths");
+    let sign = |keys| {
+        let mut command = synced(
+            &folder,
+            &["token", "player", "--player", "ann", "--keys", keys],
+        );
+        run(command.env("HOME", folder.join("home")))
+            .status
+            .success()
+    };
+    for unclear in ["keys\r", "keys ", "“keys”", "\u{feff}keys"] {
+        assert!(!sign(unclear), "{unclear:?}");
+    }
+    assert!(sign("~/keys"));
+    let private = folder.join("home/keys/private.pem");
+    let text = format!("\u{feff}{}", fs::read_to_string(&private).unwrap());
+    fs::write(
+        private,
+        Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)),
+    )
+    .unwrap();
+    assert!(sign("~/keys"));
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
 }

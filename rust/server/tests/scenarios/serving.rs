@@ -27,7 +27,11 @@ fn stats(file: &Path) -> Value {
 #[test]
 fn a_player_joins_by_the_invitation_and_learns_when_the_server_stops() {
     let folder = folder("a_player_joins");
-    let server = serve(&folder, &["--stats-file", "stats.json"]);
+    // With a disk, the hello is not answered in its own batch, which `leader` measures.
+    let server = serve(
+        &folder,
+        &["--stats-file", "stats.json", "--temporary-world"],
+    );
     let mut player = join(server.invitation(), ann()).unwrap();
     stop(server);
     let stopping = CloseReason::ByPeer(CloseCode::ServerStopping);

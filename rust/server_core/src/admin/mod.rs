@@ -1,6 +1,7 @@
 //! Executes the [requests](crate::requests) of operators.
 
 pub(crate) mod backup;
+mod creation;
 mod cuts;
 mod dormant;
 mod maintenance;
@@ -33,8 +34,9 @@ use crate::{
     game_server::GameServerStatus,
     lobby::Lobby,
     requests::{
-        BackupParts, CloseRoom, Empty, ErrorKind, GetBackupParts, InRoom, Kick, Operation, Player,
-        Repair, Request, RequestError, RoomRef, ServerStatus, Transferred, Who, encode_answer,
+        BackupParts, CloseRoom, Empty, ErrorKind, GetBackupParts, InRoom, Kick, ListRoomBans,
+        Operation, Player, Repair, Request, RequestError, RoomRef, ServerStatus, Transferred, Who,
+        encode_answer,
     },
     room::{Room, io::RoomIo},
     room_table::{Availability, Rooms, io::ServerIo, referral::referral},
@@ -153,9 +155,16 @@ impl Admin {
             Request::Kick(request) => answer(request, |request| {
                 players::kick(&request, &kicked_from(&request, held, io)?, held, io)
             }),
-            Request::Bans(request) => {
-                answer(request, |request| players::find_bans(&request.who, io))
+            Request::FindBan(request) => {
+                answer(request, |request| players::find_ban(&request.who, io))
             }
+            Request::RoomBans(request) => answer(request, |ListRoomBans { room: name }| {
+                let code = RoomRef::from(rooms::find(&name, io)?.name().0).to_string();
+                as_leader(&name, confirmed, held, io, |room, io| {
+                    let now = io.cluster.session_time(io.now);
+                    Ok(players::room_bans(&code, now, room.world()))
+                })
+            }),
             Request::Ban(request) => answer(request, |request| players::add_ban(request.ban, io)),
             Request::Unban(request) => {
                 answer(request, |request| players::lift_ban(request.ban, io))
@@ -193,9 +202,9 @@ impl Admin {
                 answer(request, |request| Ok(rooms::led(request.rooms, held, io)))
             }
             Request::Ticket(request) => answer(request, |request| rooms::ticket(&request.room, io)),
-            Request::CreateRoom(request) => {
-                answer(request, |request| rooms::create(request, self.refused, io))
-            }
+            Request::CreateRoom(request) => answer(request, |request| {
+                creation::create(request, self.refused, io)
+            }),
             Request::CloseRoom(request) => {
                 answer(request, |request| close_room(&request, held, io))
             }
@@ -203,9 +212,7 @@ impl Admin {
                 rooms::move_to(&request.room, &request.body.to, io)
             }),
             Request::Transfer(request) => answer(request, |InRoom { room, body }| {
-                as_leader(&room, Leadership::Assumed, held, io, |_, io| {
-                    transfer(body.to.map(ServerId), io)
-                })
+                transfer(&room, body.to.map(ServerId), held, io)
             }),
             Request::Set(request) => answer(request, |request| {
                 as_leader(&request.room, confirmed, held, io, |room, io| {
@@ -439,9 +446,34 @@ fn drain(held: &mut Rooms, io: &mut ServerIo<'_>) -> Result<Empty, RequestError>
     Ok(Empty {})
 }
 
-/// Transfers the leadership of a room. That of the directory follows the default room's, so that
-/// one command takes both from a server.
-fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Transferred, RequestError> {
+/// Transfers the leadership of a room, and makes the new leader the room's preferred one.
+fn transfer(
+    room: &RoomRef,
+    to: Option<ServerId>,
+    held: &mut Rooms,
+    io: &mut ServerIo<'_>,
+) -> Result<Transferred, RequestError> {
+    let (record, own) = (rooms::find(room, io)?, io.cluster.directory().own_id());
+    if let Some(server) = to.filter(|server| io.cluster.is_drained(*server)) {
+        return Err(format!("to: {server} is drained, so choose another server").into());
+    }
+    let to = as_leader(room, Leadership::Assumed, held, io, |_, io| match to {
+        Some(server) if server == own => Ok(own),
+        to => begin_transfer(to, io),
+    })?;
+    if let Some(change) = rooms::prefer(record, to)? {
+        let unconfirmed = rooms::submit(change, io);
+        if to == own {
+            return Err(unconfirmed);
+        }
+    }
+    let from = Some(own.0);
+    Ok(Transferred { from, to: to.0 })
+}
+
+/// The leadership of the directory follows the default room's, so that one command takes both from
+/// a server.
+fn begin_transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<ServerId, RequestError> {
     let id = io.cluster.id();
     let to = io
         .cluster
@@ -457,7 +489,7 @@ fn transfer(to: Option<ServerId>, io: &mut RoomIo<'_>) -> Result<Transferred, Re
             .consensus_mut()
             .transfer(GroupId::DIRECTORY, Some(to));
     }
-    Ok(Transferred { to: to.0 })
+    Ok(to)
 }
 
 fn not_leader(leader: Option<ServerId>, cluster: &Cluster) -> RequestError {

@@ -1,11 +1,14 @@
 //! Lists, kicks and bans players. Errors are messages for the operator.
 
+use std::cmp::Reverse;
+
 use synced_protocol::{
     control::PROTOCOL_VERSION,
     id::{GroupId, PlayerId},
+    limits::{MAX_OPERATOR_REASON_CHARS, MAX_REASON_BYTES},
     message::{AccountHash, NetworkHash, Refusal},
     moderation::RoomBan,
-    short_text::{Reason, Role, ShortText},
+    short_text::{Role, ShortText},
     time::Micros,
 };
 use synced_world::{Player, World};
@@ -19,8 +22,8 @@ use crate::{
     directory::change::DirectoryChange,
     gateway::{event::ConnectionState, port::PlayerPort},
     requests::{
-        self, Empty, ErrorKind, Kick, LiftRoomBan, PlayerConnection, Removal, RemovedPlayer,
-        RequestError, Who,
+        self, ActiveBan, Banned, Empty, ErrorKind, Kick, LiftRoomBan, PlayerConnection, Removal,
+        RemovedPlayer, RequestError, Who,
     },
     room::{Room, io::RoomIo},
     room_table::{Rooms, io::ServerIo},
@@ -68,6 +71,10 @@ pub(super) fn kick(
     rooms: &mut Rooms,
     io: &mut ServerIo<'_>,
 ) -> Result<Removal, RequestError> {
+    check_reason(&request.reason, request.ban_s, io)?;
+    if matches!(&request.who, Who::Account(name) if name.trim().is_empty()) {
+        return Err("who: enter an account, which is the `sub` of a player's token".into());
+    }
     let mut players = Vec::new();
     for &room in ids {
         if let Some(world) = rooms.world(room) {
@@ -94,7 +101,7 @@ pub(super) fn kick(
         return Err(not_found(request.no_match()));
     }
     let refusal = Refusal::Removed {
-        reason: Reason::new(&request.reason),
+        reason: request.reason.clone(),
         minutes: 0,
     };
     let removed = players.iter().map(|(room, id, known)| {
@@ -105,6 +112,22 @@ pub(super) fn kick(
         removed: removed.collect(),
         ban: None,
     })
+}
+
+/// Refuses a reason that the player would not get whole.
+pub(super) fn check_reason(reason: &str, ban_s: u32, io: &ServerIo<'_>) -> Result<(), String> {
+    let length = reason.chars().count();
+    if length > MAX_OPERATOR_REASON_CHARS {
+        Err(format!(
+            "reason: enter at most {MAX_OPERATOR_REASON_CHARS} characters, not {length}"
+        ))
+    } else if ban_s > 0 && reason.len() > MAX_REASON_BYTES && !io.cluster.format().includes(24) {
+        Err(format!(
+            "reason: enter at most {MAX_REASON_BYTES} bytes until the upgrade is finalized"
+        ))
+    } else {
+        Ok(())
+    }
 }
 
 fn describe(id: PlayerId, known: &Player) -> RemovedPlayer {
@@ -134,42 +157,91 @@ fn requested_ban(
         (_, None) => return Ok(None),
     };
     let until = io.cluster.session_time(io.now) + Micros::from_secs(request.ban_s.into());
-    let ban = Ban::new(&who, target, until, Reason::new(&request.reason));
+    let ban = Ban::new(&who, target, until, &request.reason);
     ban.map(Some).ok_or_else(|| {
         format!(
             "{who} is on the server's own machine and has no account, so a ban is not possible: \
-             omit --ban"
+             kick the player instead"
         )
     })
 }
 
-pub(super) fn find_bans(who: &str, io: &ServerIo<'_>) -> Result<Vec<Ban>, RequestError> {
+/// Ids come first, because a player can choose a ban's id as a name.
+pub(super) fn find_ban(who: &str, io: &ServerIo<'_>) -> Result<Ban, RequestError> {
     require_current(io)?;
     let network = who
         .parse()
         .map(|address| BanTarget::Network(io.port.network_hash(address)));
-    let active = io
-        .directory
-        .state()
-        .bans()
-        .active(io.cluster.session_time(io.now));
-    let found: Vec<_> = active
-        .filter(|ban| ban.who == who || network == Ok(ban.target))
-        .cloned()
-        .collect();
-    if found.is_empty() {
-        return Err(not_found(format!(
+    let now = io.cluster.session_time(io.now);
+    let active = || io.directory.state().bans().active(now);
+    let named = Vec::from_iter(active().filter(|ban| ban.who == who || network == Ok(ban.target)));
+    match (active().find(|ban| ban.id() == who), &named[..]) {
+        (Some(ban), _) | (None, &[ban]) => Ok(ban.clone()),
+        (None, []) => Err(not_found(format!(
             "{who:?} is not banned from all rooms: for a ban by a host or a moderator, add --room"
-        )));
+        ))),
+        (None, several) => Err(choose(
+            who,
+            several.iter().map(|ban| describe_ban(ban, now)),
+        )),
     }
-    Ok(found)
 }
 
-pub(super) fn add_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
-    if io.directory.state().bans().covers(&ban) {
-        return Ok(Empty {});
+pub(super) fn describe_ban(ban: &Ban, now: Micros) -> ActiveBan {
+    let kind = match ban.target {
+        BanTarget::Account(_) => "account",
+        BanTarget::Network(_) => "address",
+        BanTarget::Device(_) => "device",
+    };
+    ActiveBan {
+        who: ban.who.clone(),
+        id: ban.id(),
+        kind: kind.to_owned(),
+        remaining_s: ban.seconds_left(now),
+        reason: ban.reason.clone(),
+        room: None,
     }
-    Err(submit(DirectoryChange::Ban(Box::new(ban)), io))
+}
+
+fn choose(who: &str, bans: impl Iterator<Item = ActiveBan>) -> RequestError {
+    let choice = |ban: ActiveBan| {
+        let (id, kind, minutes) = (ban.id, ban.kind, ban.remaining_s.div_ceil(60));
+        format!("{id} ({kind}, {minutes} minutes left, {:?})", ban.reason)
+    };
+    let choices = Vec::from_iter(bans.map(choice)).join(", ");
+    format!("several bans match {who:?}: use one of the ids {choices}").into()
+}
+
+pub(super) fn add_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Banned, RequestError> {
+    match io.directory.state().bans().covering(&ban) {
+        Some(in_force) => Ok(Banned {
+            banned: *in_force == ban,
+            ban: describe_ban(in_force, io.cluster.session_time(io.now)),
+        }),
+        None => Err(submit(DirectoryChange::Ban(Box::new(ban)), io)),
+    }
+}
+
+/// Lists the bans by a room's hosts and moderators. Those of one player are lifted together, so
+/// only the longest is listed.
+pub(super) fn room_bans(room: &str, now: Micros, world: &World) -> Vec<ActiveBan> {
+    let mut bans = Vec::from_iter(active_room_bans(now, world));
+    bans.sort_by_key(|ban| (ban.player, Reverse(ban.until)));
+    bans.dedup_by_key(|ban| ban.player);
+    let describe = |ban: &RoomBan| ActiveBan {
+        who: ban.name.to_string(),
+        room: Some(room.to_owned()),
+        id: ban.player.0.to_string(),
+        kind: "player".to_owned(),
+        remaining_s: ban.until.since(now).0.div_ceil(1_000_000) as u32,
+        reason: ban.reason.to_string(),
+    };
+    bans.into_iter().map(describe).collect()
+}
+
+fn active_room_bans(now: Micros, world: &World) -> impl Iterator<Item = &RoomBan> {
+    let bans = world.bans().iter();
+    bans.filter(move |ban| ban.by.is_some() && ban.until > now)
 }
 
 pub(super) fn lift_ban(ban: Ban, io: &mut ServerIo<'_>) -> Result<Empty, RequestError> {
@@ -191,12 +263,7 @@ pub(super) fn lift_room_ban(
 
 /// Ids and identities come first, because a player can choose another's as a name.
 fn find_banned(who: &str, now: Micros, world: &World) -> Result<PlayerId, RequestError> {
-    let active = || {
-        world
-            .bans()
-            .iter()
-            .filter(|ban| ban.by.is_some() && ban.until > now)
-    };
+    let active = || active_room_bans(now, world);
     let is_identified = |ban: &&RoomBan| {
         who.parse() == Ok(ban.player.0)
             || ban

@@ -2,7 +2,7 @@
 
 use glam::Vec4;
 use synced_events::json;
-use synced_protocol::{hexadecimal, short_text::Reason, time::Micros};
+use synced_protocol::{hexadecimal, time::Micros};
 
 use super::rooms::{require_current, submit};
 use crate::{
@@ -52,17 +52,12 @@ pub(super) fn voice(id: &str, io: &ServerIo<'_>) -> Result<Vec<String>, RequestE
 
 pub(super) fn ban(request: &BanReported, io: &ServerIo<'_>) -> Result<Ban, RequestError> {
     let (head, terms) = (&find(&request.report, io)?.head, &request.terms);
+    super::players::check_reason(&terms.reason, terms.ban_s, io)?;
     if terms.ban_s == 0 {
         return Err("a ban must last at least one second".into());
     }
     let until = io.cluster.session_time(io.now) + Micros::from_secs(terms.ban_s.into());
-    Ban::new(
-        &head.reported.name,
-        head.ban_target,
-        until,
-        Reason::new(&terms.reason),
-    )
-    .ok_or_else(|| {
+    Ban::new(&head.reported.name, head.ban_target, until, &terms.reason).ok_or_else(|| {
         "the player was on the server's own machine and has no identity, so a ban is not possible"
             .into()
     })

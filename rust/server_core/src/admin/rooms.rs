@@ -1,4 +1,4 @@
-//! Lists, creates, moves and closes rooms. A request that changes the directory gets a temporary
+//! Lists, moves and closes rooms. A request that changes the directory gets a temporary
 //! error until this server sees the change, so the operator's command repeats it.
 
 use std::collections::BTreeSet;
@@ -7,25 +7,21 @@ use serde_json::Value;
 use synced_events::json;
 use synced_protocol::{
     game_server::Ticket,
-    hexadecimal,
     id::{GroupId, ServerId},
-    message::{Game, JoinKeyHash},
-    room::{Password, RoomCode, RoomOptions, RoomProperty, RoomValue},
+    room::{RoomCode, RoomProperty, RoomValue},
     time::Micros,
 };
 
 use crate::{
     directory::{
         self,
-        change::{DirectoryChange, RoomSearch},
+        change::DirectoryChange,
         copies::{self, Copies},
-        data_rooms,
         record::{RoomRecord, listed_bytes},
     },
-    lobby::open_request::open_request,
     requests::{
-        self, CloseRoom, CreateRoom, Created, DEFAULT_ROOM, Empty, ErrorKind, LedRoom, LedRooms,
-        RequestError, Room, RoomPage, RoomRef,
+        self, CloseRoom, DEFAULT_ROOM, Empty, ErrorKind, LedRoom, LedRooms, RequestError, Room,
+        RoomPage, RoomRef,
     },
     room::game_server_key,
     room_table::{Rooms, io::ServerIo},
@@ -90,7 +86,7 @@ pub(super) fn ticket(room: &RoomRef, io: &ServerIo<'_>) -> Result<requests::Tick
     })
 }
 
-fn parse_code(text: &str) -> Result<RoomCode, String> {
+pub(super) fn parse_code(text: &str) -> Result<RoomCode, String> {
     text.parse()
         .map_err(|error| format!("{text:?} is not a room code: {error}"))
 }
@@ -215,104 +211,6 @@ fn without_settings(room: &RoomRecord) -> Room {
     }
 }
 
-/// `refused` is the key of the last request that the directory has refused.
-pub(super) fn create(
-    CreateRoom { key, settings: new }: CreateRoom,
-    refused: Option<JoinKeyHash>,
-    io: &mut ServerIo<'_>,
-) -> Result<Created, RequestError> {
-    let key = hexadecimal::decode(&key)
-        .and_then(|key| key.try_into().ok())
-        .map(JoinKeyHash);
-    let key = key.ok_or("the key must have 32 hexadecimal digits")?;
-    let game = carried_game(new.game.as_deref(), new.game_version.as_deref(), io)?;
-    let key = new
-        .data_room
-        .map_or(key, |number| data_rooms::request_key(&game.name, number));
-    let state = io.directory.state();
-    if let Some(info) = state.by_request(key).and_then(RoomRecord::info) {
-        return Ok(Created {
-            code: info.code.to_string(),
-        });
-    }
-    if !io.config.rooms.is_enabled || refused == Some(key) {
-        return Err(
-            "no room can be created: check the settings rooms.enabled and rooms.count_max".into(),
-        );
-    }
-    let code = new.code.as_deref().map(parse_code).transpose()?;
-    if let Some(code) = code.filter(|code| state.by_code(*code).is_some()) {
-        let error = format!("room {code} exists: choose another code, or close that room");
-        return Err(RequestError::of_kind(ErrorKind::Exists, error));
-    }
-    let options = RoomOptions {
-        name: new.name.unwrap_or_default(),
-        is_public: new.public.unwrap_or_default(),
-        password: Password(new.password.unwrap_or_default()),
-        players_max: new.players_max.unwrap_or_default(),
-        resume_grace: new
-            .resume_grace_ms
-            .map(|grace| Micros::from_millis(grace.into())),
-        is_persistent: new.persistent.unwrap_or_default(),
-        region: new.region.unwrap_or_default(),
-        replicas: new.replicas.unwrap_or_default(),
-        properties: new
-            .properties
-            .into_iter()
-            .flatten()
-            .map(property)
-            .collect::<Result<_, _>>()?,
-    };
-
-    let mut request = open_request(key, game, RoomSearch::None, options, io)
-        .map_err(|error| error.to_string())?;
-    let settings = &mut request.settings;
-    settings.is_operators = true;
-    settings.is_named = !settings.info.name.is_empty() && new.data_room.is_none();
-    settings.data_room = new.data_room;
-    settings.info.is_persistent |= new.data_room.is_some();
-    settings.info.is_public &= new.data_room.is_none();
-    settings.info.code = code.unwrap_or(settings.info.code);
-    if request.servers.is_empty() {
-        return Err(RequestError::temporary(
-            "this server has not joined its cluster yet",
-        ));
-    }
-    Err(submit(DirectoryChange::Open(Box::new(request)), io))
-}
-
-/// Returns the game that the server carries under a name. A version that it no longer carries, as
-/// in an old backup, selects the last one that is configured.
-fn carried_game<'a>(
-    name: Option<&str>,
-    version: Option<&str>,
-    io: &ServerIo<'a>,
-) -> Result<&'a Game, String> {
-    let name = name.unwrap_or(&io.config.game.name);
-    let named = || io.config.games().filter(|game| game.name == name);
-    let exact = named().find(|game| version.is_none_or(|version| game.version == version));
-    exact.or_else(|| named().last()).ok_or_else(|| {
-        format!("this server does not carry the game {name:?}: add it to the configuration")
-    })
-}
-
-fn property((key, value): (String, Value)) -> Result<RoomProperty, String> {
-    let value = match value {
-        Value::Bool(value) => RoomValue::Bool(value),
-        Value::String(text) => RoomValue::Text(text),
-        Value::Number(number) => number.as_i64().map_or(
-            RoomValue::Float(number.as_f64().unwrap_or_default()),
-            RoomValue::Int,
-        ),
-        _ => {
-            return Err(format!(
-                "the property {key:?} must be a boolean, a number or a string"
-            ));
-        }
-    };
-    Ok(RoomProperty { key, value })
-}
-
 /// Closes a room once `seal` has succeeded, or at once with `force`. A room that seems to have no
 /// quorum needs `force` too, because it may merely be out of this server's reach.
 pub(super) fn close(
@@ -387,6 +285,26 @@ pub(super) fn move_to(
         },
         io,
     ))
+}
+
+/// Returns the change without which a room's leadership would return from `leader` to another
+/// server, if it needs one.
+pub(super) fn prefer(
+    room: &RoomRecord,
+    leader: ServerId,
+) -> Result<Option<DirectoryChange>, String> {
+    if room.settings.is_none() || room.is_pinned && room.target.first() == Some(&leader) {
+        return Ok(None);
+    }
+    let mut target = room.target.clone();
+    let position = target.iter().position(|server| *server == leader);
+    let position = position.ok_or_else(|| format!("to: the room is moving away from {leader}"))?;
+    target[..=position].rotate_right(1);
+    Ok(Some(DirectoryChange::Place {
+        room: room.id,
+        target,
+        is_pinned: true,
+    }))
 }
 
 /// Returns the room's code.

@@ -9,10 +9,13 @@ use crate::{
     game_server::GameServerStatus,
     gateway::port::PlayerPort,
     lobby::Lobby,
-    requests::{ActiveBan, ServerStatus},
+    requests::{RoomRef, ServerStatus},
     room_table::{Rooms, io::ServerIo},
     stats::ServerStats,
 };
+
+/// Any player can create a room and ban there, but must not be able to enlarge the status at will.
+const ROOM_BANS_MAX: usize = 1_000;
 
 /// Collects the counters and measurements of all parts.
 pub(crate) fn collect(
@@ -41,10 +44,11 @@ pub(super) fn status(
 ) -> ServerStatus {
     let now = io.cluster.session_time(io.now);
     let bans = io.directory.state().bans().active(now);
-    let bans = bans.map(|ban| ActiveBan {
-        who: ban.who.clone(),
-        remaining_s: ban.seconds_left(now),
-        reason: ban.reason.as_str().to_owned(),
+    let led = rooms.loaded_ids().into_iter().filter_map(|id| {
+        let world = rooms.world(id).filter(|world| !world.bans().is_empty())?;
+        let code = io.directory.state().room(id)?.name().0;
+        let is_led = rooms.leader(id) == Some(io.cluster.directory().own_id());
+        is_led.then(|| super::players::room_bans(&RoomRef::from(code).to_string(), now, world))
     });
     let durability = match io.cluster.consensus().config().durability {
         Durability::Memory => "quorum-memory",
@@ -62,7 +66,10 @@ pub(super) fn status(
         versions: upgrade::versions(io),
         durability: durability.to_owned(),
         game_servers: game_servers.to_vec(),
-        bans: bans.collect(),
+        bans: bans
+            .map(|ban| super::players::describe_ban(ban, now))
+            .collect(),
+        room_bans: led.flatten().take(ROOM_BANS_MAX).collect(),
         warnings: Vec::new(),
         recent: None,
     }

@@ -5,7 +5,7 @@ use std::num::NonZeroU64;
 
 use synced_consensus::GroupPresence;
 use synced_protocol::{
-    id::ClientSeq,
+    id::{ClientSeq, mix},
     message::NetworkHash,
     mutation::Rejection,
     room::{RoomInfo, RoomValue},
@@ -28,6 +28,8 @@ use crate::{
 pub(super) const NOT_COMMITTED: &str = "the change is not committed yet, or a transaction between \
     rooms has locked its node: check `synced status`";
 
+const CONTENT_BITS: u32 = 20;
+
 pub(super) fn set(
     request: &SetValue,
     room: &mut Room,
@@ -38,7 +40,19 @@ pub(super) fn set(
         edit.plan(world)?;
         Ok(edit)
     };
-    edit_once(request.key, plan, room, io)
+    // The low bits of the entry's key stand for the assignment, so that every replica can tell a
+    // repetition from another request under the same key.
+    let text = serde_json::json!(request.assignment).to_string();
+    let content = text
+        .bytes()
+        .fold(0, |hash, byte| mix(hash ^ u64::from(byte)));
+    let key =
+        NonZeroU64::MIN | mix(request.key.get()) << CONTENT_BITS | content >> (64 - CONTENT_BITS);
+    let is_rival = |other: u64| other != key.get() && (other ^ key.get()) >> CONTENT_BITS == 0;
+    if room.edit_keys().any(|other| is_rival(other.0)) {
+        return Err("this Idempotency-Key was used for another value: use a new key".into());
+    }
+    edit_once(key, plan, room, io)
 }
 
 /// Submits an edit, and succeeds when it is repeated with the same key after the commit.

@@ -109,7 +109,7 @@ fn status() -> RoomStatus {
 }
 
 fn ban(target: BanTarget) -> Ban {
-    Ban::new("ann", target, Micros(21), ShortText::new("rude")).unwrap()
+    Ban::new("ann", target, Micros(21), "rude").unwrap()
 }
 
 fn maintenance() -> Maintenance {

@@ -30,8 +30,8 @@ use crate::{bans::BanList, gateway::attempts::Requester, reports::ReportList};
 const CLOSED_CODES_MAX: usize = 4_096;
 /// The number of rooms per part of a snapshot. A record has at most about 1,500 bytes.
 const PART_ROOMS: usize = 32;
-/// The number of bans per part of a snapshot. A ban has at most about 1,200 bytes.
-const PART_BANS: usize = 32;
+/// The number of bans per part of a snapshot. A ban has at most about 5,100 bytes.
+const PART_BANS: usize = 12;
 
 /// The result of an [`OpenRequest`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -71,11 +71,17 @@ impl Default for Grant {
 }
 
 impl Grant {
-    /// Whether the token allows joining a room, or the default room for `None`.
-    pub(crate) fn allows(&self, room: Option<&RoomInfo>) -> bool {
+    /// Whether the token allows joining a room, or the default room for `None`. `is_its_name` tells
+    /// whether a text is a form of the room's name.
+    pub(crate) fn allows(
+        &self,
+        room: Option<&RoomInfo>,
+        is_its_name: impl Fn(&str) -> bool,
+    ) -> bool {
         let names = |text: &String| {
             room.map_or(text == "default", |room| {
-                !text.is_empty() && *text == room.name || text.parse() == Ok(room.code)
+                !text.is_empty() && (*text == room.name || is_its_name(text))
+                    || text.parse() == Ok(room.code)
             })
         };
         self.rooms

@@ -23,7 +23,7 @@ use crate::{
         event::ClientEvent,
         ledger::{Holding, price},
     },
-    room::{check_access, hash_join_key, is_resume_token},
+    room::{check_grant, check_password, hash_join_key, is_resume_token},
     room_table::io::ServerIo,
 };
 
@@ -404,15 +404,14 @@ impl Inquiry {
             return Ok(());
         }
         let who = self.requesters();
-        check_access(
-            hello.room.password(),
-            hash_join_key(hello.key),
+        check_grant(
             grant,
+            hash_join_key(hello.key),
             who,
             Some(settings),
-            io.now,
-            io.port,
+            io.directory.state(),
         )?;
+        check_password(hello.room.password(), who, Some(settings), io.now, io.port)?;
         Err(
             match directory::version_change(room, &hello.game, io.cluster) {
                 Some(change) => self.submit(change, io),

@@ -98,7 +98,7 @@ pub struct Kick {
     /// How long the player is banned from all rooms, in seconds.
     #[serde(default)]
     pub ban_s: u32,
-    /// The text that the player is shown.
+    /// The text that the player is shown, of at most 1,000 characters.
     #[serde(default)]
     pub reason: String,
 }
@@ -144,12 +144,51 @@ pub struct RemovedPlayer {
     pub name: String,
 }
 
-/// Returns the bans with a name or on an address, and fails if there are none.
+/// An active ban.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Ban))]
+pub struct ActiveBan {
+    /// The player, account or address, as it was named for the ban.
+    pub who: String,
+    /// The code of the room or `default`, for a ban by a host or a moderator. Null for all rooms.
+    #[serde(default)]
+    pub room: Option<String>,
+    /// Selects this ban alone. In a room, it is the player's former id.
+    #[serde(default)]
+    pub id: String,
+    /// What is refused: an `account`, an `address` or a `device`, or in a room the `player`.
+    #[serde(default)]
+    pub kind: String,
+    /// The remaining time in seconds.
+    pub remaining_s: u32,
+    /// The text that the player is shown.
+    pub reason: String,
+}
+
+/// The result of an [`AddBan`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Banned {
+    /// Whether a ban was added. It is not if a longer one exists.
+    pub banned: bool,
+    /// The ban that is now in force.
+    pub ban: ActiveBan,
+}
+
+/// Returns the one ban that a text selects.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct FindBans {
-    /// The `who` of the ban, or an IP address.
+pub struct FindBan {
+    /// The `id` or the `who` of the ban, or an IP address.
     pub who: String,
+}
+
+/// Lists the bans by a room's hosts and moderators.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListRoomBans {
+    /// The room, which need not be loaded.
+    pub room: RoomRef,
 }
 
 /// Enters a ban in the directory. Each server removes the banned players when it applies the entry.
@@ -164,7 +203,7 @@ pub struct AddBan {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LiftBan {
-    /// A result of [`FindBans`].
+    /// The result of [`FindBan`].
     pub ban: Ban,
 }
 

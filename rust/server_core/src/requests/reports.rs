@@ -120,7 +120,7 @@ pub struct BanReported {
 pub struct BanTerms {
     /// How long the player is banned from all rooms, in seconds.
     pub ban_s: u32,
-    /// The text that the player is shown.
+    /// The text that the player is shown, of at most 1,000 characters.
     #[serde(default)]
     pub reason: String,
 }

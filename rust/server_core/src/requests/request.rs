@@ -9,7 +9,10 @@ use super::{
         RecoverRoom, ReleaseCut, Service,
     },
     maintenance::{Announcement, CancelMaintenance, Finalize, GetMaintenance, MaintenanceStatus},
-    players::{AddBan, Ban, FindBans, Kick, LiftBan, LiftRoomBan, ListPlayers, Player, Removal},
+    players::{
+        ActiveBan, AddBan, Ban, Banned, FindBan, Kick, LiftBan, LiftRoomBan, ListPlayers,
+        ListRoomBans, Player, Removal,
+    },
     reports::{
         BanReported, DismissReport, ForgetReporter, GetReport, GetReportVoice, ListReports,
         ReportDetails, Reports,
@@ -75,8 +78,9 @@ requests! {
     Finalize(Finalize) -> Versions,
     Players(ListPlayers) -> Vec<Player>,
     Kick(Kick) -> Removal,
-    Bans(FindBans) -> Vec<Ban>,
-    Ban(AddBan) -> Empty,
+    FindBan(FindBan) -> Ban,
+    RoomBans(ListRoomBans) -> Vec<ActiveBan>,
+    Ban(AddBan) -> Banned,
     Unban(LiftBan) -> Empty,
     UnbanInRoom(LiftRoomBan) -> Empty,
     Reports(ListReports) -> Reports,
@@ -114,13 +118,13 @@ requests! {
     Remove(RemoveServers) -> ServerIds,
 }
 
-const ADVICE: &str = "ask for status, members, players, kick, bans, ban, unban, set, \
-    reports, report, report_voice, ban_reported, dismiss_report, forget_reporter, \
-    unban_in_room, current_rooms, find_identity, erase_identity, erase_history, identity, \
-    respawn, despawn, delete_dormant, service, secret, hold_cut, copies, copy_parts, \
-    release_cut, recover_room, backup, restore, rooms, room, led, create_room, close_room, \
-    move_room, ticket, transfer, maintenance, announce, cancel_maintenance, finalize, drain, \
-    add or remove";
+const ADVICE: &str = "ask for status, members, players, kick, find_ban, room_bans, ban, \
+    unban, set, reports, report, report_voice, ban_reported, dismiss_report, \
+    forget_reporter, unban_in_room, current_rooms, find_identity, erase_identity, \
+    erase_history, identity, respawn, despawn, delete_dormant, service, secret, \
+    hold_cut, copies, copy_parts, release_cut, recover_room, backup, restore, rooms, room, \
+    led, create_room, close_room, move_room, ticket, transfer, maintenance, announce, \
+    cancel_maintenance, finalize, drain, add or remove";
 
 impl Request {
     /// Returns the JSON that a server executes.
@@ -167,7 +171,7 @@ mod tests {
             r#"{"do": "cancel_maintenance"}"#,
             r#"{"do": "players", "room": null}"#,
             r#"{"do": "kick", "who": {"name": "Ann"}, "room": null, "ban_s": 9, "reason": ""}"#,
-            r#"{"do": "bans", "who": "Ann"}"#,
+            r#"{"do": "find_ban", "who": "Ann"}"#,
             r#"{"do": "ban",
                 "ban": {"who": "Ann", "target": {"Network": 7}, "until": 9, "reason": ""}}"#,
             r#"{"do": "unban",

@@ -187,6 +187,10 @@ pub struct NewRoom {
     /// Makes this the room for players' data with this number. Only a restore needs this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_room: Option<u16>,
+    /// Replaces a size, a number of replicas or a version that this server does not offer by the
+    /// nearest one, instead of refusing it. Only a restore needs this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fit: bool,
 }
 
 /// The directory has confirmed a new room.
@@ -225,10 +229,14 @@ pub struct Transfer {
     pub to: Option<u16>,
 }
 
-/// A [`Transfer`] has begun.
+/// The answer to a [`Transfer`]. The transfer is complete once a repetition has `from` equal `to`.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Transferred {
-    /// The server that is about to lead.
+    /// The leader when the request arrived. Null if that runs an earlier release.
+    #[serde(default)]
+    pub from: Option<u16>,
+    /// The new leader.
     pub to: u16,
 }
 

@@ -37,7 +37,10 @@ pub struct ServerStatus {
     /// The game servers that this server supervises.
     pub game_servers: Vec<GameServerStatus>,
     /// The bans that have not expired.
-    pub bans: Vec<ActiveBan>,
+    pub bans: Vec<super::ActiveBan>,
+    /// The bans by hosts and moderators in the loaded rooms that this server leads, up to 1,000.
+    #[serde(default)]
+    pub room_bans: Vec<super::ActiveBan>,
     /// A text for each certificate of this server that expires soon or has expired, and for each
     /// changed certificate or mod that it cannot load.
     #[serde(default)]
@@ -63,18 +66,6 @@ pub struct Versions {
     pub format: u8,
     /// The format that the server writes once its upgrade is finalized.
     pub newest_format: u8,
-}
-
-/// An active ban.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Ban))]
-pub struct ActiveBan {
-    /// The player, account or address, as it was named for the ban.
-    pub who: String,
-    /// The remaining time in seconds.
-    pub remaining_s: u32,
-    /// The text that the player is shown.
-    pub reason: String,
 }
 
 /// The latencies since an earlier request for the status, which is at least 0.9 seconds old.

@@ -41,7 +41,10 @@ pub(super) fn on_applied(
     history.on_kick(*author, player, kicked.network(), io);
     let refusal = match world.ban_of(at, &kicked.marks()) {
         Some(ban) => ban.refusal(at, io.info().map(|info| info.code)),
-        None => Refusal::Removed { reason, minutes: 0 },
+        None => Refusal::Removed {
+            reason: reason.to_string(),
+            minutes: 0,
+        },
     };
     Some((player, refusal))
 }

@@ -41,7 +41,7 @@ use synced_protocol::{
 use synced_world::{Effect, Player, World};
 
 pub(crate) use self::players::{
-    access::check_access,
+    access::{check_grant, check_password},
     resume_tokens::{game_server_key, hash_join_key, is_resume_token},
 };
 use self::{

@@ -105,6 +105,11 @@ impl Room {
         self.log.receipts().get(key)
     }
 
+    /// The keys of the operator's recent edits.
+    pub(crate) fn edit_keys(&mut self) -> impl Iterator<Item = ClientSeq> {
+        self.log.receipts().keys()
+    }
+
     /// Returns the number of nodes that the committed entries of an edit have ended.
     pub(crate) fn count_ended_by(&mut self, key: ClientSeq) -> usize {
         self.log.receipts().count_ended(key)

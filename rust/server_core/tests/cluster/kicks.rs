@@ -32,7 +32,10 @@ fn only_the_host_can_kick_and_the_player_is_told_why() {
         assert_eq!(try_to(&mut net, guest, kick_host), refused);
         assert_eq!(try_to(&mut net, host, kick_guest), None);
         net.run(SOON);
-        let end = EndReason::Refused(Refusal::Removed { reason, minutes: 0 });
+        let end = EndReason::Refused(Refusal::Removed {
+            reason: reason.to_string(),
+            minutes: 0,
+        });
         assert_eq!(net.received(guest).ended, Some(end));
         assert_eq!(net.client(host).world().players().len(), 1);
     }

@@ -8,10 +8,19 @@ use std::{
 
 use crate::error::TransportError;
 
+/// Reads a file that a person may have saved: UTF-8, or what its byte order mark says.
+///
+/// # Errors
+/// Fails if the file cannot be read, or is not text.
+pub fn read_text(path: &Path) -> io::Result<String> {
+    match encoding_rs::UTF_8.decode(&fs::read(path)?) {
+        (text, _, false) => Ok(text.into_owned()),
+        _ => Err(io::Error::other("it is not valid text: save it as UTF-8")),
+    }
+}
+
 pub(crate) fn read(path: &Path) -> Result<String, TransportError> {
-    fs::read_to_string(path)
-        .map(|text| text.trim_start_matches('\u{feff}').to_owned())
-        .map_err(|error| TransportError::file(path, format!("cannot be read: {error}")))
+    read_text(path).map_err(|error| TransportError::file(path, format!("cannot be read: {error}")))
 }
 
 /// Atomically creates a file that only its owner can read. An existing file is left unchanged.

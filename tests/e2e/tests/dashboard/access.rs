@@ -1,6 +1,6 @@
 //! Who can reach the dashboard's data, and how.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
@@ -9,7 +9,7 @@ use rustls::{
     server::ParsedCertificate,
 };
 use synced_e2e::browser::Browser;
-use synced_harness::Outcome;
+use synced_harness::{Outcome, server};
 
 use crate::{Site, assert_no_errors, go_to, spawn, text};
 
@@ -26,6 +26,9 @@ fn nothing_is_shown_without_the_token() -> Outcome {
         browser.get::<String>("document.querySelector('main').textContent")?,
         ""
     );
+    browser.fill("#sign-in input", &format!("{}…", &site.token[..8]))?;
+    browser.press("Enter")?;
+    browser.until_text("#sign-in", "not copied whole")?;
     browser.fill("#sign-in input", &site.token)?;
     browser.press("Enter")?;
     browser.until_text("#players", "Ann")?;
@@ -73,19 +76,38 @@ fn a_page_of_another_origin_can_neither_read_nor_act() -> Outcome {
 
 #[test]
 fn the_dashboard_works_over_http_3_on_the_games_port() -> Outcome {
-    let site = Site::start_with("http-3", |options| options.set("api_public", true))?;
+    act_on_the_games_port("http-3", "h3")
+}
+
+#[test]
+fn the_dashboard_works_over_https_on_the_games_port() -> Outcome {
+    act_on_the_games_port("https", "http/1.1")
+}
+
+fn act_on_the_games_port(test: &str, protocol: &str) -> Outcome {
+    let site = Site::start_with(test, |options| {
+        options
+            .set("api_public", true)
+            .set("tcp_listen", "127.0.0.1:0")
+    })?;
     let mut ann = site.join("Ann")?;
     let pem = fs::read(site.folder.join("server/ca.pem")).unwrap();
     let certificate = CertificateDer::from_pem_slice(&pem).unwrap();
     let key = ParsedCertificate::try_from(&certificate)
         .unwrap()
         .subject_public_key_info();
-    let (pin, address) = (
-        BASE64_STANDARD.encode(digest(&SHA256, &key)),
-        site.server.address(),
-    );
+    let pin = BASE64_STANDARD.encode(digest(&SHA256, &key));
+    let mut address = site.server.address();
+    if let Some((_, route)) = site.server.invitation().split_once("?tcp=")
+        && protocol != "h3"
+    {
+        address.set_port(route.split('#').next().unwrap().parse().unwrap());
+    }
     let options = [
-        format!("--origin-to-force-quic-on={address}"),
+        match protocol {
+            "h3" => format!("--origin-to-force-quic-on={address}"),
+            _ => "--disable-quic".to_owned(),
+        },
         format!("--ignore-certificate-errors-spki-list={pin}"),
     ];
     let mut browser = Browser::start(&site.folder, &[&options[0], &options[1]])?;
@@ -103,7 +125,26 @@ fn the_dashboard_works_over_http_3_on_the_games_port() -> Outcome {
     let protocols: Vec<String> = browser.get(&format!(
         "[...new Set({entries}.map(it => it.nextHopProtocol))]"
     ))?;
-    assert_eq!(protocols, ["h3"]);
+    assert_eq!(protocols, [protocol]);
+    assert_no_errors(&browser);
+    Ok(())
+}
+
+#[test]
+fn a_read_only_session_is_marked_and_offers_no_action() -> Outcome {
+    let site = Site::start("read-only")?;
+    let _ann = site.join("Ann")?;
+    let mut print = Command::new(server::program()?);
+    print
+        .args(["token", "api", "--read-only", "--directory"])
+        .arg(site.folder.join("server"));
+    let token = String::from_utf8(print.output().unwrap().stdout).unwrap();
+    let mut browser = site.open_with(token.trim(), "players")?;
+    browser.until_text("#players", "Ann")?;
+    browser.until_text("#connection", "Read-only")?;
+    let offered =
+        "[...document.querySelectorAll('.kick, .ban, #add-ban')].map(it => it.checkVisibility())";
+    assert_eq!(browser.get::<Vec<bool>>(offered)?, [false; 3]);
     assert_no_errors(&browser);
     Ok(())
 }

@@ -2,11 +2,12 @@
 
 mod access;
 mod actions;
+mod bans;
 mod cluster;
 mod pages;
 mod plots;
 
-use std::{path::PathBuf, time::Duration};
+use std::{fmt::Display, path::PathBuf, time::Duration};
 
 use synced_e2e::browser::Browser;
 use synced_harness::{
@@ -39,7 +40,10 @@ impl Site {
         Self::start_with(test, |options| options)
     }
 
-    fn start_with(test: &str, adjust: fn(ServerOptions) -> ServerOptions) -> Outcome<Self> {
+    fn start_with(
+        test: &str,
+        adjust: impl FnOnce(ServerOptions) -> ServerOptions,
+    ) -> Outcome<Self> {
         let folder = folder::fresh(&format!("dashboard-{test}"))?;
         let options = ServerOptions::new(GAME.0, GAME.1);
         let mut server = SyncedServer::start(&folder, &adjust(options.flag("--dashboard")))?;
@@ -55,8 +59,12 @@ impl Site {
 
     /// Opens the printed link, and then a page such as `players`.
     fn open(&self, page: &str) -> Outcome<Browser> {
+        self.open_with(&self.token, page)
+    }
+
+    fn open_with(&self, token: &str, page: &str) -> Outcome<Browser> {
         let mut browser = Browser::start(&self.folder, &[])?;
-        browser.open(&format!("{}/#token={}", self.origin, self.token))?;
+        browser.open(&format!("{}/#token={token}", self.origin))?;
         browser.until_text("#servers", "leader")?;
         go_to(&mut browser, page)?;
         Ok(browser)
@@ -69,6 +77,36 @@ impl Site {
 
 fn join(url: &str, name: &str) -> Outcome<Bot> {
     Bot::join(url, Bot::config(GAME.0, GAME.1, name))
+}
+
+/// Waits until the page has read the cluster several more times.
+fn wait_for_polls(browser: &mut Browser, count: u32) -> Outcome {
+    browser.get::<()>("performance.clearResourceTimings()")?;
+    let polls =
+        "performance.getEntriesByType('resource').filter(it => it.name.endsWith('/servers'))";
+    browser.until(&format!("{polls}.length >= {count}"))
+}
+
+/// Selects the option with a value in the open dialog.
+fn choose(browser: &mut Browser, field: &str, value: impl Display) -> Outcome {
+    browser.get(&format!(
+        "void (document.querySelector('dialog [name={field}]').value = '{value}')"
+    ))
+}
+
+/// Confirms the open dialog, and waits for the message of its success.
+fn confirm(browser: &mut Browser, message: &str) -> Outcome {
+    browser.click("dialog .primary")?;
+    browser.until("!document.querySelector('dialog')")?;
+    browser.until_text("#toast", message)
+}
+
+#[track_caller]
+fn assert_buttons_are_in_view(browser: &mut Browser) {
+    let buttons = "[...document.querySelectorAll('.actions button')]";
+    let edges = format!("{buttons}.map(it => it.getBoundingClientRect().right <= innerWidth)");
+    let inside: Vec<bool> = browser.get(&edges).unwrap();
+    assert!(!inside.is_empty() && !inside.contains(&false), "{inside:?}");
 }
 
 fn go_to(browser: &mut Browser, page: &str) -> Outcome {

@@ -17,14 +17,17 @@ use crate::{GAME, Site, assert_no_errors, go_to, join, spawn, text};
 
 #[test]
 fn players_are_measured_until_the_server_is_gone() -> Outcome {
-    let site = Site::start("players")?;
+    let mut site = Site::start("players")?;
     let network = NetworkConditions::losing(0.1).with_round_trip(Micros::from_millis(80));
     let relay = Relay::start(site.server.address(), network, 1)?;
     let _ann = join(&site.server.url_by(relay.address()), "Ann")?;
     let mut browser = site.open("players")?;
     browser.until_text("#players", "Ann")?;
-    let cell =
-        |column| format!("parseFloat(players.querySelector('td:nth-child({column})').innerText)");
+    let cell = |column| {
+        format!(
+            "parseFloat(players.querySelector('td:nth-child({column})').innerText.replace('≈', ''))"
+        )
+    };
     let [round_trip, loss, sent, received] = [6, 7, 8, 9].map(cell);
     browser.until(&format!(
         "{round_trip} >= 80 && {sent} > 0 && {received} > 0"
@@ -35,8 +38,12 @@ fn players_are_measured_until_the_server_is_gone() -> Outcome {
     go_to(&mut browser, "")?;
     browser.until_text(".tiles", "Players\n1")?;
     browser.until_text(".plot .legend", " ms")?;
+    site.server.freeze()?;
+    browser.until_text("#offline", "slow to answer")?;
+    site.server.unfreeze()?;
     site.server.stop()?;
     browser.until_text("#offline", "Trying again")?;
+    browser.until_text("#offline", "open the link that it has printed")?;
     browser.until_text("#connection", "Disconnected")?;
     browser.until_text(".plot .legend", "–")?;
     assert_no_errors(&browser);
@@ -122,5 +129,31 @@ fn hostile_names_and_values_are_shown_as_text() -> Outcome {
         .get::<String>("document.body.innerHTML = '<b>'")
         .unwrap_err();
     assert!(failure.to_string().contains("TrustedHTML"), "{failure}");
+    Ok(())
+}
+
+#[test]
+fn numbers_are_exact_or_marked_and_characters_stay_whole() -> Outcome {
+    let site = Site::start("numbers")?;
+    let mut ann = site.join("Ann")?;
+    let numbers = [1_234_567.5, 1_799_500_123.25, f64::INFINITY, f64::NAN];
+    spawn(
+        &mut ann,
+        1,
+        "Clock",
+        Value::PackedFloat64Array(numbers.to_vec()),
+    );
+    let mut browser = site.open("rooms/DEFAULT")?;
+    browser.until_text(".tree", r#"[1234567.5, 1799500123.25, "inf", "nan"]"#)?;
+    let texts: Vec<String> = browser.get(
+        "import('./assets/format.js').then(({size, count, shortened}) =>
+           [size(1500), size(1234), count(7), count(7.5), shortened('abc👩‍🚀de', 4)])",
+    )?;
+    assert_eq!(texts, ["1.5 kB", "≈1.23 kB", "7", "≈8", "abc👩‍🚀…"]);
+    // A standalone server has no other server for its players.
+    go_to(&mut browser, "")?;
+    browser.until_text("#servers", "leader")?;
+    assert!(!browser.get::<bool>("servers.innerText.includes('Drain')")?);
+    assert_no_errors(&browser);
     Ok(())
 }

@@ -63,9 +63,20 @@ fn a_game_follows_invitations_at_its_start_and_from_any_session() -> Outcome {
     arrives(&mut ben, &hosted)?;
     ann.until("SyncedSession.get_players().size() == 1")?;
 
+    // Neither session has a password, so a player who has one would meet strangers.
+    let mut dan = session.open("dan", "nothing")?;
+    for (invitation, code) in [(&hosted, "wrong_password"), (&room, "foreign_server")] {
+        dan.run(&format!(
+            "SyncedSession.invitations.accept({invitation:?}, {{password = 'ours'}})\n\
+             await SyncedSession.session_failed"
+        ))?;
+        assert_eq!(dan.get::<String>("SyncedSession.get_error_code()")?, code);
+    }
+    dan.quit()?;
+
     // None of these ends the session.
     let malformed = [
-        ("KWDMXB", "does not begin with"),
+        ("KWDMXB", "it has no \"synced://\""),
         ("synced:///KWDMXB", "address is empty"),
         ("synced://localhost:0", "is not a port"),
         ("synced://localhost/KWD", "names no room"),

@@ -351,8 +351,12 @@ fn the_guides_scripts_find_a_game_and_open_a_port_of_the_router() -> Outcome {
     let (_, port_and_pin) = url.rsplit_once(':').unwrap();
     ben.add_latency()?;
     ben.run(&format!(
-        "SyncedSession.connect_to_server('synced://{PUBLIC}:{port_and_pin}')"
+        "SyncedSession.session_failed.connect(func(_code, _message): pass)\n\
+         SyncedSession.connect_to_server('synced://{PUBLIC}:{port_and_pin}')"
     ))?;
+    ben.until("SyncedSession.get_error_code() == 'not_invited'")?;
+    let sent: String = ann.get("SyncedPortMapping._instance.invite_url")?;
+    ben.run(&format!("SyncedSession.connect_to_server({sent:?})"))?;
     ben.until("SyncedSession.get_players().size() == 2")?;
     ben.quit()?;
     ann.quit()

@@ -2,7 +2,7 @@
 
 import { request } from "./api.js";
 import { checkField, choiceField, confirmAction, textField } from "./dialog.js";
-import { plural } from "./format.js";
+import { minutes, plural } from "./format.js";
 
 const BAN_SECONDS = [[3600, "1 hour"], [600, "10 minutes"], [86400, "1 day"], [604800, "7 days"], [31536000, "1 year"]];
 const BAN_REACH = "The ban applies to the player's account. Without an account, it applies to everyone at the player's address.";
@@ -11,8 +11,8 @@ const reasonField = () => textField("Reason, shown to the player", "reason");
 const quoted = (name) => `“\u2068${name}\u2069”`;
 
 export function createRoom() {
-  // If the response is lost, another attempt finds the same room.
-  const headers = { "Idempotency-Key": crypto.getRandomValues(new BigUint64Array(2)).join("-") };
+  // If the response is lost, another attempt with the same settings finds the same room.
+  const keys = new Map();
   confirmAction({
     title: "Create a room",
     text: "Every field is optional.",
@@ -20,7 +20,7 @@ export function createRoom() {
       textField("Name", "name"),
       textField("Code", "code", { placeholder: "Random" }),
       textField("Password", "password"),
-      textField("Maximum number of players", "players_max", { type: "number", min: 1, placeholder: "The server's limit" }),
+      textField("Maximum number of players", "players_max", { type: "number", min: 1, placeholder: "The server's limit", title: "Enter a smaller number, or none for the server's limit." }),
       checkField("List the room for players, and offer it in quick match", "public"),
       checkField("Keep the room when it is empty", "persistent", true),
     ],
@@ -29,7 +29,9 @@ export function createRoom() {
     async run(form) {
       const [name, code, password] = [form.name, form.code.trim(), form.password].map((text) => text || undefined);
       const options = { public: "public" in form, persistent: "persistent" in form, players_max: Number(form.players_max) || undefined };
-      const room = await request("POST", "rooms", { name, code, password, ...options }, headers);
+      const settings = JSON.stringify(form);
+      if (!keys.has(settings)) keys.set(settings, crypto.getRandomValues(new BigUint64Array(2)).join("-"));
+      const room = await request("POST", "rooms", { name, code, password, ...options }, { "Idempotency-Key": keys.get(settings) });
       return `Created room ${room.code}.`;
     },
   });
@@ -42,9 +44,9 @@ export function closeRoom({ code, players }) {
     fields: [checkField("Force: close it even if its servers are down. This can lose or duplicate what is moving between rooms.", "force")],
     verb: "Close room",
     async run(form) {
-      await request("DELETE", `rooms/${code}?force=${"force" in form}`);
+      const { was_open } = await request("DELETE", `rooms/${code}?force=${"force" in form}`);
       location.hash = "#/rooms";
-      return `Closed room ${code}.`;
+      return was_open ? `Closed room ${code}.` : `Room ${code} was already closed.`;
     },
   });
 }
@@ -66,7 +68,7 @@ export function kick({ player, name, room }) {
 export function ban(player) {
   const target = [
     choiceField("Ban by", "kind", [["account", "Account"], ["address", "IP address"]]),
-    textField("Account or address", "who", { required: true }),
+    textField("Account or address", "who", { required: true, title: "Enter an IP address, such as 192.0.2.7." }),
   ];
   confirmAction({
     title: player ? `Ban ${quoted(player.name)}?` : "Ban an account or an address",
@@ -75,8 +77,11 @@ export function ban(player) {
     verb: "Ban",
     async run({ kind, who, seconds, reason }) {
       const selection = player ? { who: { player: player.player }, room: player.room } : { who: { [kind]: who.trim() } };
-      await request("POST", "kick", { ...selection, ban_s: Number(seconds), reason });
-      return `Banned ${quoted(player?.name ?? who)}.`;
+      const outcome = await request("POST", "kick", { ...selection, ban_s: Number(seconds), reason });
+      if (!outcome.banned) return unchanged(outcome.ban);
+      const { length } = outcome.removed;
+      const effect = length > 0 ? `${plural(length, "player")} had to leave.` : `No connected player has this ${outcome.ban.kind}.`;
+      return `Banned ${quoted(outcome.ban.who)}. ${effect}`;
     },
   });
 }
@@ -88,11 +93,15 @@ export function banReported({ id, reported }) {
     fields: [choiceField("Duration", "seconds", BAN_SECONDS), reasonField()],
     verb: "Ban",
     async run({ seconds, reason }) {
-      await request("POST", `reports/${id}/ban`, { ban_s: Number(seconds), reason });
+      const outcome = await request("POST", `reports/${id}/ban`, { ban_s: Number(seconds), reason });
       location.hash = "#/reports";
-      return `Banned ${quoted(reported.name)}.`;
+      return outcome.banned ? `Banned ${quoted(reported.name)}.` : unchanged(outcome.ban);
     },
   });
+}
+
+function unchanged(longer) {
+  return `Nothing has changed: ${quoted(longer.who)} is already banned for ${minutes(longer.remaining_s / 60)}. To shorten that ban, lift it first.`;
 }
 
 export function dismissReport(id) {
@@ -108,15 +117,15 @@ export function dismissReport(id) {
   });
 }
 
-export function unban(who) {
+export function unban({ id, who, kind, room }) {
   confirmAction({
     title: `Unban ${quoted(who)}?`,
-    text: "All bans under this name are lifted.",
+    text: `This lifts the ban of one ${kind} from ${room ? `room ${room}` : "all rooms"}. Other bans stay in force.`,
     verb: "Unban",
     isDangerous: false,
     async run() {
-      await request("DELETE", `bans?${new URLSearchParams({ who })}`);
-      return `${quoted(who)} is no longer banned.`;
+      await request("DELETE", `bans?${new URLSearchParams(room ? { who: id, room } : { who: id })}`);
+      return `Lifted this ban of ${quoted(who)}.`;
     },
   });
 }
@@ -138,13 +147,13 @@ export function transfer(cluster, code) {
   const fit = cluster.servers.filter(({ id, isUp, isDrained }) => isUp && !isDrained && id !== leader && servers.includes(id));
   confirmAction({
     title: `Transfer the leadership of room ${code}?`,
-    text: "Players stay connected. Commits pause briefly.",
+    text: "Players stay connected. Commits pause briefly. The room stays with the new leader.",
     fields: [choiceField("New leader", "to", [["", "The most up-to-date server"], ...fit.map(({ id }) => [id, `Server ${id}`])])],
     verb: "Transfer",
     isDangerous: false,
     async run(form) {
-      const { to } = await request("POST", `rooms/${code}/transfer`, { to: Number(form.to) || undefined });
-      return `The leadership of room ${code} is passing to server ${to}.`;
+      const { from, to } = await request("POST", `rooms/${code}/transfer`, { to: Number(form.to) || undefined });
+      return `Server ${to} ${from === to ? "already" : "now"} leads room ${code}.`;
     },
   });
 }

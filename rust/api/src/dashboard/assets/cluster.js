@@ -12,6 +12,8 @@ export class Cluster {
   players = [];
   bans = [];
   health = null;
+  /** The id of the server that serves this page. */
+  ownServer = null;
   history = new History();
   commitRate = null;
   updatedAt = null;
@@ -20,8 +22,8 @@ export class Cluster {
   /** Throws if the server does not answer, and then keeps the old values. */
   async refresh() {
     try {
-      const [{ servers, health }, { players }] = await Promise.all([request("GET", "servers"), request("GET", "players"), this.#listRooms()]);
-      this.health = health;
+      const [{ servers, health, answered_by }, { players }] = await Promise.all([request("GET", "servers"), request("GET", "players"), this.#listRooms()]);
+      [this.health, this.ownServer] = [health, answered_by];
       this.#set(servers.map(describeServer), players);
     } catch (error) {
       for (const { history } of [this, ...this.players]) history.add({});
@@ -58,7 +60,7 @@ export class Cluster {
     const up = servers.filter((server) => server.isUp);
     const histories = new Map(this.players.map((player) => [player.key, player.history]));
     this.servers = servers;
-    this.bans = [...new Map(up.flatMap((server) => server.bans).map((ban) => [ban.who, ban])).values()];
+    this.bans = [...new Map(up.flatMap((server) => server.bans).map((ban) => [`${ban.room}/${ban.id}`, ban])).values()];
     this.players = players.map((player) => {
       const key = `${player.room}/${player.player}`;
       const history = histories.get(key) ?? new History();
@@ -71,7 +73,7 @@ export class Cluster {
   }
 }
 
-function describeServer({ server: id, status, error }) {
+function describeServer({ server: id, players_address: address, status, error }) {
   if (!status) return { id, isUp: false, problems: [error] };
   const { cluster, budget, served } = status.server;
   const recent = status.recent?.window_us <= WINDOW_MAX_US ? status.recent : null;
@@ -79,7 +81,9 @@ function describeServer({ server: id, status, error }) {
   const failing = status.game_servers.filter((it) => it.state !== "running" && it.failures > 0);
   return {
     id,
+    address,
     isUp: true,
+    isStandalone: !cluster,
     isDrained: cluster?.drained,
     failure,
     role: cluster?.role ?? "leader",
@@ -87,7 +91,7 @@ function describeServer({ server: id, status, error }) {
     version: status.version,
     players: served,
     load: budget.busy_percent,
-    bans: status.bans,
+    bans: [...status.bans, ...status.room_bans],
     commit: recent?.replication.count ? recent.replication : null,
     live: recent?.propagation.count ? recent.propagation : null,
     commitRate: recent && (recent.replication.count * 1e6) / recent.window_us,

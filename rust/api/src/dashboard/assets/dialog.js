@@ -2,7 +2,7 @@
 
 import { button, element, setText } from "./dom.js";
 
-const TOAST_MS = 6000;
+const TOAST_MS = 10_000;
 let toastTimer;
 
 /**
@@ -22,8 +22,9 @@ export function confirmAction({ title, text, fields = [], verb, isDangerous = tr
       toast(await run(Object.fromEntries(new FormData(form))));
       dialog.close();
     } catch (failure) {
-      if (dialog.open) setText(error, failure.message);
-      else toast(`${verb} failed. ${failure.message}`);
+      const message = explain(failure, form);
+      if (dialog.open) setText(error, message);
+      else toast(`${verb} failed. ${message}`);
     }
     form.ariaBusy = null;
   };
@@ -33,6 +34,14 @@ export function confirmAction({ title, text, fields = [], verb, isDangerous = tr
   const dialog = element("dialog", { "aria-labelledby": heading.id, close: () => dialog.remove() }, form);
   document.body.append(dialog);
   dialog.showModal();
+}
+
+/** Names and focuses the field that was refused. Its `title` says what it accepts. */
+function explain({ field, isMalformed, message }, form) {
+  const input = field && form.elements.namedItem(field);
+  if (!input) return message;
+  input.focus();
+  return `${input.labels[0].firstChild.textContent}: ${(isMalformed && input.title) || message}`;
 }
 
 export function textField(label, name, attributes = {}) {

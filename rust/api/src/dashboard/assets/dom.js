@@ -39,6 +39,11 @@ export function button(text, click, attributes = {}) {
   return element("button", { type: "button", click, ...attributes }, text);
 }
 
+/** A button that changes something, which a read-only session does not show. */
+export function actionButton(text, click, attributes = {}) {
+  return button(text, click, { ...attributes, "data-action": true });
+}
+
 export function searchBox(label, onInput) {
   const input = (event) => onInput(event.target.value.trim().toLowerCase());
   return element("input", { type: "search", placeholder: label, "aria-label": label, input });

@@ -32,13 +32,19 @@ function navigate() {
 function showPage() {
   const [, section = "", code] = location.hash.split("/");
   closePage();
-  if (section === "rooms") page = code ? roomPage(code.replace(/[^\w-]/g, "")) : roomsPage();
+  if (section === "rooms") page = code ? roomPage(roomCode(code)) : roomsPage();
   else if (section === "reports") page = code ? reportPage(code.replace(/\W/g, "")) : reportsPage();
   else page = section === "players" ? playersPage() : overviewPage();
   for (const link of nav.children) link.ariaCurrent = link.hash === `#/${section}` ? "page" : null;
   main.append(page.element);
   page.update(cluster);
   nav.hidden = false;
+}
+
+/** Returns the code as the API writes it. */
+function roomCode(typed) {
+  const code = typed.replace(/%20|\W/g, "").toUpperCase();
+  return code === "DEFAULT" ? "default" : code;
 }
 
 function closePage() {
@@ -48,13 +54,17 @@ function closePage() {
 }
 
 async function begin(token) {
+  // A browser sends no header with other characters.
+  if (!/^[!-~]+$/.test(token)) return end("This token contains a space or a character such as “…”, so it was not copied whole. Copy it again.");
   end();
   api.setToken(token);
   [signIn.hidden, signOut.hidden] = [true, false];
   const own = (cluster = new Cluster());
   while (cluster === own) {
     const pause = new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    const late = setTimeout(() => cluster === own && showConnection(new Error("The servers are slow to answer.")), api.STALE_MS);
     const error = await own.refresh().catch((error) => error);
+    clearTimeout(late);
     if (cluster !== own) return;
     if (error?.status === 401) return end("The server refused this token. It may have a new one.");
     showConnection(error);
@@ -78,11 +88,18 @@ function end(message = "") {
 }
 
 function showConnection(error) {
-  setChildren(connection, [error ? badge("Disconnected", "bad") : badge("Live", "good")]);
+  setChildren(connection, [error ? badge(error.isUnreachable ? "Disconnected" : "Not live", "bad") : badge("Live", "good"), api.isReadOnly ? badge("Read-only", "warn") : null]);
+  document.body.classList.toggle("read-only", api.isReadOnly);
   main.classList.toggle("stale", Boolean(error));
   offline.hidden = !error;
   const age = cluster.updatedAt ? ` The values below are from ${cluster.updatedAt.toLocaleTimeString("en-GB")}.` : "";
-  if (error) setText(offline, `${error.message} Trying again.${age}`);
+  if (error) setText(offline, `${error.message} Trying again.${age}${error.isUnreachable ? otherWaysIn() : ""}`);
+}
+
+function otherWaysIn() {
+  const others = cluster.servers.filter(({ id, isUp }) => isUp && id !== cluster.ownServer).map(({ id, address }) => `server ${id} (${address})`);
+  const elsewhere = others.length > 0 ? ` The dashboard of another server shows the same cluster: ${others.join(", ")}.` : "";
+  return ` After a restart, the server may have another port: open the link that it has printed.${elsewhere}`;
 }
 
 function applyTheme() {

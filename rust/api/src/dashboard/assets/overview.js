@@ -2,7 +2,7 @@
 
 import { drain, transfer } from "./actions.js";
 import { Chart } from "./chart.js";
-import { badge, button, card, element, setChildren } from "./dom.js";
+import { actionButton, badge, card, element, setChildren } from "./dom.js";
 import * as format from "./format.js";
 import { Table } from "./table.js";
 
@@ -19,12 +19,12 @@ export function overviewPage() {
     new Chart("Server load", format.percent, 100, { load: "Mean", loadMax: "Busiest" }),
   ];
   const number = (title, value, show = format.count) => ({ title, value, show, class: "number" });
-  const actions = (_, { id, isUp, isDrained }) => {
-    if (!isUp) return [];
+  const actions = (_, { id, isUp, isDrained, isStandalone }) => {
+    if (!isUp || isStandalone) return [];
     const isLeader = cluster.servers.length > 1 && cluster.room("default").leader === id;
     return [
-      isLeader ? button("Transfer leadership", () => transfer(cluster, "default")) : null,
-      isDrained ? null : button("Drain", () => drain(id), { "aria-label": `Drain server ${id}` }),
+      isLeader ? actionButton("Transfer leadership", () => transfer(cluster, "default")) : null,
+      isDrained ? null : actionButton("Drain", () => drain(id), { "aria-label": `Drain server ${id}` }),
     ];
   };
   const servers = new Table({

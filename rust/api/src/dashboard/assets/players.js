@@ -1,8 +1,9 @@
 // The page with the players and the bans.
 
-import { ban, kick, unban } from "./actions.js";
+import { ban, kick } from "./actions.js";
+import { banTable } from "./bans.js";
 import { Chart } from "./chart.js";
-import { badge, button, card, element, isolated, searchBox, setChildren } from "./dom.js";
+import { actionButton, badge, button, card, element, isolated, searchBox, setChildren, setText } from "./dom.js";
 import * as format from "./format.js";
 import { roomLink } from "./rooms.js";
 import { Table } from "./table.js";
@@ -13,21 +14,14 @@ const LOSS_LIMITS_PERCENT = [2, 10];
 
 export function playersPage() {
   const players = playerList(null);
-  const bans = new Table({
-    id: "bans",
-    key: (it) => it.who,
-    empty: "Nobody is banned.",
-    columns: [
-      { title: "Player, account or address", value: (it) => it.who, show: isolated },
-      { title: "Reason", value: (it) => it.reason },
-      { title: "Time left", class: "number", value: (it) => Math.ceil(it.remaining_s / 60), show: format.minutes },
-      { title: "Actions", class: "actions", show: (_, { who }) => button("Unban", () => unban(who), { "aria-label": `Unban ${who}` }) },
-    ],
-  });
-  const add = button("Ban account or address", () => ban(), { id: "add-ban" });
+  const bans = banTable("Nobody is banned from all rooms, or from a room that is loaded.");
+  const add = actionButton("Ban account or address", () => ban(), { id: "add-ban" });
+  const missing = element("p", { class: "notice warn", role: "status" });
   return {
-    element: element("div", {}, players.element, card("Bans", [add], bans.element)),
+    element: element("div", {}, missing, players.element, card("Bans", [add], bans.element)),
     update(cluster) {
+      const down = cluster.servers.filter((server) => !server.isUp).map(({ id }) => `Server ${id} does not answer, so its players are not listed.`);
+      setText(missing, down.join(" "));
       players.update(cluster);
       bans.update(cluster.bans);
     },
@@ -53,7 +47,7 @@ export function playerList(room) {
     plots.scrollIntoView({ block: "nearest" });
   };
   const name = (text, { key }) => button(isolated(text), () => select(key), { class: "link", title: "Plot this player's connection" });
-  const action = (verb, run, player) => button(verb, () => run(player), { class: verb.toLowerCase(), "aria-label": `${verb} ${player.name}` });
+  const action = (verb, run, player) => actionButton(verb, () => run(player), { class: verb.toLowerCase(), "aria-label": `${verb} ${player.name}` });
   const number = (title, field, show) => ({ title, show, class: "number", value: (player) => player[field] });
   const table = new Table({
     id: "players",

@@ -1,8 +1,8 @@
 // The list of the players' reports, and the page of one report.
 
 import { banReported, dismissReport } from "./actions.js";
-import { request } from "./api.js";
-import { badge, button, card, element, isolated, searchBox, setText } from "./dom.js";
+import { isReadOnly, request } from "./api.js";
+import { actionButton, badge, card, element, isolated, searchBox, setText } from "./dom.js";
 import { evidencePlayer } from "./evidence.js";
 import { shortened } from "./format.js";
 import { Table } from "./table.js";
@@ -25,7 +25,7 @@ export function reportsPage() {
       { title: "Reported", value: (it) => it.reported.name, show: (name, it) => [short(name), it.banned ? badge("Banned", "bad") : null] },
       { title: "Reporter", value: (it) => it.reporter?.name ?? "–", show: short },
       { title: "Room", value: (it) => it.room },
-      { title: "Reason", value: (it) => it.reason, show: short },
+      { title: "Reason", class: "text", value: (it) => it.reason, show: short },
       { title: "Evidence", show: (_, it) => [it.has_movement ? badge("Movement") : null, it.has_voice ? badge("Voice") : null] },
     ],
   });
@@ -57,8 +57,9 @@ export function reportPage(id) {
   async function load() {
     const { report, start, movement } = await request("GET", `reports/${id}`);
     if (!page.isConnected) return;
-    const actions = [button("Ban", () => banReported(report), { class: "ban" }), button("Dismiss", () => dismissReport(id), { class: "dismiss" })];
-    player = evidencePlayer(movement, report.has_voice ? () => request("POST", `reports/${id}/voice`) : null);
+    const actions = [actionButton("Ban", () => banReported(report), { class: "ban" }), actionButton("Dismiss", () => dismissReport(id), { class: "dismiss" })];
+    player = evidencePlayer(movement, report.has_voice && !isReadOnly ? () => request("POST", `reports/${id}/voice`) : null);
+    if (report.has_voice && isReadOnly) page.append(element("p", { class: "notice warn" }, "This report has a voice, which the read-only token cannot play."));
     page.append(card(`Report ${id}`, actions, facts(report)), card(`The 30 seconds from ${localTime(start)}`, [], player.element));
   }
   load().catch((error) => setText(failure, error.message));

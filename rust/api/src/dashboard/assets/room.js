@@ -1,6 +1,7 @@
 // The page of one room: its nodes with their values, and its players.
 
 import * as api from "./api.js";
+import { banTable } from "./bans.js";
 import { badge, card, element, isolated, searchBox, setChildren, setText } from "./dom.js";
 import * as format from "./format.js";
 import { playerList } from "./players.js";
@@ -25,13 +26,28 @@ export function roomPage(code) {
     key: ([name]) => name,
     empty: "No properties.",
     columns: [
-      { title: "Property", value: ([name]) => name },
+      { title: "Property", class: "text", value: ([name]) => name },
       { title: "Confirmed value", class: "value", show: (_, [, value]) => format.shortened(format.value(value), VALUE_CHARACTERS_MAX) },
     ],
   });
   const inspector = element("div", { class: "inspector", tabindex: 0, role: "region", "aria-label": "Selected node" }, facts, properties.element);
   const panes = element("div", { class: "panes" }, tree.element, inspector);
-  let frame = null;
+  const bans = banTable("No host or moderator has banned a player from this room.");
+  let [frame, silence, isReadingBans] = [null, null, false];
+
+  function showProblem(cause) {
+    setText(problem, cause && `The nodes are not being updated. ${cause}`);
+    panes.classList.toggle("stale", Boolean(cause));
+  }
+
+  async function readBans() {
+    if (isReadingBans) return;
+    isReadingBans = true;
+    const list = await api.request("GET", `bans?room=${code}`).catch(() => null);
+    bans.element.classList.toggle("stale", !list);
+    if (list) bans.update(list.room_bans);
+    isReadingBans = false;
+  }
 
   function redraw() {
     frame ??= requestAnimationFrame(() => {
@@ -48,17 +64,24 @@ export function roomPage(code) {
   // Every stream begins with a snapshot, so nothing is missed between two streams.
   async function follow() {
     while (!closing.signal.aborted) {
+      let cause = "Connecting again.";
       try {
+        let hasSnapshot = false;
         for await (const event of api.events(code, closing.signal)) {
-          world.apply(event);
-          setText(problem, "");
-          panes.classList.remove("stale");
-          redraw();
+          clearTimeout(silence);
+          silence = setTimeout(() => showProblem("The room's server is silent."), api.STALE_MS);
+          if (event) {
+            hasSnapshot = true;
+            world.apply(event);
+            redraw();
+          }
+          if (hasSnapshot) showProblem("");
         }
       } catch (error) {
-        setText(problem, `The nodes are not being updated. ${error.message}`);
+        cause = error.message;
       }
-      panes.classList.add("stale");
+      clearTimeout(silence);
+      showProblem(cause);
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
   }
@@ -67,7 +90,7 @@ export function roomPage(code) {
   redraw();
   const nodes = card("Nodes", [size, searchBox("Filter by path", (text) => tree.setFilter(text))], panes);
   return {
-    element: element("div", {}, element("div", { class: "heading" }, heading, tools), problem, nodes, players.element),
+    element: element("div", {}, element("div", { class: "heading" }, heading, tools), problem, nodes, players.element, card("Bans", [], bans.element)),
     update(cluster) {
       const room = cluster.room(code);
       const title = element("h1", {}, isolated(room?.name || (code === "default" ? "Default room" : `Room ${code}`)));
@@ -76,6 +99,7 @@ export function roomPage(code) {
       setChildren(heading, [title, subtitle, leader, ...roomBadges(room ?? {})]);
       setChildren(tools, room ? roomButtons(cluster, code) : []);
       players.update(cluster);
+      readBans();
     },
     close() {
       closing.abort();

@@ -1,7 +1,7 @@
 // The page with the list of rooms.
 
 import { closeRoom, createRoom, transfer } from "./actions.js";
-import { badge, button, card, element, isolated, searchBox } from "./dom.js";
+import { actionButton, badge, card, element, isolated, searchBox } from "./dom.js";
 import * as format from "./format.js";
 import { Table } from "./table.js";
 
@@ -14,8 +14,8 @@ export function roomsPage() {
     empty: "No room matches.",
     columns: [
       { title: "Code", value: (room) => room.code, show: roomLink },
-      { title: "Name", value: (room) => room.name, show: isolated },
-      { title: "Game", value: (room) => `${room.game ?? ""} ${room.game_version ?? ""}` },
+      { title: "Name", class: "text", value: (room) => room.name, show: isolated },
+      { title: "Game", class: "text", value: (room) => `${room.game ?? ""} ${room.game_version ?? ""}` },
       { title: "Settings", show: (_, room) => roomBadges(room) },
       { title: "Players", class: "number", value: (room) => room.players, show: occupancy },
       { title: "Nodes", class: "number", value: (room) => room.nodes, show: format.count },
@@ -37,7 +37,7 @@ export function roomsPage() {
     filter = text;
     update(cluster);
   });
-  const create = button("Create room", createRoom, { id: "create-room", class: "primary" });
+  const create = actionButton("Create room", createRoom, { id: "create-room", class: "primary" });
   return { element: card("Rooms", [search, create], table.element), update };
 }
 
@@ -53,9 +53,9 @@ export function roomBadges(room) {
 }
 
 export function roomButtons(cluster, code) {
-  const named = (text, click) => button(text, click, { "aria-label": `${text} room ${code}` });
+  const named = (text, click) => actionButton(text, click, { "aria-label": `${text} room ${code}` });
   return [
-    cluster.room(code).servers.length > 1 ? button("Transfer leadership", () => transfer(cluster, code)) : null,
+    cluster.room(code).servers.length > 1 ? actionButton("Transfer leadership", () => transfer(cluster, code)) : null,
     code === "default" ? null : named("Close", () => closeRoom(cluster.room(code))),
   ];
 }
@@ -65,5 +65,5 @@ function occupancy(players, room) {
 }
 
 function minutesSince(time) {
-  return time && Math.max(0, Math.floor((Date.now() - Date.parse(time)) / 60e3));
+  return time && Math.max(0, (Date.now() - Date.parse(time)) / 60e3);
 }

@@ -103,7 +103,8 @@ impl SyncedSession {
     fn get_players(&self) -> VarDictionary {
         let state = self.state.borrow();
         if state.is_alone() {
-            return vdict! { ONLY_PLAYER => &self.player_name };
+            let name = GString::from(&typed::displayable(&self.player_name.to_string()));
+            return vdict! { ONLY_PLAYER => &name };
         }
         let players = state.roster.listed_players();
         players

@@ -12,8 +12,8 @@ use crate::{
 };
 
 const METHOD: &str = "invitations.accept";
-/// The options that are meant for the game's own server.
-const OWN_OPTIONS: [&str; 4] = ["token", "password", "fingerprint", "ca_file"];
+/// The options that are meant for the game's own server, besides the password.
+const OWN_OPTIONS: [&str; 3] = ["token", "fingerprint", "ca_file"];
 
 impl SyncedSession {
     pub(super) fn accept_invitation(text: &str, given: &VarDictionary) -> Error {
@@ -70,6 +70,20 @@ impl SyncedSession {
         }
     }
 
+    /// Reports a player's typing error like a refusal, because the script is not at fault.
+    pub(super) fn refuse_typed(
+        this: &mut Gd<Self>,
+        method: &str,
+        code: &'static str,
+        message: &str,
+    ) {
+        context::session().with(|state| state.connection.set_fault(code));
+        if !context::session().is_handled("session_failed") {
+            error_log::warning(&format!("SyncedSession.{method}"), message);
+        }
+        this.call_deferred("emit_signal", vslice!["session_failed", code, message]);
+    }
+
     /// Starts the session, which prints its own errors.
     fn follow_invitation(accepted: AcceptedInvitation) -> Error {
         let AcceptedInvitation {
@@ -77,10 +91,28 @@ impl SyncedSession {
             mut options,
             is_foreign,
         } = accepted;
-        let (this, url) = (
+        let (mut this, url) = (
             Self::singleton(),
             GString::from(&invitation.server.to_string()),
         );
+        // A player with a password expects to meet only those who know it.
+        let has_password = options
+            .get("password")
+            .is_some_and(|password| password.booleanize());
+        if has_password && (is_foreign || invitation.room.is_none()) {
+            let (code, message) = match invitation.room {
+                Some(_) => (
+                    "foreign_server",
+                    "another server gets no password from this game",
+                ),
+                None => (
+                    "wrong_password",
+                    "the invitation leads to a session without a password",
+                ),
+            };
+            Self::refuse_typed(&mut this, METHOD, code, message);
+            return Error::OK;
+        }
         if let Some(code) = invitation.room {
             options.set("server_url", &url.to_variant());
             Self::join_room(

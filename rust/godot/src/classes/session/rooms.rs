@@ -87,18 +87,11 @@ impl SyncedSession {
     ) -> Signal {
         let code = RoomCode::from_pasted(&code.to_string());
         if code.is_err() && context::session().with(|state| state.connection.is_offline()) {
-            // A player's typing error is no error in the script, so it is reported like a refusal.
-            context::session().with(|state| state.connection.set_fault(fault::MALFORMED_CODE));
-            if !context::session().is_handled("session_failed") {
-                error_log::warning("SyncedSession.join_room", &InvalidRoomCode.to_string());
-            }
-            this.call_deferred(
-                "emit_signal",
-                vslice![
-                    "session_failed",
-                    fault::MALFORMED_CODE,
-                    InvalidRoomCode.to_string()
-                ],
+            Self::refuse_typed(
+                &mut this,
+                "join_room",
+                fault::MALFORMED_CODE,
+                &InvalidRoomCode.to_string(),
             );
             return Self::answer_soon(this, &"".to_variant());
         }

@@ -8,6 +8,7 @@ use synced_protocol::{
     message::{Game, SignedToken},
     room::RoomRequest,
     time::Micros,
+    typed,
 };
 use synced_transport::{
     CARRIER_HOST_NAME, CarrierPath, Fingerprint, FirstContact, ServerAddress, Trust,
@@ -318,7 +319,8 @@ pub(super) fn timeout(options: &Options) -> Result<Duration, String> {
 }
 
 pub(super) fn token(options: &Options) -> Result<SignedToken, String> {
-    Ok(SignedToken(options.text("token", "")?.trim().to_owned()))
+    let line = typed::displayable(&options.text("token", "")?);
+    Ok(SignedToken(line.trim_matches('"').to_owned()))
 }
 
 /// Reads from the options which certificates to trust.

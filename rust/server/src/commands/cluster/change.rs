@@ -107,8 +107,9 @@ pub(crate) fn transfer(options: &Transfer) -> Result<(), Failure> {
     let room = options.room.and_then(|room| room.0);
     let request = InRoom::new(room, requests::Transfer { to });
     if let Some(room) = room {
-        let to = operator.ask(&request)?.to;
-        return output::print(&format!("server {to} takes over room {room}\n"));
+        let requests::Transferred { from, to } = operator.ask(&request)?;
+        let already = if from == Some(to) { "already " } else { "" };
+        return output::print(&format!("server {to} {already}leads room {room}\n"));
     }
     let deadline = Instant::now() + CHANGE_TIME_MAX;
     let mut tries = 0;

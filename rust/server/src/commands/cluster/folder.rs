@@ -55,7 +55,7 @@ impl ClusterFolder {
     /// Fails if `cluster.toml` is missing or invalid.
     pub(crate) fn open(path: &Path) -> Result<Self, Failure> {
         let file = path.join(CLUSTER_FILE);
-        let text = crate::files::read_text(&file).map_err(|error| {
+        let text = synced_transport::read_text(&file).map_err(|error| {
             Failure::configuration(format_args!(
                 "cannot read {}: {error}; pass the cluster's folder with --directory, or create \
                  a cluster with `synced cluster init`",

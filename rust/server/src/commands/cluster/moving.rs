@@ -72,7 +72,8 @@ fn update_folder(
         if !path.exists() {
             continue;
         }
-        let before = crate::files::read_text(&path).map_err(|error| cannot_write(&path, error))?;
+        let before =
+            synced_transport::read_text(&path).map_err(|error| cannot_write(&path, error))?;
         let after = with_moved_server(&before, member.peer.server, old, new).map_err(|error| {
             Failure::configuration(format_args!(
                 "correct {}, then repeat this command: {error}",

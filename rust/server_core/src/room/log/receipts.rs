@@ -35,6 +35,10 @@ impl EditReceipts {
         self.find(key)?.receipt
     }
 
+    pub(crate) fn keys(&self) -> impl Iterator<Item = ClientSeq> {
+        self.0.iter().map(|edit| edit.key)
+    }
+
     pub(crate) fn count_ended(&self, key: ClientSeq) -> usize {
         self.find(key).map_or(0, |edit| edit.ended)
     }

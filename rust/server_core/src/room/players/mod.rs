@@ -40,7 +40,6 @@ use crate::{
     gateway::{
         Gateway,
         admission::{Grant, TokenVerdict},
-        attempts::Requesters,
         event::ConnectionState,
         ledger::price,
     },
@@ -270,15 +269,7 @@ impl Players {
             return None;
         }
         if known.is_none()
-            && let Err(refusal) = access::check_access(
-                hello.room.password(),
-                hash_join_key(hello.key),
-                &grant,
-                Requesters::new(grant.admission.map(|admission| admission.account), network),
-                io.settings,
-                io.now,
-                io.gateway.port_mut(),
-            )
+            && let Err(refusal) = access::check_hello(hello, &grant, network, io)
         {
             io.gateway.refuse(io.now, id, Refusal::Room(refusal), "");
             return None;

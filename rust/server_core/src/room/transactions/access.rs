@@ -16,7 +16,10 @@ use crate::{
         admission::{Grant, TokenVerdict},
         attempts::{Attempt, Requesters},
     },
-    room::{io::RoomIo, players::access::check_access},
+    room::{
+        io::RoomIo,
+        players::access::{check_grant, check_password},
+    },
 };
 
 /// Returns the claims of the token that a player presents now. The token of its join is not kept,
@@ -75,15 +78,14 @@ pub(super) fn find_room(
         return Ok(room.id);
     }
     let settings = room.settings.as_deref();
-    check_access(
-        &part.password.0,
-        player.key_hash(),
+    check_grant(
         grant,
+        player.key_hash(),
         who,
         settings,
-        io.now,
-        port,
+        io.directory.state(),
     )
+    .and_then(|()| check_password(&part.password.0, who, settings, io.now, port))
     .map_err(RoomFault::Refused)?;
     if io.cluster.consensus().presence(room.id) == GroupPresence::Unloaded {
         port.ledger
@@ -111,8 +113,13 @@ fn look_up<'a>(name: &str, io: &RoomIo<'a>) -> Result<&'a RoomRecord, RoomFault>
     let found = match code {
         Some(code) => state.joinable(code),
         None if name == "default" => state.room(GroupId::DEFAULT_ROOM),
-        // The log of an earlier format has no reason for an ambiguous name.
-        None => state.by_name(name, &io.game().name).unwrap_or_default(),
+        None => match state.by_name(name, &io.game().name) {
+            // The log of an earlier format has no reason for an ambiguous name.
+            Err(refusal) if io.cluster.format().includes(24) => {
+                return Err(RoomFault::Refused(refusal));
+            }
+            found => found.unwrap_or_default(),
+        },
     };
     let is_visible = |room: &&RoomRecord| {
         io.directory.game_of(room, io.config, io.cluster).name == io.game().name

@@ -67,8 +67,8 @@ fn bans_outlast_the_replacement_of_every_disk_until_they_are_lifted() {
     net.player_address = Some(ADDRESS);
     let mallory = net.attempt(in_room("Mallory", RoomRequest::Default));
     assert!(is_banned(&net, mallory));
-    let found = net.operate(&json!({"do": "bans", "who": "203.0.113.7"}));
-    net.operate(&json!({"do": "unban", "ban": found[0]}));
+    let found = net.operate(&json!({"do": "find_ban", "who": "203.0.113.7"}));
+    net.operate(&json!({"do": "unban", "ban": found}));
     net.run(Micros::from_millis(100));
     net.enter("Mallory again", RoomRequest::Default);
     assert_eq!(count_bans(&mut net, server(2)), 99);

@@ -326,7 +326,7 @@ impl<'a> Peer<'a> {
                     self.state.tie = Tie::Loose;
                     return;
                 }
-                let (reason, minutes) = (Reason::new(""), 0);
+                let (reason, minutes) = (String::new(), 0);
                 self.state.fault = Some(EndReason::Refused(Refusal::Removed { reason, minutes }));
                 self.leave();
             }

@@ -31,7 +31,7 @@ impl SyncedSessionInvitations {
     /// The options are those of [method SyncedSession.join_room]. `token`, `password`,
     /// `fingerprint` and `ca_file` apply only if the invitation is for the game's own server, which
     /// is the option `server_url` or else the project setting. Any other server is joined without
-    /// them.
+    /// them, and not at all if there is a `password`.
     ///
     /// Prints an error and returns [constant ERR_PARSE_ERROR] for a malformed invitation, and
     /// the running session continues. An invalid option gives [constant ERR_INVALID_PARAMETER], or

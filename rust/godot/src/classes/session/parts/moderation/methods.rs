@@ -97,8 +97,8 @@ impl SyncedSessionModeration {
     }
 
     /// Removes a player from the room, whose [signal SyncedSession.session_failed] is emitted with
-    /// the code `kicked` and a message that ends with `reason`. The reason is cut to 95 bytes of
-    /// UTF-8.
+    /// the code `kicked` and a message that ends with `reason`. A reason of over 95 bytes of
+    /// UTF-8 is cut, with a warning.
     ///
     /// With `ban_seconds` from `1` to `2592000` (30 days), the code is `banned`, and the room
     /// refuses the player for that long. In a persistent or default room of a dedicated server, a
@@ -115,7 +115,11 @@ impl SyncedSessionModeration {
         #[opt(default = "")] reason: GString,
         #[opt(default = 0)] ban_seconds: i64,
     ) -> i64 {
-        let reason = Reason::new(&reason.to_string());
+        let given = reason.to_string();
+        let reason = Reason::new(&given);
+        if reason.as_str() != given {
+            godot_warn!("SyncedSession.moderation.kick_player(): the reason is cut to {reason:?}");
+        }
         propose::for_session(&context::session(), "moderation.kick_player", |session| {
             moderation::kick(session, player_id, reason, ban_seconds)
         })
