@@ -67,6 +67,13 @@ impl Visibility {
         property.0 < 64 && self.owner_only >> property.0 & 1 != 0
     }
 
+    /// Whether a property of a node with these scene settings can be
+    /// [sealed](crate::dormant::SEALED). Games keep the scene's value of such a property.
+    #[must_use]
+    pub const fn is_sealable(&self, property: PropertyId) -> bool {
+        !self.is_public || self.is_owner_only(property)
+    }
+
     /// The radius in meters, or `None` if the distance does not matter.
     #[must_use]
     pub fn radius(&self) -> Option<f32> {

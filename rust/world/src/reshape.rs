@@ -77,7 +77,7 @@ pub fn plan_reshape<'a, 'b>(
     let scene = (0..).map(PropertyId).zip(scene);
     let keeps = |(id, listed): (PropertyId, &SceneProperty<'_>), value: &Value| {
         if *value == SEALED {
-            policy.visibility.is_owner_only(id)
+            policy.visibility.is_sealable(id)
         } else {
             listed.accepts(value)
         }

@@ -1,7 +1,8 @@
 //! Seals the secrets of a node that its owner loses without an act of its own.
 //!
-//! An owner-only value becomes [dormant](Node::dormant), and [`SEALED`] takes its place. A private
-//! node gets a dormant value without a path, which hides it from the host while it is unowned.
+//! An owner-only value becomes [dormant](Node::dormant), and [`SEALED`] takes its place. So do all
+//! values of a [seat](is_seat). Any other private node gets a dormant value without a path, which
+//! hides it from the host while it is unowned.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use synced_protocol::{
     id::{LogIndex, NodeId, PlayerId, PropertyId},
     identity::PlayerIdentity,
     limits::MAX_DORMANT_VALUES,
-    mutation::{Lane, Rejection},
+    mutation::{Lane, Origin, Rejection},
     value::Value,
     view::{Audience, Team, Visibility},
 };
@@ -40,9 +41,12 @@ impl Seals<'_> {
         let identity = self
             .identity(node.owner())
             .unwrap_or(PlayerIdentity::NOBODY);
-        let mut sealed =
-            Vec::from_iter((!node.visibility().is_public).then(|| mark(node, identity)));
-        let hidden = Vec::from_iter(owner_only(node).filter(|(_, _, value)| **value != SEALED));
+        let (is_seat, is_private) = (is_seat(tree, node), !node.visibility().is_public);
+        let mut sealed = Vec::from_iter(is_private.then(|| mark(node, identity)));
+        let is_secret = |(property, _, value): &(PropertyId, &str, &Value)| {
+            **value != SEALED && (is_seat || node.visibility().is_owner_only(*property))
+        };
+        let hidden = Vec::from_iter(values(node).filter(is_secret));
         let properties = Vec::from_iter(hidden.iter().map(|(property, ..)| *property));
         if identity != PlayerIdentity::NOBODY {
             sealed.extend(
@@ -52,7 +56,7 @@ impl Seals<'_> {
                         path: path.to_owned(),
                         value: value.clone(),
                         is_saved: node.policy().is_saved(property.0.into()),
-                        is_owner_only: true,
+                        is_owner_only: node.visibility().is_owner_only(property),
                         sealed_for: Some(identity),
                     }),
             );
@@ -69,6 +73,9 @@ impl Seals<'_> {
         for value in sealed {
             keep(tree, id, value);
         }
+        if is_seat {
+            vacate(tree, id, effects);
+        }
     }
 
     /// Gives a node's new owner the values that were sealed for it, unless others have replaced
@@ -83,7 +90,7 @@ impl Seals<'_> {
         }
         let (identity, mut dormant) = (self.identity(node.owner()), node.dormant().to_vec());
         dormant.retain(|kept| !kept.is_mark());
-        let blanks = owner_only(node).filter(|(_, _, value)| **value == SEALED);
+        let blanks = values(node).filter(|(_, _, value)| **value == SEALED);
         let own = Vec::from_iter(blanks.filter_map(|(property, path, _)| {
             let is_own = |kept: &DormantValue| kept.path == path && kept.sealed_for == identity;
             let index = dormant
@@ -185,10 +192,40 @@ fn audience_of(node: &Node) -> Audience {
     }
 }
 
-fn owner_only(node: &Node) -> impl Iterator<Item = (PropertyId, &str, &Value)> {
+/// Whether a node is a private part of a scene that only its owner sees, such as a hand of cards.
+/// Unlike a spawned scene, the host cannot replace it, and must be able to give it to another
+/// player.
+fn is_seat(tree: &Tree, node: &Node) -> bool {
+    let is_authored = |node: &Node| node.origin() == Origin::Authored;
+    let (rules, mut children) = (node.visibility(), tree.children(node.id()));
+    is_authored(node)
+        && !(node.policy().visibility.is_public || rules.is_public)
+        && (rules.team, rules.role) == (Team::NONE, None)
+        && audience_of(node).players == [node.owner()]
+        && !children.any(|child| tree.node(child).is_some_and(is_authored))
+}
+
+/// Moves the mark of a seat whose values are sealed to the scenes below it.
+fn vacate(tree: &mut Tree, id: NodeId, effects: &mut Vec<Effect>) {
+    let mut changes = Vec::new();
+    let is_vacated = attempt(tree, |tree| {
+        for child in Vec::from_iter(tree.children(id)) {
+            keep_hidden(tree, child, id, &mut changes)?;
+        }
+        let kept = tree
+            .get(id)?
+            .dormant()
+            .iter()
+            .filter(|kept| !kept.is_mark());
+        tree.set_dormant(id, kept.cloned().collect())
+    });
+    effects.extend(changes.into_iter().filter(|_| is_vacated));
+}
+
+fn values(node: &Node) -> impl Iterator<Item = (PropertyId, &str, &Value)> {
     let properties = (0..).map(PropertyId).zip(node.properties());
     properties
-        .filter(|(id, known)| node.visibility().is_owner_only(*id) && known.lane() != Lane::Body)
+        .filter(|(_, known)| known.lane() != Lane::Body)
         .map(|(id, known)| (id, known.path(), known.value()))
 }
 

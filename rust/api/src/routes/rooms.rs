@@ -186,6 +186,16 @@ async fn move_room(
     JsonBody(body): JsonBody<Move>,
 ) -> Result<(StatusCode, Json<Room>), ApiError> {
     let moved = cluster::ask_leader(&state, InRoom::new(room.clone(), body.clone())).await;
+    if moved.is_ok() {
+        // Servers that only change their order would keep their leader until a player joins.
+        let to = body.to.first().copied();
+        _ = transfer_room(
+            State(state.clone()),
+            Path(room.clone()),
+            JsonBody(Transfer { to }),
+        )
+        .await?;
+    }
     let room = find(&state, room).await?;
     match moved {
         Ok(_) => Ok((StatusCode::OK, Json(room))),

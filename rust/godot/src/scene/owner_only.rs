@@ -15,7 +15,7 @@ use crate::{
     state::{NodeHandle, PropertyKey, SessionHandle, SessionState},
 };
 
-/// Records the values of a node's owner-only properties, the first time it is called for the node.
+/// Records the values of a node's sealable properties, the first time it is called for the node.
 /// Runs getters.
 pub(super) fn remember(session: &SessionHandle, node: &NodeHandle) {
     let is_due = node.is_instance_valid() && node.class().lacks_own_values();
@@ -24,7 +24,7 @@ pub(super) fn remember(session: &SessionHandle, node: &NodeHandle) {
     };
     let config = node.class().config();
     let listed = PropertyKey::all_of(NodeId::ROOT).zip(&*config.properties);
-    let hidden = listed.filter(|(at, _)| config.policy.visibility.is_owner_only(at.property));
+    let hidden = listed.filter(|(at, _)| config.policy.visibility.is_sealable(at.property));
     let values =
         hidden.filter_map(|(at, (path, _))| Some((at.property, read(session, &root, path)?)));
     let values = values.collect();
@@ -53,12 +53,8 @@ pub(super) fn substitute(
     if *value != SEALED && (version != LogIndex::ZERO || *value != Value::Nil) {
         return None;
     }
-    state
-        .scene
-        .alive(at.node)?
-        .handle()
-        .class()
-        .own_value(at.property)
+    let node = state.scene.alive(at.node)?;
+    node.handle().class().own_value(at.property)
 }
 
 /// Whether this player has requested a node, and has not received an owner-only value of it yet.
@@ -86,7 +82,8 @@ pub(super) fn is_withheld(state: &SessionState, at: PropertyKey) -> bool {
 pub(super) fn fill(session: &SessionHandle, id: NodeId) {
     let node = session.with(|state| {
         let node = state.scene.alive(id)?;
-        (node.config().policy.visibility.owner_only != 0)
+        let rules = node.config().policy.visibility;
+        (rules.owner_only != 0 || !rules.is_public)
             .then(|| (node.handle().clone(), node.config().properties.len()))
     });
     let Some((node, listed)) = node else { return };

@@ -1,6 +1,7 @@
 //! `synced rooms`: lists, creates, closes, moves and restores rooms, and runs its other commands.
 
 use std::{
+    collections::BTreeSet,
     thread,
     time::{Duration, Instant},
 };
@@ -55,7 +56,7 @@ pub(crate) fn run(options: Rooms) -> Result<(), Failure> {
         }
         RoomsCommand::List { json: false } => output::print(&list(all_rooms(target()?.client())?)),
         RoomsCommand::Create(options) => {
-            let code = create(target()?.client(), creation(options))?;
+            let code = create(target()?.client(), creation(options)?)?;
             output::print(&format!("{code}\n"))
         }
         RoomsCommand::Close { room, force } => {
@@ -195,8 +196,13 @@ fn listed(servers: &[u16]) -> String {
         .join(",")
 }
 
-fn creation(options: CreateRoom) -> NewRoom {
-    NewRoom {
+fn creation(options: CreateRoom) -> Result<NewRoom, Failure> {
+    let mut keys = BTreeSet::new();
+    if let Some((key, _)) = options.property.iter().find(|(key, _)| !keys.insert(key)) {
+        let advice = format_args!("--property {key:?} is given twice: keep one");
+        return Err(Failure::configuration(advice));
+    }
+    Ok(NewRoom {
         game: options.game.map(|game| game.0),
         game_version: options.game_version.map(|version| version.0),
         code: options.code.map(|code| code.to_string()),
@@ -211,7 +217,7 @@ fn creation(options: CreateRoom) -> NewRoom {
         properties: Some(options.property.into_iter().collect()),
         data_room: None,
         fit: false,
-    }
+    })
 }
 
 /// Creates a room with these settings, and returns its code.

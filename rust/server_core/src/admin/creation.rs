@@ -15,7 +15,7 @@ use crate::{
     directory::{
         change::{DirectoryChange, OpenRequest, RoomSearch},
         data_rooms,
-        record::{RoomRecord, RoomSettings},
+        record::RoomSettings,
     },
     lobby::open_request::open_request,
     requests::{CreateRoom, Created, ErrorKind, NewRoom, RequestError},
@@ -88,9 +88,12 @@ fn describe(
         properties: properties.map(property).collect::<Result<_, _>>()?,
     };
     options.check().map_err(|error| name_field(&error))?;
+    if new.players_max == Some(0) {
+        return Err("players_max: enter at least 1, or nothing for the server's limit".to_owned());
+    }
     if !new.fit {
         refuse_excess(&options, io)?;
-        refuse_other_form(&options.name, game, io)?;
+        refuse_namesake(&options.name, key, game, io)?;
     }
     let request = open_request(key, game, RoomSearch::None, options, io);
     let mut request = request.map_err(|error| name_field(&error))?;
@@ -128,23 +131,32 @@ fn refuse_excess(options: &RoomOptions, io: &ServerIo<'_>) -> Result<(), String>
             ));
         }
     }
-    if typed::displayable(&options.name) != options.name.trim() {
-        return Err("name: enter one line without invisible characters".to_owned());
+    if typed::displayable(&options.name) != options.name {
+        return Err(
+            "name: enter one line without invisible characters or surrounding spaces".to_owned(),
+        );
     }
     Ok(())
 }
 
 /// A second form of a name would make all further forms ambiguous for the players who type them.
-fn refuse_other_form(name: &str, game: &Game, io: &ServerIo<'_>) -> Result<(), String> {
-    let found = io.directory.state().by_name(name.trim(), &game.name);
-    match found
-        .map_err(|refusal| format!("name: {refusal}"))?
-        .and_then(RoomRecord::info)
-    {
-        Some(room) if room.name != name.trim() => Err(format!(
-            "name: room {} is named {:?}, which players cannot tell from this: choose another name",
-            room.code, room.name
-        )),
+/// An operator's room takes the same name from a player's, but would not be found behind another
+/// operator's.
+fn refuse_namesake(
+    name: &str,
+    key: JoinKeyHash,
+    game: &Game,
+    io: &ServerIo<'_>,
+) -> Result<(), String> {
+    let found = io.directory.state().by_name(name, &game.name);
+    let found = found.map_err(|refusal| format!("name: {refusal}"))?;
+    match found.and_then(|room| room.settings.as_deref()) {
+        Some(room) if room.request != key && (room.is_operators || room.info.name != name) => {
+            Err(format!(
+                "name: room {} is named {:?}, so choose another name",
+                room.info.code, room.info.name
+            ))
+        }
         _ => Ok(()),
     }
 }

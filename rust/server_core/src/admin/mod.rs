@@ -457,6 +457,10 @@ fn transfer(
     if let Some(server) = to.filter(|server| io.cluster.is_drained(*server)) {
         return Err(format!("to: {server} is drained, so choose another server").into());
     }
+    if record.settings.is_some() && record.target.len() == 1 && to != record.target.first().copied()
+    {
+        return Err("the room has only one server: move it with `synced rooms move`".into());
+    }
     let to = as_leader(room, Leadership::Assumed, held, io, |_, io| match to {
         Some(server) if server == own => Ok(own),
         to => begin_transfer(to, io),

@@ -1,6 +1,6 @@
 //! Lists, kicks and bans players. Errors are messages for the operator.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, net::IpAddr};
 
 use synced_protocol::{
     control::PROTOCOL_VERSION,
@@ -8,6 +8,7 @@ use synced_protocol::{
     limits::{MAX_OPERATOR_REASON_CHARS, MAX_REASON_BYTES},
     message::{AccountHash, NetworkHash, Refusal},
     moderation::RoomBan,
+    network::Network,
     short_text::{Role, ShortText},
     time::Micros,
 };
@@ -73,7 +74,7 @@ pub(super) fn kick(
 ) -> Result<Removal, RequestError> {
     check_reason(&request.reason, request.ban_s, io)?;
     if matches!(&request.who, Who::Account(name) if name.trim().is_empty()) {
-        return Err("who: enter an account, which is the `sub` of a player's token".into());
+        return Err("who: enter an account, which is the subject of a player's token".into());
     }
     let mut players = Vec::new();
     for &room in ids {
@@ -150,7 +151,10 @@ fn requested_ban(
             BanTarget::Account(io.port.admission.account(name)?),
         ),
         (Who::Address(address), _) => (
-            address.to_string(),
+            match Network::of(*address).map(Network::address) {
+                Some(IpAddr::V6(prefix)) => format!("{prefix}/56"),
+                _ => address.to_string(),
+            },
             BanTarget::Network(io.port.network_hash(*address)),
         ),
         (_, Some(known)) => (known.name().to_owned(), BanTarget::of(known)),
@@ -178,7 +182,8 @@ pub(super) fn find_ban(who: &str, io: &ServerIo<'_>) -> Result<Ban, RequestError
     match (active().find(|ban| ban.id() == who), &named[..]) {
         (Some(ban), _) | (None, &[ban]) => Ok(ban.clone()),
         (None, []) => Err(not_found(format!(
-            "{who:?} is not banned from all rooms: for a ban by a host or a moderator, add --room"
+            "{who:?} is not banned from all rooms: see `synced players bans`, and for a room's \
+             ban add --room"
         ))),
         (None, several) => Err(choose(
             who,

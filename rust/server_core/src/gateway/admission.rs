@@ -106,8 +106,8 @@ impl Admission {
     /// Returns the hash of an account, or a message for the operator if there are no accounts.
     pub(crate) fn account(&self, subject: &str) -> Result<AccountHash, String> {
         let verifier = self.verifier.as_ref();
-        let verifier =
-            verifier.ok_or("players have no accounts, because this server requires no tokens")?;
+        let verifier = verifier
+            .ok_or("who: this server requires no tokens, so name a player or an address")?;
         Ok(verifier.account(subject))
     }
 

@@ -4,7 +4,6 @@ use synced_events::json;
 use synced_protocol::{
     dormant::DormantValue,
     id::PropertyId,
-    identity::PlayerIdentity,
     mutation::{Mutation, Transaction},
     player_data::{RECORD_DATA, record_id},
     value::Value,
@@ -46,9 +45,15 @@ pub(crate) fn find(identity: &IdentityText, world: &World) -> IdentityData {
             search.visit(node, Some(json::property_name(property)), property.value());
         }
         for kept in node.dormant() {
-            if is_sealed_for(identity, kept) {
+            if is_sealed_for(identity, kept) && !kept.is_mark() {
                 let entry = search.describe(node, Some(&kept.path), &kept.value);
                 search.found.entries.extend(entry);
+            } else if is_sealed_for(identity, kept) {
+                for property in node.properties() {
+                    let name = Some(json::property_name(property));
+                    let mention = search.describe(node, name, property.value());
+                    search.found.mentions.extend(mention);
+                }
             } else {
                 search.visit(node, Some(&kept.path), &kept.value);
             }
@@ -172,13 +177,10 @@ pub(super) fn plan_erasure(identity: &IdentityText, world: &World) -> Vec<Transa
         let (node, mut values) = (node.id(), node.dormant().to_vec());
         let mut erased = 0;
         values.retain_mut(|kept| {
-            let is_own = is_sealed_for(identity, kept);
+            // A private node would be revealed without its mark.
+            let is_own = is_sealed_for(identity, kept) && !kept.is_mark();
             erased += usize::from(is_own) + erase(&mut kept.value, identity);
-            if is_own {
-                kept.sealed_for = Some(PlayerIdentity::NOBODY);
-            }
-            // A private node would be revealed without its seal.
-            !is_own || kept.is_mark()
+            !is_own
         });
         (erased > 0).then(|| Mutation::SetDormant { node, values }.into())
     });

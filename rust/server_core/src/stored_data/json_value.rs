@@ -36,10 +36,22 @@ pub(super) fn parse_like(present: &Value, given: &Json) -> Result<Value, String>
             .or(number.as_f64().map(Value::Float)),
         _ => plain(present, given),
     };
-    parsed.ok_or_else(|| {
+    let fits = |value: &Value| count_texts(&to_json(value)) == count_texts(given);
+    parsed.filter(fits).ok_or_else(|| {
         let [given, present] = [given, &to_json(present)].map(Json::to_string);
-        format!("{given:.80} does not have the type of the present value, {present:.80}")
+        format!(
+            "{given:.80} does not have the type of the present value, {present:.80}, or exceeds \
+             its range: the parts of vectors have 32 bits, and single numbers 64"
+        )
     })
+}
+
+/// A number that overflows a float is written as the text `"inf"`.
+fn count_texts(json: &Json) -> usize {
+    match json {
+        Json::Array(items) => items.iter().map(count_texts).sum(),
+        json => json.is_string().into(),
+    }
 }
 
 /// An added item has the type of the last one.
@@ -114,6 +126,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_number_that_overflows_its_float_is_refused() {
+        let parse = |x: f64| parse_like(&Value::Vector2([0.0; 2]), &json!([x, 0]));
+        assert_eq!(parse(1e38), Ok(Value::Vector2([1e38, 0.0])));
+        assert!(parse(1e40).unwrap_err().contains("exceeds its range"));
+    }
 
     #[test]
     fn a_value_keeps_its_types_and_its_order() {

@@ -115,3 +115,29 @@ fn a_node_stays_hidden_when_its_private_carrier_goes() {
     let sights = [host, other, wolf].map(|player| session.world.sight(player, id));
     assert_eq!(sights, [Sight::Hidden, Sight::Hidden, Sight::Full]);
 }
+
+#[test]
+fn the_host_can_give_a_private_scene_node_to_the_next_player_without_its_secrets() {
+    let mut session = Session::default();
+    let (host, wolf) = (join(&mut session, 1, 1), join(&mut session, 2, 2));
+    let (seat, card) = (authored("Seat"), instance(wolf, 1, OWNED));
+    let id = card.node;
+    session.must(host, Mutation::Spawn(spawn(seat, PRIVATE)));
+    session.must(host, give(seat, wolf));
+    session.must(wolf, set(seat, 0, ROLE));
+    session.must(wolf, Mutation::Spawn(card));
+    session.must(wolf, reparent(id, seat));
+    _ = session.leave(wolf).unwrap();
+
+    let next = join(&mut session, 3, 3);
+    session.must(host, give(seat, next));
+    assert_eq!(session.value(seat, 0), &SEALED);
+    let sights = [host, next].map(|player| session.world.sight(player, id));
+    assert_eq!(sights, [Sight::Hidden; 2]);
+    _ = session.leave(next).unwrap();
+
+    let wolf = join(&mut session, 4, 2);
+    session.must(host, give(seat, wolf));
+    assert_eq!(session.value(seat, 0), &ROLE);
+    assert_ne!(session.world.sight(wolf, id), Sight::Hidden);
+}

@@ -118,6 +118,20 @@ fn the_leadership_of_an_occupied_room_stays_where_it_was_transferred() -> Outcom
     );
     wait_for_polls(&mut browser, 4)?;
     assert!(cluster.run_command(&transfer)?.contains("already leads"));
+
+    let empty = cluster.run_command(&["rooms", "create", "--persistent"])?;
+    for order in ["1,2,3", "2,3,1"] {
+        cluster.run_command(&["rooms", "move", empty.trim(), "--to", order])?;
+        let transfer = [
+            "cluster",
+            "transfer",
+            "--room",
+            empty.trim(),
+            "--to",
+            &order[..1],
+        ];
+        assert!(cluster.run_command(&transfer)?.contains("already leads"));
+    }
     assert_no_errors(&browser);
     Ok(())
 }

@@ -34,6 +34,17 @@ fn work(player: &mut Player, frames: u64, action: &str) -> Outcome<[u64; 2]> {
     ))
 }
 
+/// Waits until the host has bound all crates, which it spreads over frames, and they rest. Until
+/// then, a frame has fewer reads or more.
+fn wait_for_binding(host: &mut Player, crates: u64) -> Outcome {
+    for _ in 0..MEASUREMENTS_MAX {
+        if work(host, FRAMES, "pass")?[1] == FRAMES * crates {
+            break;
+        }
+    }
+    wait_for_rest(host, [crates + 5, crates])
+}
+
 /// Waits until an idle frame has at most so many visits and reads.
 fn wait_for_rest(player: &mut Player, limits: [u64; 2]) -> Outcome {
     let mut mean = [0; 2];
@@ -140,7 +151,7 @@ fn a_guest_claims_a_dormant_body_by_a_push_but_not_by_the_hosts_collision() -> O
 fn a_large_level_is_read_in_every_frame_and_every_short_change_arrives() -> Outcome {
     const CRATES: u64 = 2_000;
     let (session, [mut ann, mut ben]) = begin("resting-exact", "range(2000), ['Crate']")?;
-    wait_for_rest(&mut ann, [CRATES + 5, CRATES])?;
+    wait_for_binding(&mut ann, CRATES)?;
     assert_eq!(work(&mut ann, FRAMES, "pass")?[1], FRAMES * CRATES);
     wait_for_rest(&mut ben, [60, 60])?;
     let flashing = "world.get_children().slice(1, 2000, 170)";
@@ -168,7 +179,7 @@ fn a_large_level_is_read_in_every_frame_and_every_short_change_arrives() -> Outc
 fn the_calls_of_a_frame_share_one_scan_and_follow_the_writes_to_resting_nodes() -> Outcome {
     const CRATES: u64 = 900;
     let (session, [mut ann, mut ben]) = begin("resting-calls", "range(900), ['Crate']")?;
-    wait_for_rest(&mut ann, [905, 900])?;
+    wait_for_binding(&mut ann, CRATES)?;
     let calls = "for number in range(1, 900, 90): var it := world.get_node('Crate%d' % number); \
         it.count = number; synced('Crate0').call_synced('inspect', [it])";
     ann.run(&format!(

@@ -401,6 +401,36 @@ fn whoever_takes_the_node_of_a_crashed_owner_gets_the_scenes_value() -> Outcome 
 }
 
 #[test]
+fn the_host_deals_a_private_node_again_with_the_scenes_values() -> Outcome {
+    let session = GameSession::begin_dedicated("view-seat")?;
+    let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
+    let add_seat = "add_synced('Seat', Thing.new(), \
+         {confirmed_properties = ['label'], public_visibility = false})";
+    let deal = |ann: &mut Player, player: &mut Player| {
+        player.run(add_seat)?;
+        let id: u32 = player.get("SyncedSession.get_player_id()")?;
+        ann.until("synced('Seat').is_in_view() and is_settled()")?;
+        ann.run(&format!("synced('Seat').give_ownership({id})"))?;
+        player.until("synced('Seat').is_authority() and is_settled()")?;
+        player.get::<String>("thing('Seat').label")
+    };
+    ann.run(add_seat)?;
+    let blank = deal(&mut ann, &mut ben)?;
+    ben.run("thing('Seat').label = 'werewolf'; await synced('Seat').property_confirmed")?;
+    ann.until("not synced('Seat').is_in_view()")?;
+    ben.quit()?;
+
+    let mut cat = session.join("cat", "views")?;
+    assert_eq!(deal(&mut ann, &mut cat)?, blank);
+    assert_eq!(ann.get::<String>("thing('Seat').label")?, blank);
+    ann.until("not synced('Seat').is_in_view()")?;
+    cat.quit()?;
+    let mut ben = session.join("ben", "views")?;
+    assert_eq!(deal(&mut ann, &mut ben)?, "werewolf");
+    session.end([ben, ann])
+}
+
+#[test]
 fn a_handler_of_ownership_changed_has_the_owner_only_values() -> Outcome {
     let session = GameSession::begin_hosted("view-handover")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;

@@ -6,7 +6,8 @@ import { minutes, plural } from "./format.js";
 
 const BAN_SECONDS = [[3600, "1 hour"], [600, "10 minutes"], [86400, "1 day"], [604800, "7 days"], [31536000, "1 year"]];
 const BAN_REACH = "The ban applies to the player's account. Without an account, it applies to everyone at the player's address.";
-const reasonField = () => textField("Reason, shown to the player", "reason");
+// The pattern refuses what the server would not even read. Unlike `maxlength`, it cuts nothing off.
+const reasonField = () => textField("Reason, shown to the player", "reason", { pattern: ".{0,10000}", title: "Enter at most 1,000 characters." });
 /** The marks keep a name's writing direction from reordering the sentence around it. */
 const quoted = (name) => `“\u2068${name}\u2069”`;
 

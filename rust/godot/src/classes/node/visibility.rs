@@ -220,7 +220,8 @@ impl SyncedNode {
     }
 
     pub(crate) fn lacks_own_values(&self) -> bool {
-        self.visibility.own_values.is_none() && !self.owner_only_properties.is_empty()
+        let has_secrets = !self.public_visibility || !self.owner_only_properties.is_empty();
+        self.visibility.own_values.is_none() && has_secrets
     }
 
     pub(crate) fn keep_own_values(&mut self, values: Vec<(PropertyId, Value)>) {
