@@ -29,6 +29,11 @@ var _inner_levels: Array[Dictionary] = []
 var _failed := false
 
 
+func _init() -> void:
+	if not Engine.has_singleton("SyncedSession"):
+		Project.skip_autoloads()
+
+
 func _initialize() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	var code := 1

@@ -2,19 +2,12 @@ extends SceneTree
 ## One player of a test, started by run.gd.
 
 const PLAYER_TEST := "res://addons/synced_node/testing/player_test.gd"
-const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
-
-
-class FailOnError extends Logger:
-	func _log_error(_function: String, _file: String, _line: int, _code: String, _rationale: String, _editor_notify: bool,
-			error_type: int, _backtraces: Array[ScriptBacktrace]) -> void:
-		if error_type != ERROR_TYPE_WARNING:
-			Verdict.record_failure()
+const Errors := preload("res://addons/synced_node/testing/errors.gd")
 
 
 # Runs before the autoloads are created, so that their errors count too.
 func _init() -> void:
-	OS.add_logger(FailOnError.new())
+	OS.add_logger(Errors.new())
 
 
 func _initialize() -> void:

@@ -4,12 +4,15 @@ extends Node
 ##
 ## The runner's options precede the paths of the tests: [code]--players=2[/code],
 ## [code]--timeout=60[/code] in seconds, [code]--fps=72[/code], and [code]--server=PATH[/code], which
-## starts the program [code]synced[/code] at that path for each test. The options
-## [code]--round-trip[/code], [code]--jitter[/code], [code]--stall[/code], [code]--loss[/code],
+## starts the program [code]synced[/code] at that path for each test. That server has the project's
+## scene rules, unless you add [code]--no-scene-rules[/code], and a public server's quotas, which all
+## players share as if they had one address. [code]SYNCED_[/code] variables change its settings. The
+## options [code]--round-trip[/code], [code]--jitter[/code], [code]--stall[/code], [code]--loss[/code],
 ## [code]--bandwidth[/code], [code]--outage[/code] and [code]--outage-interval[/code] take the
 ## values of [method SyncedSessionDebug.set_network_conditions]. If you start Godot through a
 ## wrapper script, name it in the environment variable [code]GODOT[/code].
 
+const _Errors := preload("res://addons/synced_node/testing/errors.gd")
 const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 
 ## How long a game keeps running after it has announced a sleep. Android leaves it longer.
@@ -45,6 +48,8 @@ func _ready() -> void:
 		check("%s: the test ended before this check. Write `await` before until()." % what, false)
 	await meet()
 	await _leave()
+	for text in _Errors.missing():
+		check("an error has contained \"%s\"" % text, false)
 	_Verdict.record_completion()
 	get_tree().quit()
 
@@ -127,6 +132,26 @@ func sleep(seconds: float, announced := true) -> void:
 func crash(restarts := false) -> void:
 	_Verdict.record_crash(restarts)
 	OS.kill(OS.get_process_id())
+
+
+## Kills the server of [code]--server[/code] once all players have reached this line, and returns
+## when it runs again with the rooms that it has saved. The games then reconnect by themselves.
+func restart_server() -> void:
+	if server_url.is_empty():
+		check("restart_server() needs the runner's option --server=PATH", false)
+	var restarts := _Verdict.count_server_restarts()
+	await meet()
+	_Verdict.request_server_restart(restarts + 1)
+	while _Verdict.count_server_restarts() == restarts:
+		await get_tree().process_frame
+
+
+## From now on, allows this game to print errors that contain [param text]. The test fails if no such
+## error or warning follows before its end.
+func expect_error(text: String) -> void:
+	if text.is_empty():
+		check("expect_error() needs a part of the error's message", false)
+	_Errors.expect(text)
 
 
 ## Waits until [param condition] returns true. The test fails after [param seconds].

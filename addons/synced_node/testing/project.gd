@@ -9,6 +9,14 @@ static func godot() -> String:
 	return OS.get_environment("GODOT") if OS.has_environment("GODOT") else OS.get_executable_path()
 
 
+## Keeps the game's autoloads from starting in this process, where they would print errors until the
+## project is imported. Call it in the main script's [method Object._init].
+static func skip_autoloads() -> void:
+	for setting in ProjectSettings.get_property_list():
+		if setting["name"].begins_with("autoload/"):
+			ProjectSettings.set_setting(setting["name"], null)
+
+
 ## Imports a project that has never been opened. Extensions are listed first, because an import that
 ## finds an unlisted extension crashes on exit (godotengine/godot#111048).
 static func import() -> bool:

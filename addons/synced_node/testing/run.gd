@@ -4,8 +4,8 @@ extends SceneTree
 ##
 ##   godot --headless --script res://addons/synced_node/testing/run.gd -- [OPTION...] TEST...
 ##
-## Options: --players=2, --timeout=60 (seconds), --fps=N, --server=PATH (of the program synced), and
-## the network conditions of each client:
+## Options: --players=2, --timeout=60 (seconds), --fps=N, --server=PATH (of the program synced),
+## --no-scene-rules (for that server), and the network conditions of each client:
 ## --round-trip=MSEC, --jitter=MSEC, --stall=MSEC, --loss=PERCENT, --bandwidth=KBPS,
 ## --outage=MSEC, --outage-interval=MSEC. See docs/testing.md.
 ##
@@ -14,10 +14,12 @@ extends SceneTree
 
 const PLAYER := "res://addons/synced_node/testing/player.gd"
 const Project := preload("res://addons/synced_node/testing/project.gd")
+const SceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
 const Server := preload("res://addons/synced_node/testing/server.gd")
 const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
 const POLL_MSEC := 50
 const INTEGER_OPTIONS := ["players", "timeout", "fps"]
+const OTHER_OPTIONS := ["server", "no-scene-rules"]
 ## The key of SyncedSession.debug.set_network_conditions() for each network option.
 const NETWORK_OPTIONS := {
 	"round-trip": "round_trip_msec",
@@ -33,6 +35,12 @@ var _godot := Project.godot()
 var _project := ProjectSettings.globalize_path("res://")
 var _options := {"players": "2", "timeout": "60"}
 var _network := {}
+## The file with the project's scene rules, or an empty string if no server needs them.
+var _rules := ""
+
+
+func _init() -> void:
+	Project.skip_autoloads()
 
 
 func _initialize() -> void:
@@ -52,6 +60,12 @@ func _run() -> bool:
 	if tests.is_empty() or not Project.import():
 		printerr("No tests were run." if not tests.is_empty() else "Specify a test, such as res://tests/my_test.gd")
 		return false
+	var folder := DirAccess.create_temp("synced_rules")
+	if _options.has("server") and not (_options.has("no-scene-rules") or OS.has_environment("SYNCED_SCENE_RULES_FILE")):
+		_rules = folder.get_current_dir().path_join("scene_rules.json")
+		if SceneRules.run([_rules]) != 0:
+			printerr("No tests were run, because the scene rules cannot be exported. Mend that, or pass --no-scene-rules.")
+			return false
 	var failed := Array(tests).filter(func(test: String) -> bool: return not _passes(test))
 	print("%d of %d tests passed" % [tests.size() - failed.size(), tests.size()])
 	return failed.is_empty()
@@ -69,10 +83,10 @@ func _set_option(option: String, value: String) -> bool:
 			printerr("--%s needs a whole number of at least 1, as in --%s=%d." % [option, option, 3 if option == "players" else 90])
 			return false
 		_options[option] = value
-	elif option == "server":
+	elif option in OTHER_OPTIONS:
 		_options[option] = value
 	else:
-		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(INTEGER_OPTIONS + NETWORK_OPTIONS.keys() + ["server"])])
+		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(INTEGER_OPTIONS + NETWORK_OPTIONS.keys() + OTHER_OPTIONS)])
 		return false
 	return true
 
@@ -86,7 +100,7 @@ func _passes(test: String) -> bool:
 	OS.set_environment("SYNCED_TEST_PLAYERS", _options["players"])
 	OS.set_environment("SYNCED_TEST_NETWORK", JSON.stringify(_network))
 	var server := Server.new()
-	var failure := server.start(_options["server"], folder.get_current_dir()) if _options.has("server") else ""
+	var failure := server.start(_options["server"], folder.get_current_dir(), _free_port(), _rules) if _options.has("server") else ""
 	OS.set_environment("SYNCED_TEST_SERVER", server.url)
 	var running: Array[int] = []
 	if failure.is_empty():
@@ -122,6 +136,11 @@ func _wait(processes: Array[int], server: Server) -> String:
 	while Time.get_ticks_msec() < deadline:
 		if server.url and not server.is_running():
 			return "the server has stopped"
+		if server.url and Verdict.is_server_restart_due():
+			var failure := server.restart()
+			if failure:
+				return failure
+			Verdict.record_server_restart()
 		var ended := 0
 		for player in range(1, processes.size() + 1):
 			var process := processes[player - 1]

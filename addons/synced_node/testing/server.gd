@@ -2,21 +2,38 @@ extends RefCounted
 ## The dedicated server of one test.
 
 const _START_MSEC_MAX := 30_000
+## A public server would need tokens for persistent rooms, which a test does not have.
+const _SETTINGS := {SYNCED_TRUST_LOCALHOST = "false", SYNCED_ROOMS_ANONYMOUS_PERSISTENT = "true"}
 
 ## The server's invite URL, or an empty string if it has not started.
 var url := ""
 
+var _path := ""
+var _arguments := []
 var _process := {}
 var _output := ""
 
 
-## Starts the program at [param path] on a free port of this machine. Returns why that has failed,
-## or an empty string.
-func start(path: String, folder: String) -> String:
-	var arguments := ["serve", "--listen", "127.0.0.1:0", "--data-dir", folder.path_join("server"),
-			"--temporary-world", "--game", ProjectSettings.get_setting("application/config/name"),
+## Starts the program at [param path] on a port of this machine, with the scene rules in the file
+## [param rules] if that is not empty. Returns why that has failed, or an empty string.
+func start(path: String, folder: String, port: int, rules: String) -> String:
+	for setting: String in _SETTINGS:
+		if not OS.has_environment(setting):
+			OS.set_environment(setting, _SETTINGS[setting])
+	_path = path
+	_arguments = ["serve", "--listen", "127.0.0.1:%d" % port, "--data-dir", folder.path_join("server"),
+			"--game", ProjectSettings.get_setting("application/config/name"),
 			"--game-version", ProjectSettings.get_setting("application/config/version")]
-	_process = OS.execute_with_pipe(path, arguments, false) if FileAccess.file_exists(path) else {}
+	if rules:
+		_arguments += ["--scene-rules", rules]
+	return restart()
+
+
+## Kills the server if it runs, and starts it. Returns why that has failed, or an empty string.
+func restart() -> String:
+	stop()
+	_output = ""
+	_process = OS.execute_with_pipe(_path, _arguments, false) if FileAccess.file_exists(_path) else {}
 	var pattern := RegEx.create_from_string("(synced://\\S+)\\s")
 	var deadline := Time.get_ticks_msec() + _START_MSEC_MAX
 	while is_running() and Time.get_ticks_msec() < deadline:
@@ -25,7 +42,7 @@ func start(path: String, folder: String) -> String:
 			url = found.get_string(1)
 			return ""
 		OS.delay_msec(20)
-	return "the server %s has not started. Pass the path of the program synced.\n%s" % [path, _output]
+	return "the server %s has not started. Pass the path of the program synced.\n%s" % [_path, _output]
 
 
 ## Also reads the server's output, because a full pipe would block it.

@@ -28,6 +28,26 @@ static func take_restart(player: int) -> bool:
 	return DirAccess.remove_absolute(_path("restarting", player)) == OK
 
 
+## Asks the runner for the server's restart with this number, which several players may do.
+static func request_server_restart(number: int) -> void:
+	FileAccess.open(_path("server wanted", number), FileAccess.WRITE)
+
+
+static func is_server_restart_due() -> bool:
+	return FileAccess.file_exists(_path("server wanted", count_server_restarts() + 1))
+
+
+static func record_server_restart() -> void:
+	FileAccess.open(_path("server restarted", count_server_restarts() + 1), FileAccess.WRITE)
+
+
+static func count_server_restarts() -> int:
+	var count := 0
+	while FileAccess.file_exists(_path("server restarted", count + 1)):
+		count += 1
+	return count
+
+
 static func has_failed(player: int) -> bool:
 	return FileAccess.file_exists(_path("failed", player))
 

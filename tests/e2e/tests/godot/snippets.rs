@@ -115,6 +115,8 @@ fn play(script: &str, has_server: bool) -> Outcome {
     let mut options = vec!["--players=2".to_owned()];
     if has_server {
         options.push(format!("--server={}", server::program()?.display()));
+        // The snippets' nodes are built by a script.
+        options.push("--no-scene-rules".to_owned());
     }
     play_with(
         &avatar_project(&format!("snippets-{script}"))?,

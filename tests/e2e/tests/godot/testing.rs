@@ -11,11 +11,12 @@ use std::{
 
 use synced_harness::{
     Failure, Outcome, code_blocks::CodeBlock, folder, godot::LAUNCHER_VARIABLE,
-    ports::free_udp_port, process::Process,
+    ports::free_udp_port, process::Process, server,
 };
 
 /// The timeout for the import and two tests. Allows for a busy machine.
 const TIME_MAX: Duration = Duration::from_secs(180);
+const BASE: &str = "res://addons/synced_node/testing/player_test.gd";
 const ONE: &str = "--players=1";
 const PAGE: &str = "addons/synced_node/docs/testing.md";
 const PROJECT: &str = "config_version=5\n[application]\nconfig/name=\"Tested game\"\n";
@@ -196,6 +197,87 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
     )
 }
 
+#[test]
+fn an_expected_error_is_allowed_and_required() -> Outcome {
+    let project = empty_project("expected")?;
+    let expects = "func _test():\n\texpect_error('no fuel')";
+    must_fail(&project, expects, &[ONE], "FAIL an error has contained")?;
+    let prints = format!("{expects}\n\tpush_error('there is no fuel left')");
+    let test = ["res://tests/failing_test.gd"];
+    must_fail(
+        &project,
+        &format!("{prints}\n\tpush_error('x')"),
+        &[ONE],
+        "printed an error",
+    )?;
+    write(
+        &project,
+        "tests/failing_test.gd",
+        &format!("extends '{BASE}'\n{prints}"),
+    )?;
+    run(&project, &test, 0, "1 of 1 tests passed")
+}
+
+const SERVED_SCENE: &str = r#"[gd_scene format=3]
+[node name="Main" type="Node"]
+[node name="Dots" type="Node" parent="."]
+[node name="Spawner" type="SyncedSpawner" parent="."]
+spawn_path = NodePath("../Dots")
+spawnable_scenes = PackedStringArray("res://dot.tscn")
+"#;
+const DOT: &str = r#"[gd_scene format=3]
+[node name="Dot" type="Node2D"]
+[node name="SyncedNode" type="SyncedNode" parent="."]
+"#;
+
+/// Only a server with scene rules refuses a spawner that no scene contains.
+const PUBLIC_SERVER_TEST: &str = "func _test():
+	check('quotas', OS.get_environment('SYNCED_TRUST_LOCALHOST') == 'false')
+	await open('res://main.tscn', false)
+	var code = await SyncedSession.create_room({persistent = true}) if player == 1 else ''
+	code = await value_of(1, code)
+	if player == 2: await SyncedSession.join_room(code)
+	var dots := scene.get_node('Dots')
+	for count in [1, 2]:
+		if player == 1: scene.get_node('Spawner').spawn('res://dot.tscn')
+		await until('dots', func(): return dots.get_child_count() == count, 60)
+		if count == 1: await restart_server()
+	check('same room', SyncedSession.get_room_info().code == code)
+	await meet()
+	var unknown := scene.get_node('Spawner').duplicate()
+	scene.add_child(unknown, true)
+	expect_error('the scene rules lack this spawner')
+	unknown.spawn('res://dot.tscn')
+	await until('refused', func(): return dots.get_child_count() == 2, 60)
+";
+
+#[test]
+fn a_fresh_checkout_runs_without_errors_on_a_server_that_the_test_restarts() -> Outcome {
+    let project = folder::fresh("testing-server")?.join("project");
+    let settings = format!("{PROJECT}[autoload]\nGame=\"*res://game.gd\"\n");
+    let files = [
+        ("project.godot", settings.as_str()),
+        (
+            "game.gd",
+            "extends Node\nfunc _ready(): SyncedSession.get_state()",
+        ),
+        ("main.tscn", SERVED_SCENE),
+        ("dot.tscn", DOT),
+        (
+            "tests/server_test.gd",
+            &format!("extends '{BASE}'\n{PUBLIC_SERVER_TEST}"),
+        ),
+    ];
+    write_project(&project, &files)?;
+    let server = format!("--server={}", server::program()?.display());
+    let arguments = [&server, "--timeout=150", "res://tests/server_test.gd"];
+    run(&project, &arguments, 0, "with the rules of 2 scenes")?;
+    let output = fs::read_to_string(project.join("../exit-0.log")).unwrap();
+    let (start, _) = output.split_once("same room").unwrap();
+    assert!(!start.contains("ERROR"), "{output}");
+    Ok(())
+}
+
 pub(crate) fn empty_project(name: &str) -> Outcome<PathBuf> {
     let project = folder::fresh(&format!("testing-{name}"))?.join("project");
     // With the extension listed, the runner does not import the project, which saves seconds.
@@ -238,8 +320,7 @@ fn write(project: &Path, file: &str, text: &str) -> Outcome {
 
 /// Runs a test with these `functions`, and requires exit code 1 and `reason` in the output.
 fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) -> Outcome {
-    let script =
-        format!("extends \"res://addons/synced_node/testing/player_test.gd\"\n{functions}\n");
+    let script = format!("extends '{BASE}'\n{functions}\n");
     write(project, "tests/failing_test.gd", &script)?;
     let arguments = [options, &["res://tests/failing_test.gd"]].concat();
     run(project, &arguments, 1, reason)

@@ -402,7 +402,7 @@ fn whoever_takes_the_node_of_a_crashed_owner_gets_the_scenes_value() -> Outcome 
 
 #[test]
 fn the_host_deals_a_private_node_again_with_the_scenes_values() -> Outcome {
-    let session = GameSession::begin_dedicated("view-seat")?;
+    let session = GameSession::begin_with("view-seat", &game_server().set("host_rights", true))?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     let add_seat = "add_synced('Seat', Thing.new(), \
          {confirmed_properties = ['label'], public_visibility = false})";
