@@ -82,17 +82,31 @@ pub(crate) fn need_if_written(session: &SessionHandle, id: NodeId) {
 
 /// Binds all waiting nodes that scripts have written, so that no operation overtakes a write.
 pub(crate) fn bind_written(session: &SessionHandle) {
-    let waiting = session.with(|state| {
-        let snapshots = state
-            .scene
-            .snapshots()
-            .iter()
-            .filter(|_| state.lives.has_waiting());
-        Vec::from_iter(snapshots.map(|(id, snapshot)| (*id, Rc::clone(snapshot))))
-    });
-    for (id, _) in waiting.iter().filter(|(_, snapshot)| snapshot.has_writes()) {
-        need(session, *id);
+    written(session).for_each(|(id, _)| need(session, id));
+}
+
+/// Binds the waiting nodes with a confirmed write, which may last only for this frame. A node that
+/// merely moves can wait, because only its last live value matters.
+pub(crate) fn bind_confirmed_writes(session: &SessionHandle) {
+    for (id, snapshot) in written(session) {
+        let config = session.with(|state| Some(state.scene.get(id)?.config().properties.clone()));
+        let mut lanes = config.iter().flat_map(|listed| listed.iter()).enumerate();
+        if lanes.any(|(index, (_, lane))| *lane == Lane::Confirmed && snapshot.is_written(index)) {
+            need(session, id);
+        }
     }
+}
+
+/// The waiting nodes that scripts have written. Runs getters.
+fn written(session: &SessionHandle) -> impl Iterator<Item = (NodeId, Rc<Snapshot>)> {
+    let waiting = session.with(|state| {
+        let snapshots = state.lives.has_waiting().then(|| state.scene.snapshots());
+        let all = snapshots.into_iter().flat_map(|snapshots| snapshots.iter());
+        Vec::from_iter(all.map(|(id, snapshot)| (*id, Rc::clone(snapshot))))
+    });
+    waiting
+        .into_iter()
+        .filter(|(_, snapshot)| snapshot.has_writes())
 }
 
 /// Finds out what scripts have written to a node, before the session changes it. Runs getters.

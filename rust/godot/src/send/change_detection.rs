@@ -30,7 +30,7 @@ use crate::{
     },
     scene::{
         advice::{self, Goal},
-        confirm, listeners, report, unseen,
+        confirm, deferred, listeners, report, unseen,
     },
     state::{
         ActiveNode, Activity, LiveChange, LiveProperty, NodeBinding, OptimisticChange, PropertyKey,
@@ -151,6 +151,7 @@ impl ChangeDetector {
     /// that have come to rest.
     pub(crate) fn run(&mut self, session: &SessionHandle) {
         self.streamed.clear();
+        deferred::bind_confirmed_writes(session);
         let Some(mut list) = session.with(SessionState::take_watch_list) else {
             return;
         };

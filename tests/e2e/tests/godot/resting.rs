@@ -176,6 +176,20 @@ fn a_large_level_is_read_in_every_frame_and_every_short_change_arrives() -> Outc
 }
 
 #[test]
+fn a_short_change_arrives_from_a_node_that_waits_for_its_binding() -> Outcome {
+    let (session, [mut ann, mut ben]) = begin("resting-waiting", "[], []")?;
+    ben.run("Warehouse.fill(world, range(2000), ['Crate'])")?;
+    ann.run(
+        "Warehouse.fill(world, range(2000), ['Crate']); await player.get_tree().process_frame
+for it in world.get_children().slice(-12):
+\tit.count = 1; await player.get_tree().process_frame; await player.get_tree().process_frame
+\tit.count = 0",
+    )?;
+    ben.until("world.get_children().slice(-12).all(func(it): return it.counts == [1, 0])")?;
+    session.end([ann, ben])
+}
+
+#[test]
 fn the_calls_of_a_frame_share_one_scan_and_follow_the_writes_to_resting_nodes() -> Outcome {
     const CRATES: u64 = 900;
     let (session, [mut ann, mut ben]) = begin("resting-calls", "range(900), ['Crate']")?;

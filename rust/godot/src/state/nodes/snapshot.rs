@@ -36,6 +36,10 @@ impl Snapshot {
         self.0.iter().any(Sample::is_written)
     }
 
+    pub(crate) fn is_written(&self, index: usize) -> bool {
+        self.0.get(index).is_some_and(Sample::is_written)
+    }
+
     /// Keeps watching only what scripts have written, because the session is about to change the
     /// node.
     pub(crate) fn close(&mut self) {
