@@ -88,7 +88,7 @@ fn describe(
         properties: properties.map(property).collect::<Result<_, _>>()?,
     };
     options.check().map_err(|error| name_field(&error))?;
-    if new.players_max == Some(0) {
+    if new.players_max == Some(0) && !new.fit {
         return Err("players_max: enter at least 1, or nothing for the server's limit".to_owned());
     }
     if !new.fit {
