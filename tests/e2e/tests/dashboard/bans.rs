@@ -92,7 +92,7 @@ fn a_hosts_ban_is_listed_and_lifted() -> Outcome {
         ban_s: 600,
     })?;
     let mut browser = site.open("players")?;
-    browser.until_text("#bans", "Ben\tplayer\tdefault")?;
+    browser.until("bans.textContent.includes('Benplayerdefault')")?;
     go_to(&mut browser, "rooms/default")?;
     browser.until_text("main h1", "Default room")?;
     browser.click("[aria-label='Unban Ben']")?;

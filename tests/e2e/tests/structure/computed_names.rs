@@ -57,6 +57,11 @@ const REVIEWED: &[(&str, &str)] = &[
         "grab.get_node_or_null(grab.root_path)",
     ),
     ("editor/gizmo_plugin.gd", "grab.get_node_or_null(path)"),
+    // The name is that of one of the project's autoloads.
+    (
+        "testing/project.gd",
+        "ProjectSettings.set_setting(setting[\"\"])",
+    ),
     // The script is only removed.
     (
         "avatar/humanoid/secondary_motion.gd",

@@ -7,7 +7,7 @@ use synced_protocol::{store::StoredGroup, value::Value, versions::Format};
 use synced_testbed::builders::add;
 
 use crate::{
-    assert_dump, dump, full_sets,
+    assert_served, dump, full_sets,
     play::{self, COINS, HALL, MARKET, PASSWORD},
     service::Service,
     sets::{BACKUP, CLUSTER, SAVED_WORLD, Set, WORLD},
@@ -27,7 +27,7 @@ fn a_server_serves_each_small_world_and_backup_as_their_release_has() -> Outcome
             .into_iter()
             .filter(|(name, _)| set.has(name))
         {
-            assert_dump(&set.served_dump(name), &start(&folder)?.dump()?);
+            assert_served(&set.served_dump(name), &start(&folder)?.dump()?);
         }
     }
     Ok(())
@@ -85,7 +85,7 @@ fn a_service_takes_the_saved_worlds_of_its_format_and_of_earlier_ones() -> Outco
 
 /// Writes and restarts before and after finalizing. `purses` are those of the hall and the market.
 fn upgrade(set: &Set, source: &str, mut service: Service, purses: [i64; 2]) -> Outcome {
-    assert_dump(&set.served_dump(source), &service.dump()?);
+    assert_served(&set.served_dump(source), &service.dump()?);
     assert_eq!(coins(&service, HALL, "Purse")?, purses[0]);
     assert_eq!(coins(&service, MARKET, "Purse")?, purses[1]);
     let continued = Format::try_from(set.format).unwrap().continued();
