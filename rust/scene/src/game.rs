@@ -1,18 +1,16 @@
 //! What the logic asks of a game. No method may run a script.
 
-use std::fmt::Debug;
-
 use synced_protocol::{
-    id::{ClientSeq, NodeId, PlayerId, PropertyId, SpawnerId},
-    mutation::{Mutation, Policy, Spawn},
+    id::{ClientSeq, NodeId, PlayerId, SpawnerId},
+    mutation::Mutation,
     time::Micros,
-    value::Value,
     whereabouts::{SceneKey, Whereabouts},
 };
 
 use crate::{
+    engine::Tree,
     level_state::LevelState,
-    life::Lives,
+    life::table::Lives,
     proposals::{PendingProposals, Proposal},
     replicated::ReplicatedNodes,
     roster::SessionRoster,
@@ -59,90 +57,9 @@ impl Link {
     }
 }
 
-/// Where an object of the engine is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Presence {
-    /// The object no longer exists.
-    Freed,
-    /// The object exists outside the tree.
-    Outside,
-    /// The object is in the tree.
-    Inside,
-}
-
-/// A synced node in the tree.
-#[derive(Debug, Clone, Copy)]
-pub struct Instance<'a, O> {
-    /// Tells the instances of one id apart.
-    pub key: u64,
-    /// The object whose properties are synced.
-    pub root: &'a O,
-    /// The root of the spawned scene that contains the node, or `None` for an authored node.
-    pub spawned_with: Option<NodeId>,
-    /// The settings in the local scene.
-    pub policy: &'a Policy,
-    /// The original path of an authored node's root, below the tree's root.
-    pub home: Option<&'a str>,
-}
-
-/// The original location of an authored node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Home {
-    /// The [key](Game::key) of the level around the node.
-    pub level: Option<u64>,
-    /// The path below the tree's root.
-    pub path: String,
-    /// The scenes whose files may contain the node, as `(root path, file)` pairs. The outermost
-    /// scene comes first, because it may override the scenes that it instantiates.
-    pub scenes: Vec<(String, String)>,
-}
-
-/// A synced node that the game itself has taken out of the tree. Freeing, removing and reparenting
-/// look the same at that moment, so the cause is determined later.
-#[derive(Debug)]
-pub struct Departure<G: Game> {
-    /// The node.
-    pub id: NodeId,
-    /// The [key](Instance::key) of the instance.
-    pub instance: u64,
-    /// The instance's root.
-    pub root: G::Object,
-    /// The root's former parent, [as the session sees it](crate::tree::parent_of).
-    pub parent: Option<G::Object>,
-    /// The node's path, for messages.
-    pub path: String,
-    /// The root's path, with a trailing slash.
-    pub root_path: String,
-    /// See [`Instance::home`].
-    pub home: Option<String>,
-    /// Whether this player owned the node or had requested it.
-    pub is_held: bool,
-    /// See [`SessionQueries::may_despawn`](crate::SessionQueries::may_despawn).
-    pub may_despawn: bool,
-    /// Whether a script had queued the root itself for deletion.
-    pub was_queued: bool,
-    /// Whether the root is that of a scene which a script has loaded, such as a level.
-    pub is_opened_scene: bool,
-    /// Whether the root is parked if its parent has left the tree too.
-    pub may_travel: bool,
-    /// The number of synced properties.
-    pub listed: usize,
-    /// The last values of this player's streams that the leader will not confirm by itself.
-    pub last_values: Vec<(PropertyId, Value)>,
-    /// The pose of an authored node that the session has reparented, and that outlasts its parent.
-    pub carried_at: Option<G::Pose>,
-    /// The declaration of an authored node that was neither bound nor hidden.
-    pub declaration: Option<Box<Spawn>>,
-}
-
 /// One player's game: the session's state, the engine's tree, and the features that keep data about
 /// nodes.
-pub trait Game: Sized + Debug {
-    /// A handle of an object in the engine. It may outlive the object.
-    type Object: Clone + Debug;
-    /// Where an object is in space.
-    type Pose: Copy + Debug;
-
+pub trait Game: Tree {
     /// The state of each node.
     fn lives(&self) -> &Lives<Self>;
     /// Like [`Self::lives`].
@@ -180,31 +97,6 @@ pub trait Game: Sized + Debug {
     /// Hands the features' data about an authored node over to the scene that replaces it.
     fn rename(&mut self, _former: NodeId, _id: NodeId) {}
 
-    /// Identifies an object, even a freed one.
-    fn key(&self, object: &Self::Object) -> u64;
-    /// Where an object is. All further queries need one that exists.
-    fn presence(&self, object: &Self::Object) -> Presence;
-    /// Whether the engine frees an object at the end of the frame.
-    fn is_queued(&self, object: &Self::Object) -> bool;
-    /// Whether an object's scripts have finished entering the tree.
-    fn is_ready(&self, object: &Self::Object) -> bool;
-    /// The tree's root.
-    fn top(&self) -> Option<Self::Object>;
-    /// An object's parent in the engine.
-    fn parent(&self, object: &Self::Object) -> Option<Self::Object>;
-    /// Appends an object's children.
-    fn add_children(&self, object: &Self::Object, children: &mut Vec<Self::Object>);
-    /// The child with a plain name.
-    fn child(&self, object: &Self::Object, name: &str) -> Option<Self::Object>;
-    /// An object's name in the session's paths.
-    fn name(&self, object: &Self::Object) -> String;
-    /// Increases whenever a path that has led nowhere may lead to an object.
-    fn revision(&self) -> u64;
-
-    /// Whether the session's paths start at an object, as at a level or an autoload.
-    fn is_scene_root(&self, object: &Self::Object) -> bool;
-    /// The open [scene root](Self::is_scene_root) with this name.
-    fn scene_root(&self, name: &str) -> Option<Self::Object>;
     /// The open level with this file.
     fn level_of_file(&self, file: &str) -> Option<SceneKey>;
     /// Where this player is, without rounds and a destination.
@@ -212,12 +104,6 @@ pub trait Game: Sized + Debug {
     /// Proposes what must precede a report of [`Self::whereabouts`].
     fn before_report(&mut self) {}
 
-    /// The instance of a node, unless it was freed.
-    fn instance(&self, id: NodeId) -> Option<Instance<'_, Self::Object>>;
-    /// The first synced node of a root.
-    fn id_of(&self, root: &Self::Object) -> Option<NodeId>;
-    /// Describes the [original place](Instance::home) of an authored node.
-    fn locate_home(&self, path: &str) -> Home;
     /// Whether a spawner is in the tree, or else was [found](crate::TreeCommand::Search) in a file.
     fn has_spawner(&self, spawner: SpawnerId, or_found: bool) -> bool;
     /// The player whom a node follows out of its level by itself, and not as a descendant.

@@ -13,7 +13,7 @@
 //! |---|---|
 //! | [`Lives`] | the state of each node, which only [`handle`] and [`poll`] change |
 //! | [`LifeEvent`], [`TreeCommand`] | their input and their output |
-//! | [`Game`] | what the extension and the simulator implement |
+//! | [`Tree`], [`Game`] | what the extension and the simulator implement |
 //! | [`ReplicatedNodes`] | the session's nodes, whether or not the tree has them |
 //! | [`PendingProposals`] | this player's undecided changes |
 //! | [`pace::Pace`] | the rate at which this player may propose them |
@@ -22,6 +22,7 @@
 //!
 //! Times are local. The crate reads no clock, and runs no script.
 
+mod engine;
 mod former_paths;
 mod game;
 mod label;
@@ -44,8 +45,9 @@ pub mod values;
 pub mod visits;
 mod write_order;
 
+pub use engine::{Departure, Home, Instance, Presence, Tree};
 pub use former_paths::FormerPaths;
-pub use game::{Departure, Game, Home, Instance, Link, LinkStatus, Presence};
+pub use game::{Game, Link, LinkStatus};
 pub use label::{DataLabel, Label, OperationLabel, PartLabel, TransactionLabel};
 pub use level_state::LevelState;
 pub use life::{

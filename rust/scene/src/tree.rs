@@ -7,10 +7,7 @@ use synced_protocol::{
     whereabouts::SceneKey,
 };
 
-use crate::{
-    game::{Game, Presence},
-    queries::SessionQueries,
-};
+use crate::{engine::Presence, game::Game, queries::SessionQueries};
 
 /// Whether the engine treats a string as a plain child name, rather than as a special path.
 fn is_node_name(name: &str) -> bool {

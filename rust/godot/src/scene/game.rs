@@ -10,7 +10,7 @@ use synced_protocol::{
 };
 use synced_scene::{
     Game, Home, Instance, LevelState, Link, LinkStatus, Lives, PendingProposals, Presence,
-    ReplicatedNodes, SessionRoster,
+    ReplicatedNodes, SessionRoster, Tree,
 };
 use synced_transport::clock;
 
@@ -23,10 +23,82 @@ use crate::{
     state::{Proposal, SessionQueries, SessionState, TreeNode},
 };
 
-impl Game for SessionState {
+impl Tree for SessionState {
     type Object = TreeNode;
     type Pose = GlobalPose;
 
+    fn key(&self, node: &TreeNode) -> u64 {
+        key(node)
+    }
+
+    fn presence(&self, node: &TreeNode) -> Presence {
+        match node {
+            _ if !node.is_instance_valid() => Presence::Freed,
+            _ if node.is_inside_tree() => Presence::Inside,
+            _ => Presence::Outside,
+        }
+    }
+
+    fn is_queued(&self, node: &TreeNode) -> bool {
+        node.is_queued_for_deletion()
+    }
+
+    fn is_ready(&self, node: &TreeNode) -> bool {
+        node.is_node_ready()
+    }
+
+    fn top(&self) -> Option<TreeNode> {
+        hierarchy::tree_root().map(Rc::new)
+    }
+
+    fn parent(&self, node: &TreeNode) -> Option<TreeNode> {
+        node.get_parent().map(Rc::new)
+    }
+
+    fn add_children(&self, node: &TreeNode, children: &mut Vec<TreeNode>) {
+        children.extend(node.get_children().iter_shared().map(Rc::new));
+    }
+
+    fn child(&self, node: &TreeNode, name: &str) -> Option<TreeNode> {
+        node.get_node_or_null(name).map(Rc::new)
+    }
+
+    fn name(&self, node: &TreeNode) -> String {
+        self.roots.name_of(node)
+    }
+
+    fn revision(&self) -> u64 {
+        hierarchy::revision()
+    }
+
+    fn is_scene_root(&self, node: &TreeNode) -> bool {
+        self.roots.is_root(node)
+    }
+
+    fn scene_root(&self, name: &str) -> Option<TreeNode> {
+        self.roots.named(name).map(Rc::new)
+    }
+
+    fn instance(&self, id: NodeId) -> Option<Instance<'_, TreeNode>> {
+        self.scene.alive(id).map(|node| Instance {
+            key: key(node.handle().node()),
+            root: node.tree_node(),
+            spawned_with: node.spawned_with(),
+            policy: &node.config().policy,
+            home: node.home(),
+        })
+    }
+
+    fn id_of(&self, root: &TreeNode) -> Option<NodeId> {
+        self.directory.id_of(root.instance_id_unchecked())
+    }
+
+    fn locate_home(&self, path: &str) -> Home {
+        returning::locate(self, path)
+    }
+}
+
+impl Game for SessionState {
     fn lives(&self) -> &Lives<Self> {
         &self.lives
     }
@@ -113,58 +185,6 @@ impl Game for SessionState {
         self.travelers.rename(former, id);
     }
 
-    fn key(&self, node: &TreeNode) -> u64 {
-        key(node)
-    }
-
-    fn presence(&self, node: &TreeNode) -> Presence {
-        match node {
-            _ if !node.is_instance_valid() => Presence::Freed,
-            _ if node.is_inside_tree() => Presence::Inside,
-            _ => Presence::Outside,
-        }
-    }
-
-    fn is_queued(&self, node: &TreeNode) -> bool {
-        node.is_queued_for_deletion()
-    }
-
-    fn is_ready(&self, node: &TreeNode) -> bool {
-        node.is_node_ready()
-    }
-
-    fn top(&self) -> Option<TreeNode> {
-        hierarchy::tree_root().map(Rc::new)
-    }
-
-    fn parent(&self, node: &TreeNode) -> Option<TreeNode> {
-        node.get_parent().map(Rc::new)
-    }
-
-    fn add_children(&self, node: &TreeNode, children: &mut Vec<TreeNode>) {
-        children.extend(node.get_children().iter_shared().map(Rc::new));
-    }
-
-    fn child(&self, node: &TreeNode, name: &str) -> Option<TreeNode> {
-        node.get_node_or_null(name).map(Rc::new)
-    }
-
-    fn name(&self, node: &TreeNode) -> String {
-        self.roots.name_of(node)
-    }
-
-    fn revision(&self) -> u64 {
-        hierarchy::revision()
-    }
-
-    fn is_scene_root(&self, node: &TreeNode) -> bool {
-        self.roots.is_root(node)
-    }
-
-    fn scene_root(&self, name: &str) -> Option<TreeNode> {
-        self.roots.named(name).map(Rc::new)
-    }
-
     fn level_of_file(&self, file: &str) -> Option<SceneKey> {
         self.roots.key_of_file(file)
     }
@@ -181,24 +201,6 @@ impl Game for SessionState {
         travel::depart(self);
         levels::name_levels(self);
         super::built::report_entered(self);
-    }
-
-    fn instance(&self, id: NodeId) -> Option<Instance<'_, TreeNode>> {
-        self.scene.alive(id).map(|node| Instance {
-            key: key(node.handle().node()),
-            root: node.tree_node(),
-            spawned_with: node.spawned_with(),
-            policy: &node.config().policy,
-            home: node.home(),
-        })
-    }
-
-    fn id_of(&self, root: &TreeNode) -> Option<NodeId> {
-        self.directory.id_of(root.instance_id_unchecked())
-    }
-
-    fn locate_home(&self, path: &str) -> Home {
-        returning::locate(self, path)
     }
 
     fn has_spawner(&self, id: SpawnerId, or_found: bool) -> bool {

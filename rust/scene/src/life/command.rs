@@ -3,20 +3,20 @@
 use synced_client::event::SpawnedNode;
 use synced_protocol::{id::NodeId, mutation::Rejection, whereabouts::SceneKey};
 
-use crate::game::{Game, Home};
+use crate::engine::{Home, Tree};
 
 /// A change of the tree, or a message for scripts. Executing it may run any script.
 #[derive(Debug)]
-pub enum TreeCommand<G: Game> {
+pub enum TreeCommand<T: Tree> {
     /// Create a spawned scene, and add it to the tree.
     Instantiate {
         /// The scene's root.
         id: NodeId,
         /// `None` stands for the spawner's own parent for spawns.
-        parent: Option<G::Object>,
+        parent: Option<T::Object>,
     },
     /// Look for a node or for its spawner in the files of the levels. The result is
-    /// [`Found`](super::LifeEvent::Found), or a new [spawner](Game::has_spawner).
+    /// [`Found`](super::LifeEvent::Found), or a new [spawner](crate::Game::has_spawner).
     Search(NodeId),
     /// Remember the values of nodes that wait for later frames, so that writes can be detected.
     Defer(Vec<NodeId>),
@@ -37,9 +37,9 @@ pub enum TreeCommand<G: Game> {
         /// The node whose values must follow, or `None` if the session does not know of the move.
         id: Option<NodeId>,
         /// The root to move.
-        root: G::Object,
+        root: T::Object,
         /// Its new parent.
-        parent: G::Object,
+        parent: T::Object,
     },
     /// Propose the present parent of a node that has lost its ancestor.
     Rehome(NodeId),
@@ -52,29 +52,29 @@ pub enum TreeCommand<G: Game> {
     /// Tell the scripts about a level.
     Announce(SceneKey, LevelSignal),
     /// Free an object at the end of the frame.
-    Free(G::Object),
+    Free(T::Object),
     /// Take an object out of its parent.
-    Remove(G::Object),
+    Remove(T::Object),
     /// Take a root out of the tree, and let its nodes keep their ids wherever it returns.
     Park {
         /// The node that the instance stands for from now on.
         id: NodeId,
         /// The instance's root, which may be parked already.
-        root: G::Object,
+        root: T::Object,
     },
     /// Add a parked root to the tree.
     Add {
         /// The instance's root.
-        root: G::Object,
+        root: T::Object,
         /// Its new parent.
-        parent: G::Object,
+        parent: T::Object,
     },
     /// Spawn a removed scene again when a script adds it back.
     Pool {
         /// The scene's former id.
         id: NodeId,
         /// The instance's root.
-        root: G::Object,
+        root: T::Object,
         /// The number of its synced properties.
         listed: usize,
     },
@@ -84,11 +84,11 @@ pub enum TreeCommand<G: Game> {
         /// The node.
         id: NodeId,
         /// The instance's root, which is outside the tree.
-        root: G::Object,
+        root: T::Object,
         /// Its new parent.
-        parent: G::Object,
+        parent: T::Object,
         /// Its last pose.
-        pose: G::Pose,
+        pose: T::Pose,
     },
     /// Create authored nodes from their scene files again. Parents come first.
     Restore(Vec<(NodeId, Home)>),

@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 
 use synced_protocol::{
-    id::{NodeId, PlayerId},
+    id::{NodeId, PlayerId, SpawnerId},
     mutation::{Mutation, OnOwnerLeft, Origin},
 };
 
@@ -15,10 +15,11 @@ use super::{
     command::{Fault, TreeCommand},
     instances, parents,
     table::{Life, Turn},
-    work::Work,
+    work::{SMALL_SCENE_NODES, Step, Work},
 };
 use crate::{
-    game::{Departure, Game, Presence},
+    engine::{Departure, Presence},
+    game::Game,
     levels,
     property_key::PropertyKey,
     proposals::{OptimisticChange, Proposal},
@@ -75,7 +76,7 @@ fn is_parked<G: Game>(game: &G, object: &G::Object) -> bool {
 }
 
 /// Keeps track of an instance that has left the tree as a parked root, or below one.
-pub(super) fn shelter<G: Game>(game: &mut G, left: &Departure<G>) {
+fn shelter<G: Game>(game: &mut G, left: &Departure<G>) {
     let home = left
         .home
         .as_ref()
@@ -96,6 +97,32 @@ pub(super) fn shelter<G: Game>(game: &mut G, left: &Departure<G>) {
     }
 }
 
+/// A reloaded scene has lost the nodes that were spawned in it.
+pub(super) fn spawner_entered<G: Game>(game: &mut G, spawner: SpawnerId, work: &mut Work<G>) {
+    let spawned = game.replicated().spawned_by(spawner);
+    let missing = Vec::from_iter(spawned.filter(|id| game.instance(*id).is_none()));
+    if missing.is_empty() {
+        return;
+    }
+    begin(game, false, work);
+    missing.iter().for_each(|id| instances::want(game, *id));
+    if missing.len() <= SMALL_SCENE_NODES {
+        work.then_all(missing.into_iter().map(Step::Supply));
+    }
+}
+
+/// Keeps the nodes of a rescued instance from counting as unloaded with their level.
+pub(super) fn parked<G: Game>(game: &mut G, id: NodeId, root: G::Object) {
+    for left in cancel(game, |game, left| tree::is_within(game, &left.root, &root)) {
+        shelter(game, &left);
+    }
+    let kept = game.lives().life(id).and_then(Life::outside_root);
+    // The node is gone, or its level's next instance has its own.
+    if kept.is_none_or(|kept| !tree::is_same(game, kept, &root)) {
+        game.lives_mut().unwanted().push(root);
+    }
+}
+
 pub(super) fn rescued<G: Game>(game: &mut G, id: NodeId) {
     let root = tree::root_of(game, id);
     let is_cargo = |game: &G, object: &G::Object| {
@@ -109,10 +136,7 @@ pub(super) fn rescued<G: Game>(game: &mut G, id: NodeId) {
 }
 
 /// Takes the departures that match, so that they are never classified.
-pub(super) fn cancel<G: Game>(
-    game: &mut G,
-    matches: impl Fn(&G, &Departure<G>) -> bool,
-) -> Vec<Departure<G>> {
+fn cancel<G: Game>(game: &mut G, matches: impl Fn(&G, &Departure<G>) -> bool) -> Vec<Departure<G>> {
     let mut departures = std::mem::take(game.lives_mut().departures_mut());
     let canceled = Vec::from_iter(departures.extract_if(.., |left| matches(game, left)));
     *game.lives_mut().departures_mut() = departures;

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 
 use crate::{
-    game::{Departure, Game},
+    engine::{Departure, Tree},
     proposals::OptimisticChange,
 };
 
@@ -26,7 +26,7 @@ pub enum Answer {
 /// What the log, the tree or a script has done. The events of the log have the meaning of the
 /// [`SessionEvent`](synced_client::event::SessionEvent) with the same name.
 #[derive(Debug)]
-pub enum LifeEvent<'a, G: Game> {
+pub enum LifeEvent<'a, T: Tree> {
     /// A node was spawned, or has entered the view.
     Spawned(Box<SpawnedNode>),
     /// A node has other settings, or another round.
@@ -70,14 +70,14 @@ pub enum LifeEvent<'a, G: Game> {
         /// The node.
         id: NodeId,
         /// The root of an earlier instance that is still in the tree.
-        replaced: Option<G::Object>,
+        replaced: Option<T::Object>,
     },
     /// An instance is leaving the tree.
     Left {
         /// The node.
         id: NodeId,
         /// `None` if the session has removed the node, or another instance replaces it.
-        departure: Option<Box<Departure<G>>>,
+        departure: Option<Box<Departure<T>>>,
     },
     /// An instance was moved out of an ancestor that the game frees.
     Rescued(NodeId),
@@ -86,14 +86,14 @@ pub enum LifeEvent<'a, G: Game> {
         /// The node.
         id: NodeId,
         /// The instance's root, which has no parent.
-        root: G::Object,
+        root: T::Object,
     },
     /// A [search](super::TreeCommand::Search) has yielded an instance.
     Found {
         /// The node.
         id: NodeId,
         /// The instance's root, which has no parent.
-        root: G::Object,
+        root: T::Object,
     },
     /// The root of a scene is entering the tree, before its synced nodes.
     SceneLoaded {

@@ -8,16 +8,13 @@ use super::{
     instances, parents, rounds,
     table::{Life, Turn},
     updates,
-    work::{Stage, Step, Work},
+    work::{SMALL_SCENE_NODES, Stage, Step, Work},
 };
 use crate::{
     game::{Game, LinkStatus},
     tree,
 };
 
-/// Up to this many nodes are bound in the frame in which they enter the tree. The limit is a count,
-/// so that a small scene behaves the same on a headset as on its author's computer.
-pub const SMALL_SCENE_NODES: usize = 128;
 /// The number of blocked scenes that a frame retries. Another player can create thousands.
 const RETRIES_PER_FRAME: usize = 64;
 

@@ -1,16 +1,15 @@
 //! Gives a node of the session an instance in the tree exactly while its parent is there.
 
-use synced_protocol::id::{NodeId, PlayerId, SpawnerId};
+use synced_protocol::id::{NodeId, PlayerId};
 
 use super::{
     command::TreeCommand,
-    departures,
-    frame::SMALL_SCENE_NODES,
     table::{Life, Needs, Turn},
     work::{Step, Work},
 };
 use crate::{
-    game::{Game, Home, Presence},
+    engine::{Home, Presence},
+    game::Game,
     queries::SessionQueries,
     tree,
 };
@@ -121,20 +120,6 @@ pub(super) fn supply<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
     }
 }
 
-/// A reloaded scene has lost the nodes that were spawned in it.
-pub(super) fn spawner_entered<G: Game>(game: &mut G, spawner: SpawnerId, work: &mut Work<G>) {
-    let spawned = game.replicated().spawned_by(spawner);
-    let missing = Vec::from_iter(spawned.filter(|id| game.instance(*id).is_none()));
-    if missing.is_empty() {
-        return;
-    }
-    departures::begin(game, false, work);
-    missing.iter().for_each(|id| want(game, *id));
-    if missing.len() <= SMALL_SCENE_NODES {
-        work.then_all(missing.into_iter().map(Step::Supply));
-    }
-}
-
 /// Whether a node whose parent the tree lacks has traveled there: into transit, to a closed level,
 /// or to a part of a level that a script swaps.
 pub(super) fn is_traveling<G: Game>(game: &G, id: NodeId) -> bool {
@@ -161,18 +146,6 @@ pub(super) fn park<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) -> boo
     game.lives_mut().set(id, Life::Parked { root: kept, home });
     work.command(TreeCommand::Park { id, root });
     true
-}
-
-/// Keeps the nodes of a rescued instance from counting as unloaded with their level.
-pub(super) fn parked<G: Game>(game: &mut G, id: NodeId, root: G::Object) {
-    for left in departures::cancel(game, |game, left| tree::is_within(game, &left.root, &root)) {
-        departures::shelter(game, &left);
-    }
-    let kept = game.lives().life(id).and_then(Life::outside_root);
-    // The node is gone, or its level's next instance has its own.
-    if kept.is_none_or(|kept| !tree::is_same(game, kept, &root)) {
-        game.lives_mut().unwanted().push(root);
-    }
 }
 
 pub(super) fn found<G: Game>(game: &mut G, id: NodeId, root: G::Object, work: &mut Work<G>) {

@@ -14,7 +14,7 @@ mod log;
 mod parents;
 mod removal;
 mod rounds;
-mod table;
+pub(crate) mod table;
 mod updates;
 mod view;
 mod work;
@@ -22,10 +22,9 @@ mod work;
 pub use answers::is_of_ended_round;
 pub use command::{Fault, LevelSignal, NodeSignal, TreeCommand};
 pub use event::{Answer, LifeEvent};
-pub use frame::SMALL_SCENE_NODES;
 pub use table::Lives;
 pub use updates::must_await_update;
-pub use work::Work;
+pub use work::{SMALL_SCENE_NODES, Work};
 
 use self::work::Step;
 use crate::game::Game;
@@ -51,10 +50,10 @@ pub fn handle<G: Game>(game: &mut G, event: LifeEvent<'_, G>) -> Work<G> {
         LifeEvent::Entered { id, replaced } => instances::entered(game, id, replaced, work),
         LifeEvent::Left { id, departure } => departures::left(game, id, departure),
         LifeEvent::Rescued(id) => departures::rescued(game, id),
-        LifeEvent::Parked { id, root } => instances::parked(game, id, root),
+        LifeEvent::Parked { id, root } => departures::parked(game, id, root),
         LifeEvent::Found { id, root } => instances::found(game, id, root, work),
         LifeEvent::SceneLoaded { path, is_reload } => rounds::loaded(game, path, is_reload),
-        LifeEvent::SpawnerEntered(spawner) => instances::spawner_entered(game, spawner, work),
+        LifeEvent::SpawnerEntered(spawner) => departures::spawner_entered(game, spawner, work),
         LifeEvent::Needed(id) => frame::needed(game, id, work),
         LifeEvent::AllNeeded => frame::bind_small(game, work),
         LifeEvent::Spawning(id) => rounds::spawning(game, id, work),

@@ -10,11 +10,7 @@ use super::{
     table::Life,
     work::{Step, Work},
 };
-use crate::{
-    game::{Game, Home},
-    queries::SessionQueries,
-    tree,
-};
+use crate::{engine::Home, game::Game, queries::SessionQueries, tree};
 
 /// The nodes of a player or a round are despawned over several frames, children first. The parts
 /// of a spawned scene are kept until its root goes, because the root's scripts may still use them.

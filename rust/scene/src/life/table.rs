@@ -9,7 +9,7 @@ use std::{
 use synced_protocol::{id::NodeId, mutation::Spawn, time::Micros};
 
 use crate::{
-    game::{Departure, Game, Home},
+    engine::{Departure, Home, Tree},
     node_map::NodeMap,
     turns::Turns,
 };
@@ -169,8 +169,8 @@ impl<O> Life<O> {
 /// The state of each node in one game. Only [`handle`](super::handle) and [`poll`](super::poll)
 /// change it.
 #[derive(Debug)]
-pub struct Lives<G: Game> {
-    entries: NodeMap<Entry<G::Object>>,
+pub struct Lives<T: Tree> {
+    entries: NodeMap<Entry<T::Object>>,
     /// The nodes with [`Turn::Queued`] and [`Turn::Deferred`], in order. Both may list others too.
     queued: VecDeque<NodeId>,
     deferred: VecDeque<NodeId>,
@@ -188,16 +188,16 @@ pub struct Lives<G: Game> {
     retried: Option<NodeId>,
     revisions: Option<[u64; 2]>,
     /// The events that wait for a later moment.
-    departures: Vec<Departure<G>>,
+    departures: Vec<Departure<T>>,
     despawned_parts: Vec<NodeId>,
     unannounced: Vec<NodeId>,
-    replaced: Vec<G::Object>,
-    unwanted: Vec<G::Object>,
+    replaced: Vec<T::Object>,
+    unwanted: Vec<T::Object>,
     /// Counts the sessions.
     epoch: u64,
 }
 
-impl<G: Game> Default for Lives<G> {
+impl<T: Tree> Default for Lives<T> {
     fn default() -> Self {
         Self {
             entries: NodeMap::default(),
@@ -226,7 +226,7 @@ impl<G: Game> Default for Lives<G> {
 }
 
 // Queries for games.
-impl<G: Game> Lives<G> {
+impl<T: Tree> Lives<T> {
     /// The nodes that have a state, in no particular order.
     pub fn ids(&self) -> impl Iterator<Item = NodeId> {
         self.entries.keys().copied()
@@ -302,7 +302,7 @@ impl<G: Game> Lives<G> {
     }
 
     /// The roots that are [parked](Self::is_parked). No tree frees them.
-    pub fn parked(&self) -> impl Iterator<Item = &G::Object> {
+    pub fn parked(&self) -> impl Iterator<Item = &T::Object> {
         let lives = self.outside.iter().filter_map(|id| self.life(*id));
         lives.filter_map(Life::outside_root)
     }
@@ -320,12 +320,12 @@ impl<G: Game> Lives<G> {
 }
 
 // Transitions.
-impl<G: Game> Lives<G> {
+impl<T: Tree> Lives<T> {
     pub(super) const fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    pub(super) fn life(&self, id: NodeId) -> Option<&Life<G::Object>> {
+    pub(super) fn life(&self, id: NodeId) -> Option<&Life<T::Object>> {
         self.entries.get(&id).map(|entry| &entry.life)
     }
 
@@ -338,7 +338,7 @@ impl<G: Game> Lives<G> {
     }
 
     /// Returns the former state. The node keeps its turn if the new state can have one.
-    pub(super) fn set(&mut self, id: NodeId, life: Life<G::Object>) -> Option<Life<G::Object>> {
+    pub(super) fn set(&mut self, id: NodeId, life: Life<T::Object>) -> Option<Life<T::Object>> {
         if self.entries.contains_key(&id) {
             return self.change(id, |entry| {
                 if !life.takes_turns() {
@@ -359,7 +359,7 @@ impl<G: Game> Lives<G> {
         None
     }
 
-    pub(super) fn remove(&mut self, id: NodeId) -> Option<Life<G::Object>> {
+    pub(super) fn remove(&mut self, id: NodeId) -> Option<Life<T::Object>> {
         let entry = self.entries.remove(&id)?;
         self.relist(id, entry.listing(), Listing::default());
         Some(entry.life)
@@ -411,11 +411,11 @@ impl<G: Game> Lives<G> {
         self.change(id, |entry| entry.update = update);
     }
 
-    fn change<T>(
+    fn change<R>(
         &mut self,
         id: NodeId,
-        change: impl FnOnce(&mut Entry<G::Object>) -> T,
-    ) -> Option<T> {
+        change: impl FnOnce(&mut Entry<T::Object>) -> R,
+    ) -> Option<R> {
         let entry = self.entries.get_mut(&id)?;
         let (before, result) = (entry.listing(), change(entry));
         let now = entry.listing();
@@ -460,7 +460,7 @@ impl<G: Game> Lives<G> {
     }
 
     /// The nodes whose state matches, in ascending order.
-    pub(super) fn select(&self, matches: impl Fn(&Life<G::Object>) -> bool) -> Vec<NodeId> {
+    pub(super) fn select(&self, matches: impl Fn(&Life<T::Object>) -> bool) -> Vec<NodeId> {
         let found = self
             .entries
             .iter()
@@ -487,7 +487,7 @@ impl<G: Game> Lives<G> {
 }
 
 // Queues.
-impl<G: Game> Lives<G> {
+impl<T: Tree> Lives<T> {
     /// Returns the queued nodes, which keep their [`Turn`] until the caller changes it.
     pub(super) fn take_queued(&mut self) -> Vec<NodeId> {
         let mut seen = NodeMap::default();
@@ -547,11 +547,11 @@ impl<G: Game> Lives<G> {
         self.retried
     }
 
-    pub(super) fn departures(&self) -> &[Departure<G>] {
+    pub(super) fn departures(&self) -> &[Departure<T>] {
         &self.departures
     }
 
-    pub(super) const fn departures_mut(&mut self) -> &mut Vec<Departure<G>> {
+    pub(super) const fn departures_mut(&mut self) -> &mut Vec<Departure<T>> {
         &mut self.departures
     }
 
@@ -559,11 +559,11 @@ impl<G: Game> Lives<G> {
         &mut self.despawned_parts
     }
 
-    pub(super) const fn replaced(&mut self) -> &mut Vec<G::Object> {
+    pub(super) const fn replaced(&mut self) -> &mut Vec<T::Object> {
         &mut self.replaced
     }
 
-    pub(super) const fn unwanted(&mut self) -> &mut Vec<G::Object> {
+    pub(super) const fn unwanted(&mut self) -> &mut Vec<T::Object> {
         &mut self.unwanted
     }
 

@@ -4,7 +4,11 @@ use smallvec::SmallVec;
 use synced_protocol::{id::NodeId, time::Micros, whereabouts::Round};
 
 use super::command::TreeCommand;
-use crate::game::{Game, Home};
+use crate::engine::{Home, Tree};
+
+/// Up to this many nodes are bound in the frame in which they enter the tree. The limit is a count,
+/// so that a small scene behaves the same on a headset as on its author's computer.
+pub const SMALL_SCENE_NODES: usize = 128;
 
 /// The parts of a frame, in their order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,8 +29,8 @@ pub(super) enum Stage {
 }
 
 #[derive(Debug)]
-pub(super) enum Step<G: Game> {
-    Command(TreeCommand<G>),
+pub(super) enum Step<T: Tree> {
+    Command(TreeCommand<T>),
     /// Bind, declare or hide an unbound node, whichever is due.
     Advance(NodeId),
     Declare(NodeId),
@@ -67,9 +71,9 @@ pub(super) enum Step<G: Game> {
 /// steps of the command that has called the script.
 #[derive(Debug)]
 #[must_use = "the work must be polled"]
-pub struct Work<G: Game> {
+pub struct Work<T: Tree> {
     /// The next step is the last of the first `scheduled`. The others are in their order.
-    steps: SmallVec<Step<G>, 4>,
+    steps: SmallVec<Step<T>, 4>,
     scheduled: usize,
     epoch: u64,
     deadline: Micros,
@@ -77,7 +81,7 @@ pub struct Work<G: Game> {
     freed: usize,
 }
 
-impl<G: Game> Work<G> {
+impl<T: Tree> Work<T> {
     pub(super) fn new(epoch: u64) -> Self {
         Self {
             steps: SmallVec::new(),
@@ -102,15 +106,15 @@ impl<G: Game> Work<G> {
     }
 
     /// Adds a step, which follows those that the present step has added.
-    pub(super) fn then(&mut self, step: Step<G>) {
+    pub(super) fn then(&mut self, step: Step<T>) {
         self.steps.push(step);
     }
 
-    pub(super) fn then_all(&mut self, steps: impl IntoIterator<Item = Step<G>>) {
+    pub(super) fn then_all(&mut self, steps: impl IntoIterator<Item = Step<T>>) {
         self.steps.extend(steps);
     }
 
-    pub(super) fn command(&mut self, command: TreeCommand<G>) {
+    pub(super) fn command(&mut self, command: TreeCommand<T>) {
         self.then(Step::Command(command));
     }
 
@@ -121,7 +125,7 @@ impl<G: Game> Work<G> {
     }
 
     /// Returns `None` in any later session than that of the event.
-    pub(super) fn next(&mut self, epoch: u64) -> Option<Step<G>> {
+    pub(super) fn next(&mut self, epoch: u64) -> Option<Step<T>> {
         let step = self.steps.pop().filter(|_| epoch == self.epoch)?;
         self.scheduled -= 1;
         Some(step)

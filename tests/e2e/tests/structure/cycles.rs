@@ -11,16 +11,6 @@ use crate::{
     workspace::{self, assert_none},
 };
 
-/// The paths of one state machine, whose files may import each other. Each of its states can lead
-/// to most others, and a game both owns the machine's table and answers its questions.
-const LIFE: [&str; 5] = [
-    "rust/scene/src/life/",
-    "rust/scene/src/game.rs",
-    "rust/scene/src/levels.rs",
-    "rust/scene/src/queries.rs",
-    "rust/scene/src/tree.rs",
-];
-
 /// For each file, the files that it depends on and the names that it uses from them.
 type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<String>>>;
 
@@ -73,12 +63,7 @@ fn cycles(krate: &Crate) -> Vec<String> {
         }
         text
     };
-    let is_life = |file: &&str| LIFE.iter().any(|path| file.contains(path));
-    groups
-        .iter()
-        .filter(|group| !group.iter().all(is_life))
-        .map(describe)
-        .collect()
+    groups.iter().map(describe).collect()
 }
 
 #[test]

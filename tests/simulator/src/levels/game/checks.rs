@@ -2,7 +2,7 @@
 
 use synced_client::rounds::Standing;
 use synced_protocol::{id::NodeId, whereabouts::SceneKey};
-use synced_scene::Game;
+use synced_scene::Tree;
 use synced_world::{Node, World};
 
 use super::TreeGame;

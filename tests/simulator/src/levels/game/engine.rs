@@ -5,7 +5,7 @@ use synced_protocol::{
     whereabouts::SceneKey,
 };
 use synced_scene::SessionQueries;
-use synced_scene::{Departure, Game, LifeEvent, Presence, tree};
+use synced_scene::{Departure, Game, LifeEvent, Presence, Tree, tree};
 
 use super::TreeGame;
 use crate::{

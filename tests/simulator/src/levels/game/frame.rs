@@ -40,6 +40,7 @@ impl TreeGame {
     }
 
     fn frame(&mut self, now: Micros) {
+        let _span = tracing::trace_span!("frame", player = self.link.me.0, at = now.0).entered();
         (self.now, self.next_frame) = (self.now.max(now), now + FRAME);
         self.run(LifeEvent::Tick);
         while let Some(event) = self.inbox.pop_front() {

@@ -20,7 +20,7 @@ use synced_protocol::{
 };
 use synced_scene::{
     Game, Home, Instance, LevelState, Link, LinkStatus, Lives, PendingProposals, Presence,
-    Proposal, ReplicatedNodes, SessionRoster,
+    Proposal, ReplicatedNodes, SessionRoster, Tree,
 };
 use synced_testbed::{Purpose, Random};
 
@@ -148,10 +148,87 @@ impl TreeGame {
     }
 }
 
-impl Game for TreeGame {
+impl Tree for TreeGame {
     type Object = Key;
     type Pose = ();
 
+    fn key(&self, object: &Key) -> u64 {
+        *object as u64
+    }
+
+    fn presence(&self, object: &Key) -> Presence {
+        self.objects[*object].presence
+    }
+
+    fn is_queued(&self, object: &Key) -> bool {
+        self.objects[*object].is_queued
+    }
+
+    fn is_ready(&self, _: &Key) -> bool {
+        true
+    }
+
+    fn top(&self) -> Option<Key> {
+        Some(TOP)
+    }
+
+    fn parent(&self, object: &Key) -> Option<Key> {
+        self.objects[*object].parent
+    }
+
+    fn add_children(&self, object: &Key, children: &mut Vec<Key>) {
+        children.extend(&self.objects[*object].children);
+    }
+
+    fn child(&self, object: &Key, name: &str) -> Option<Key> {
+        self.objects.find(*object, name)
+    }
+
+    fn name(&self, object: &Key) -> String {
+        self.objects[*object].name.trim_end_matches('~').to_owned()
+    }
+
+    fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    fn is_scene_root(&self, object: &Key) -> bool {
+        let object = &self.objects[*object];
+        object.parent == Some(TOP) && object.synced.as_ref().is_some_and(|own| own.home.is_some())
+    }
+
+    fn scene_root(&self, name: &str) -> Option<Key> {
+        self.open.get(name).copied()
+    }
+
+    fn instance(&self, id: NodeId) -> Option<Instance<'_, Key>> {
+        let root = self.instances.get(&id)?;
+        let synced = self.objects[*root].synced.as_ref()?;
+        Some(Instance {
+            key: *root as u64,
+            root,
+            spawned_with: synced.spawned_with,
+            policy: &synced.policy,
+            home: synced.home.as_deref(),
+        })
+    }
+
+    fn id_of(&self, root: &Key) -> Option<NodeId> {
+        let id = self.objects[*root].synced.as_ref()?.id;
+        (self.instances.get(&id) == Some(root)).then_some(id)
+    }
+
+    fn locate_home(&self, path: &str) -> Home {
+        let level = path.split('/').next().and_then(|name| self.open.get(name));
+        Home {
+            level: level.map(|root| *root as u64),
+            path: path.to_owned(),
+            scenes: Vec::new(),
+        }
+    }
+}
+
+impl Game for TreeGame {
     fn lives(&self) -> &Lives<Self> {
         &self.lives
     }
@@ -220,55 +297,6 @@ impl Game for TreeGame {
         self.events.push("taken nodes");
     }
 
-    fn key(&self, object: &Key) -> u64 {
-        *object as u64
-    }
-
-    fn presence(&self, object: &Key) -> Presence {
-        self.objects[*object].presence
-    }
-
-    fn is_queued(&self, object: &Key) -> bool {
-        self.objects[*object].is_queued
-    }
-
-    fn is_ready(&self, _: &Key) -> bool {
-        true
-    }
-
-    fn top(&self) -> Option<Key> {
-        Some(TOP)
-    }
-
-    fn parent(&self, object: &Key) -> Option<Key> {
-        self.objects[*object].parent
-    }
-
-    fn add_children(&self, object: &Key, children: &mut Vec<Key>) {
-        children.extend(&self.objects[*object].children);
-    }
-
-    fn child(&self, object: &Key, name: &str) -> Option<Key> {
-        self.objects.find(*object, name)
-    }
-
-    fn name(&self, object: &Key) -> String {
-        self.objects[*object].name.trim_end_matches('~').to_owned()
-    }
-
-    fn revision(&self) -> u64 {
-        self.revision
-    }
-
-    fn is_scene_root(&self, object: &Key) -> bool {
-        let object = &self.objects[*object];
-        object.parent == Some(TOP) && object.synced.as_ref().is_some_and(|own| own.home.is_some())
-    }
-
-    fn scene_root(&self, name: &str) -> Option<Key> {
-        self.open.get(name).copied()
-    }
-
     fn level_of_file(&self, file: &str) -> Option<SceneKey> {
         self.open.contains_key(file).then(|| SceneKey::of(file))
     }
@@ -291,32 +319,6 @@ impl Game for TreeGame {
 
     fn before_report(&mut self) {
         self.depart();
-    }
-
-    fn instance(&self, id: NodeId) -> Option<Instance<'_, Key>> {
-        let root = self.instances.get(&id)?;
-        let synced = self.objects[*root].synced.as_ref()?;
-        Some(Instance {
-            key: *root as u64,
-            root,
-            spawned_with: synced.spawned_with,
-            policy: &synced.policy,
-            home: synced.home.as_deref(),
-        })
-    }
-
-    fn id_of(&self, root: &Key) -> Option<NodeId> {
-        let id = self.objects[*root].synced.as_ref()?.id;
-        (self.instances.get(&id) == Some(root)).then_some(id)
-    }
-
-    fn locate_home(&self, path: &str) -> Home {
-        let level = path.split('/').next().and_then(|name| self.open.get(name));
-        Home {
-            level: level.map(|root| *root as u64),
-            path: path.to_owned(),
-            scenes: Vec::new(),
-        }
     }
 
     fn has_spawner(&self, spawner: SpawnerId, or_found: bool) -> bool {

@@ -5,7 +5,9 @@ use synced_protocol::{
     mutation::{Mutation, OnOwnerLeft, Origin, ParentRef, Policy, Spawn},
     whereabouts::LevelText,
 };
-use synced_scene::{Game, LifeEvent, OptimisticChange, Proposal, SessionQueries, levels, tree};
+use synced_scene::{
+    Game, LifeEvent, OptimisticChange, Proposal, SessionQueries, Tree, levels, tree,
+};
 use synced_testbed::builders;
 
 use super::TreeGame;
