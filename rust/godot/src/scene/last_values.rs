@@ -34,22 +34,33 @@ pub(super) fn collect(state: &SessionState, id: NodeId) -> Option<Vec<(PropertyI
     Some(values.collect())
 }
 
-/// Whether a body waits for a simulator where its last player has left it. Its confirmed pose is
-/// older than that.
+/// Whether a body waits for a simulator where its mover has left it. Its confirmed
+/// pose is older than that.
 pub(crate) fn is_left_behind(state: &SessionState, id: NodeId) -> bool {
-    state.replicated.get(id).is_some_and(|known| {
-        known.simulator() == Simulator::INTERRUPTED
-            && matches!(known.location(), Some(Location::Left(..)))
-    })
+    has_missed_motion(state, id)
+        && state.replicated.get(id).is_some_and(|known| {
+            known.simulator() == Simulator::INTERRUPTED
+                && matches!(known.location(), Some(Location::Left(..)))
+        })
 }
 
-/// Calls [`show_pose`] if this game has opened the body's level before it learned that the last
-/// player had left. Runs scripts.
+/// A copy that has followed the stream knows more than the world's location tells.
+fn has_missed_motion(state: &SessionState, id: NodeId) -> bool {
+    let is_attached = state
+        .replicated
+        .get(id)
+        .is_some_and(|known| known.attachment().is_some());
+    let body = state.scene.get(id).and_then(SceneNode::body);
+    body.is_some_and(|body| body.logic().has_missed_motion(is_attached))
+}
+
+/// Calls [`show_pose`] if this game has opened the body's level before it learned that the mover
+/// had left. Runs scripts.
 pub(crate) fn show_late_pose(session: &SessionHandle, id: NodeId) {
     let is_late = session.with(|state| {
         let me = state.connection.me();
         !state.connection.is_replaying()
-            && state.scene.get(id).and_then(SceneNode::binding).is_some()
+            && has_missed_motion(state, id)
             && state.replicated.get(id).is_some_and(|known| {
                 ![known.owner(), known.simulator().player].contains(&me)
                     && [state.replicated.level_around(id), known.round().level]
@@ -62,7 +73,7 @@ pub(crate) fn show_late_pose(session: &SessionHandle, id: NodeId) {
     }
 }
 
-/// Moves a body that was just bound to where its last player has left it. Runs scripts.
+/// Moves a body that was just bound to where its mover has left it. Runs scripts.
 pub(super) fn show_pose(session: &SessionHandle, id: NodeId) {
     let Some((mut body, (position, rotation))) = session.with(|state| {
         let pose = state.replicated.get(id)?.location()?.left_pose()?;

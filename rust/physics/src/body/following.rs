@@ -20,6 +20,7 @@ impl Body {
         self.detect_ride(step);
         let is_arriving = self.arrival != Arrival::Complete;
         if self.ride_lead_s.is_none() && !is_arriving && self.follow_flight(step) {
+            self.knows_motion = true;
             return true;
         }
         let time_scale = step.tick.simulated.as_secs_f64() / step.tick.length.as_secs_f64();
@@ -31,7 +32,7 @@ impl Body {
             self.received.take_until(step.shown_at, time_scale)
         };
         if motion.is_some() {
-            self.arrival = Arrival::Complete;
+            (self.arrival, self.knows_motion) = (Arrival::Complete, true);
         }
         match motion {
             Some(BodyMotion::Held) => {

@@ -147,6 +147,8 @@ pub struct Body {
     /// Whether the local motion continues from before a stall of this game.
     is_stale: bool,
     arrival: Arrival,
+    /// Whether this copy has followed the stream of the last other player who has moved the body.
+    knows_motion: bool,
     sensed: Sensed,
     pushes: LocalPushes,
     rivalry: Rivalry,
@@ -224,6 +226,7 @@ impl Body {
             is_governed: false,
             is_stale: false,
             arrival: Arrival::Complete,
+            knows_motion: false,
             sensed: Sensed {
                 mode,
                 state: None,
@@ -457,6 +460,9 @@ impl Body {
         let former = std::mem::replace(&mut self.mover, mover);
         self.mover_changed_at = now;
         self.displacement = None;
+        if matches!(mover, Mover::Owner(_) | Mover::Simulator(_)) {
+            self.knows_motion &= mover.sender() == former.sender();
+        }
         if self.arrival != Arrival::Complete {
             self.arrival = match mover {
                 Mover::Me => Arrival::Complete,

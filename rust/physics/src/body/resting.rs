@@ -2,7 +2,10 @@
 
 use synced_protocol::{time::Micros, value::BodyState};
 
-use super::{Body, Displacement, Need, Placement, states::Motion};
+use super::{
+    Body, Displacement, Need, Placement,
+    states::{Arrival, Motion},
+};
 use crate::{
     correction::BodyOffset,
     engine::{Velocities, speed},
@@ -131,6 +134,13 @@ impl Body {
         self.rest.begin_at(confirmed);
         self.correction.reset();
         Placement::Exact
+    }
+
+    /// Whether this copy has shown none of the motion that the last mover has given the body. One
+    /// that `is_attached` has moved with its holder instead, unless it is new.
+    #[must_use]
+    pub fn has_missed_motion(&self, is_attached: bool) -> bool {
+        !self.knows_motion && (!is_attached || self.arrival != Arrival::Complete)
     }
 
     /// Whether the body was put at its confirmed pose, and this player has no right to move it.

@@ -15,7 +15,7 @@ use synced_protocol::{
     value::BodyState,
     value::Value,
 };
-use synced_world::{LevelFinder, Node, World};
+use synced_world::{Node, World};
 
 use super::{positions::NodePositions, values::LiveValues};
 use crate::config::FINAL_VALUES_ENTRY_BYTES;
@@ -41,8 +41,8 @@ pub(super) fn streamed_by(
         .collect()
 }
 
-/// Returns the values of the player's nodes for which `is_wanted` holds. A body is left out if
-/// another player has its level open, because that player continues it from its stream.
+/// Returns the values of the player's nodes for which `is_wanted` holds. That includes the bodies
+/// in a level that others have open: a player who has just entered may lack their stream.
 pub(super) fn owned_by(
     player: PlayerId,
     mut is_wanted: impl FnMut(&Node) -> bool,
@@ -50,21 +50,11 @@ pub(super) fn owned_by(
     (values, positions): (&LiveValues, &NodePositions),
     last_entry_before: impl Fn(Micros) -> LogIndex,
 ) -> Vec<Vec<FinalValue>> {
-    let has_others = |level| {
-        world.players().any(|(id, other)| {
-            id != player
-                && other
-                    .whereabouts()
-                    .is_none_or(|report| report.scene(level).is_some())
-        })
-    };
-    let mut levels = LevelFinder::default();
-    let mut ends = |node: &Node| {
+    let ends = |node: &Node| {
         if !node.is_body() {
             return world.is_sender(player, node);
         }
         [node.owner(), node.simulator().player].contains(&player)
-            && !has_others(levels.of_body(world, node))
     };
     // Most nodes of a large level rest, and have no value to commit.
     let moving = BTreeSet::from_iter(values.nodes().chain(world.attached_nodes()));
