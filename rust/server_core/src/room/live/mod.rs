@@ -16,9 +16,10 @@ mod values;
 use bytes::Bytes;
 use synced_events::LiveData;
 use synced_protocol::{
+    dormant::SEALED,
     error::DecodeError,
     hlc::HlcTimestamp,
-    id::{LogIndex, NodeId, PlayerId, ServerId},
+    id::{LogIndex, NodeId, PlayerId, PropertyId, ServerId},
     limits::{MAX_LIVE_VALUE_BYTES, MAX_LIVE_VALUE_MEMORY_BYTES, MAX_PLAYERS},
     link::ConnectionId,
     live::{Block, BlockKind, Demand, LiveDatagram, Positions},
@@ -518,6 +519,10 @@ impl LiveLane {
     ) {
         let stamp = entry.hlc.physical();
         let is_final = matches!(entry.change, Change::FinalValues { .. });
+        let author = match entry.change {
+            Change::Transaction { player, .. } => Some(player),
+            _ => None,
+        };
         for effect in effects {
             match *effect {
                 Effect::Despawned { node } => {
@@ -536,6 +541,9 @@ impl LiveLane {
                     self.fanout.on_handled(io.now, node, to);
                     self.trackers.remove(node);
                     self.fanout.remove_node(node);
+                    if author != Some(from) {
+                        self.drop_sealed(node, world, stamp);
+                    }
                 }
                 Effect::PlayerLeft { player } => self.fanout.remove_player(player),
                 Effect::PlayerReturned { player } => {
@@ -559,6 +567,19 @@ impl LiveLane {
                     }
                 }
                 _ => {}
+            }
+        }
+    }
+
+    /// Keeps the streamed secrets of a former owner from the next one. They may be newer than the
+    /// entry that seals them, because that owner has not given the node away.
+    fn drop_sealed(&mut self, node: NodeId, world: &World, stamp: Micros) {
+        let properties = world.node(node).map_or(&[][..], Node::properties);
+        for (property, index) in properties.iter().zip(0..) {
+            if property.lane().is_live() && *property.value() == SEALED {
+                self.values.on_final(node, PropertyId(index), stamp);
+                self.push
+                    .supersede(node, PropertyId(index), Micros(u64::MAX));
             }
         }
     }
