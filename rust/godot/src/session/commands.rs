@@ -52,6 +52,7 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
             }
         }
         TreeCommand::Free(root)
+        | TreeCommand::Rename(root)
         | TreeCommand::Pool { root, .. }
         | TreeCommand::Rescue { root, .. }
             if !root.is_instance_valid() => {}
@@ -66,6 +67,8 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
         TreeCommand::Remove(root) => hierarchy::take_out(&root),
         TreeCommand::Park { id, root } => travel::park(session, id, &root),
         TreeCommand::Restore(homes) => returning::restore(session, &homes),
+        // The engine counts on until the name is unique.
+        TreeCommand::Rename(root) => Gd::clone(&root).set_name(&format!("{}2", root.get_name())),
         TreeCommand::Reset(nodes) => authored::reset(session, &nodes),
         TreeCommand::Reload => reload(session),
         TreeCommand::Report(id, fault) => explain(session, id, fault),

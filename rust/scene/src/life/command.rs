@@ -55,6 +55,8 @@ pub enum TreeCommand<T: Tree> {
     Free(T::Object),
     /// Take an object out of its parent.
     Remove(T::Object),
+    /// Give a traveler another name, because a level's own node needs this one.
+    Rename(T::Object),
     /// Take a root out of the tree, and let its nodes keep their ids wherever it returns.
     Park {
         /// The node that the instance stands for from now on.

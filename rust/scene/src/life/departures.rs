@@ -285,8 +285,10 @@ fn classify<'a, G: Game + 'a>(
                     .is_some_and(|parent| game.presence(parent) != Presence::Inside)
             {
                 instances::want(game, id);
-                // An authored node may have been lost with another level than its own.
-                if left.carried_at.is_some() && game.lives().life(id).is_none() {
+                // An authored node may have been lost with another level than its own, or with a
+                // parent that it no longer has in the session.
+                let is_stranded = game.lives_mut().stranded().remove(&id);
+                if (left.carried_at.is_some() || is_stranded) && game.lives().life(id).is_none() {
                     let home = left
                         .home
                         .as_ref()

@@ -1,6 +1,9 @@
 //! Gives a node of the session an instance in the tree exactly while its parent is there.
 
-use synced_protocol::id::{NodeId, PlayerId};
+use synced_protocol::{
+    id::{NodeId, PlayerId},
+    whereabouts::SceneKey,
+};
 
 use super::{
     command::TreeCommand,
@@ -37,6 +40,7 @@ pub(super) fn entered<G: Game>(
         .into_iter()
         .for_each(|former| discard(game, former, work));
     let lives = game.lives_mut();
+    lives.stranded().remove(&id);
     match lives.remove(id) {
         Some(Life::Ending { successor, .. }) => {
             let parked = None;
@@ -124,8 +128,17 @@ pub(super) fn supply<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
 /// or to a part of a level that a script swaps.
 pub(super) fn is_traveling<G: Game>(game: &G, id: NodeId) -> bool {
     let origin = game.replicated().get(id).map(|node| node.spawn().origin);
+    // The way out of its level and back may have been applied within one frame.
+    let is_elsewhere = |root: G::Object| {
+        let levels = [
+            tree::level_around(game, &root),
+            game.replicated().level_around(id),
+        ];
+        levels[0] != levels[1] && !levels.contains(&SceneKey::NONE) && !id.is_part()
+    };
     !game.lives().is_rescued(id)
         && (game.replicated().has_left_level(id)
+            || tree::root_of(game, id).is_some_and(is_elsewhere)
             || origin.is_some_and(|origin| origin.taken_from().is_some())
             || game
                 .followed_player(id)

@@ -96,6 +96,7 @@ pub fn poll<G: Game>(game: &mut G, work: &mut Work<G>) -> Option<TreeCommand<G>>
             Step::Place(id) => parents::place_unbound(game, id, work),
             Step::Bind { id, has_parent } => binding::bind(game, id, has_parent, work),
             Step::Follow(id) => _ = parents::follow(game, id, work),
+            Step::Escape(id) => parents::escape(game, id, work),
             Step::Move(id) => parents::move_to_parent(game, id, work),
             Step::Supply(id) => instances::supply(game, id, work),
             Step::Poll(id) => frame::poll_node(game, id, work),

@@ -19,6 +19,11 @@ pub(super) fn reparented<G: Game>(
     work: &mut Work<G>,
 ) {
     let level = game.replicated().level_around(id);
+    // The session has found another place than below the ancestor that this game has freed.
+    let proposals = game.proposals();
+    if !proposals.has_node(parent.anchor) && !proposals.has(&OptimisticChange::Reparent(id)) {
+        game.lives_mut().set_rescued(id, false);
+    }
     game.replicated_mut().set_parent(id, parent);
     if game.replicated().level_around(id) != level {
         // The cargo may come from a level that this game does not have open.
@@ -67,6 +72,13 @@ pub(super) fn follow<G: Game>(game: &G, id: NodeId, work: &mut Work<G>) -> bool 
     }
     work.then(Step::Move(id));
     true
+}
+
+/// Moves a node out of an instance that is about to be freed. Without its parent, it goes along.
+pub(super) fn escape<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
+    if !follow(game, id, work) && id.is_derived() && !id.is_part() {
+        game.lives_mut().stranded().insert(id);
+    }
 }
 
 /// Whether a root stays where it is. A node that shares its root with a spawned scene moves with

@@ -82,6 +82,7 @@ pub(super) fn free<G: Game>(game: &mut G, nodes: Vec<(NodeId, Option<Home>)>, wo
     let mut roots = Vec::new();
     for (id, home) in nodes {
         forget(game, id, !is_next(game, id));
+        game.lives_mut().crowded().remove(&id);
         if is_next(game, id) {
             continue;
         }
@@ -149,7 +150,7 @@ fn dispose<G: Game>(game: &G, mut roots: Vec<G::Object>, work: &mut Work<G>) {
                     game.replicated().contains(*id)
                         && own.is_some_and(|own| tree::is_same(game, &own, &object))
                 };
-                work.then_all(id.filter(stays).map(Step::Follow));
+                work.then_all(id.filter(stays).map(Step::Escape));
                 game.add_children(&object, &mut stack);
             }
         }
@@ -158,6 +159,27 @@ fn dispose<G: Game>(game: &G, mut roots: Vec<G::Object>, work: &mut Work<G>) {
     roots
         .into_iter()
         .for_each(|root| instances::discard(game, root, work));
+}
+
+/// Replaces the instance of a node that cannot return to its original parent, because that is
+/// about to be restored, and returns `true`. The node would otherwise be declared where it is.
+pub(super) fn renew<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) -> bool {
+    let path = game.instance(id).and_then(|instance| instance.home);
+    let is_above = |other: &NodeId| match (game.lives().life(*other), path) {
+        (Some(Life::Returning(above)), Some(path)) => {
+            (path.strip_prefix(&above.path)).is_some_and(|rest| rest.starts_with('/'))
+        }
+        _ => false,
+    };
+    let returning = game.lives().returning();
+    let is_homeless = !returning.is_empty()
+        && path.is_some_and(|path| tree::home_parent(game, path).is_none())
+        && returning.iter().any(is_above);
+    if is_homeless && let Some(home) = instances::home_of(game, id) {
+        game.lives_mut().set(id, Life::Returning(Box::new(home)));
+        dispose(game, Vec::from_iter(tree::root_of(game, id)), work);
+    }
+    is_homeless
 }
 
 /// Has a despawned authored node restored at the end of the frame.
@@ -180,6 +202,7 @@ pub(super) fn restore<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
 }
 
 pub(super) fn restore_returning<G: Game>(game: &mut G, all: bool, work: &mut Work<G>) {
+    retry_crowded(game, work);
     if all {
         for id in game
             .lives()
@@ -216,10 +239,14 @@ pub(super) fn restore_returning<G: Game>(game: &mut G, all: bool, work: &mut Wor
     }
 }
 
-/// Whether a taken scene has the name of the node's original parent.
+/// Whether a traveler has the name of the node's original parent.
 fn is_below_traveler<G: Game>(game: &G, home: &Home) -> bool {
     let parent = tree::home_parent(game, &home.path).and_then(|parent| game.id_of(&parent));
-    parent.is_some_and(|id| id.spawner() == Some(PlayerId::SERVER))
+    let is_from_elsewhere = |id| {
+        let own = game.instance(id).and_then(|instance| instance.home);
+        own.is_some_and(|own| !home.path.starts_with(own))
+    };
+    parent.is_some_and(|id| id.spawner() == Some(PlayerId::SERVER) || is_from_elsewhere(id))
 }
 
 /// Handles the nodes that could not be restored, because their original parents are elsewhere,
@@ -227,20 +254,46 @@ fn is_below_traveler<G: Game>(game: &G, home: &Home) -> bool {
 pub(super) fn recover<G: Game>(game: &mut G, homes: Vec<(NodeId, Home)>) {
     for (id, home) in homes {
         instances::want(game, id);
-        let name = home.path.rsplit('/').next().unwrap_or_default();
-        let is_taken = |parent| {
-            game.child(&parent, name)
-                .is_some_and(|other| game.id_of(&other).is_some() || game.is_queued(&other))
-        };
         let is_lost = game.lives().life(id).is_none()
             && home.level.is_some()
             && game.locate_home(&home.path).level == home.level
-            && (tree::home_parent(game, &home.path).is_none_or(is_taken)
-                || is_below_traveler(game, &home));
+            && is_crowded_out(game, &home);
         if is_lost && game.replicated().contains(id) {
             game.lives_mut().lose(id, Some(Box::new(home)));
         } else if is_lost {
             game.lives_mut().set(id, Life::Gone(Some(Box::new(home))));
+            game.lives_mut().crowded().insert(id);
+        }
+    }
+}
+
+/// Whether a node's original place is missing or taken.
+fn is_crowded_out<G: Game>(game: &G, home: &Home) -> bool {
+    tree::home_parent(game, &home.path).is_none()
+        || namesake(game, home).is_some()
+        || is_below_traveler(game, home)
+}
+
+/// The synced or doomed object that has a node's original path.
+fn namesake<G: Game>(game: &G, home: &Home) -> Option<G::Object> {
+    let name = home.path.rsplit('/').next()?;
+    let other = game.child(&tree::home_parent(game, &home.path)?, name)?;
+    (game.id_of(&other).is_some() || game.is_queued(&other)).then_some(other)
+}
+
+/// Brings back the nodes that had no place. No other player may be there to declare them, so a
+/// traveler has to give up its name.
+fn retry_crowded<G: Game>(game: &mut G, work: &mut Work<G>) {
+    for id in std::mem::take(game.lives_mut().crowded()) {
+        match game.lives().life(id) {
+            Some(Life::Gone(Some(home))) if game.locate_home(&home.path).level != home.level => {}
+            Some(Life::Gone(Some(home))) if is_crowded_out(game, home) => {
+                let traveler = namesake(game, home)
+                    .filter(|other| !game.is_queued(other) && !is_below_traveler(game, home));
+                work.then_all(traveler.map(TreeCommand::Rename).map(Step::Command));
+                game.lives_mut().crowded().insert(id);
+            }
+            _ => bring_back(game, id),
         }
     }
 }

@@ -243,6 +243,7 @@ pub(super) fn vacate<G: Game>(game: &mut G, vacant: Box<SpawnedNode>, work: &mut
 pub(super) fn reset<G: Game>(game: &mut G, mut nodes: Vec<NodeId>, work: &mut Work<G>) {
     // The end of a commit tells in which round this game goes on.
     nodes.retain(|id| work.is_between_commits() && !is_outdated(game, *id));
+    nodes.retain(|id| !removal::renew(game, *id, work));
     nodes.iter().for_each(|id| game.lives_mut().open(*id));
     if !nodes.is_empty() {
         work.command(TreeCommand::Reset(nodes));

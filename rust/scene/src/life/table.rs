@@ -193,6 +193,10 @@ pub struct Lives<T: Tree> {
     unannounced: Vec<NodeId>,
     replaced: Vec<T::Object>,
     unwanted: Vec<T::Object>,
+    /// The authored nodes that are freed with an ancestor, because their own parent is missing.
+    stranded: BTreeSet<NodeId>,
+    /// The nodes that could not be restored, because their place was taken or missing.
+    crowded: BTreeSet<NodeId>,
     /// Counts the sessions.
     epoch: u64,
 }
@@ -220,6 +224,8 @@ impl<T: Tree> Default for Lives<T> {
             unannounced: Vec::new(),
             replaced: Vec::new(),
             unwanted: Vec::new(),
+            stranded: BTreeSet::new(),
+            crowded: BTreeSet::new(),
             epoch: 0,
         }
     }
@@ -482,6 +488,7 @@ impl<T: Tree> Lives<T> {
         self.epoch += 1;
         (self.departures, self.despawned_parts, self.unannounced) = Default::default();
         (self.retried, self.revisions) = (None, None);
+        (self.stranded, self.crowded) = Default::default();
         self.deferred.clear();
     }
 }
@@ -565,6 +572,14 @@ impl<T: Tree> Lives<T> {
 
     pub(super) const fn unwanted(&mut self) -> &mut Vec<T::Object> {
         &mut self.unwanted
+    }
+
+    pub(super) const fn stranded(&mut self) -> &mut BTreeSet<NodeId> {
+        &mut self.stranded
+    }
+
+    pub(super) const fn crowded(&mut self) -> &mut BTreeSet<NodeId> {
+        &mut self.crowded
     }
 
     pub(super) const fn unannounced(&mut self) -> &mut Vec<NodeId> {

@@ -43,6 +43,8 @@ pub(super) enum Step<T: Tree> {
     /// Move a node to its parent, after the nodes that are in the way.
     Follow(NodeId),
     Move(NodeId),
+    /// Like `Follow`, for a node whose present ancestor is about to be freed.
+    Escape(NodeId),
     /// Give a node an instance, if the tree has what that needs.
     Supply(NodeId),
     Poll(NodeId),

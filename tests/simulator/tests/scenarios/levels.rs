@@ -54,6 +54,17 @@ fn trees_converge_whatever_scripts_do() {
     assert_holds("trees", 30, 5, &events);
 }
 
+/// Each has once lost a node, or left one in the wrong place.
+#[test]
+fn trees_converge_with_the_seeds_that_have_failed() {
+    for seed in [
+        440, 467, 629, 1097, 1131, 1320, 1467, 1651, 2094, 2219, 2684,
+    ] {
+        let report = run_with("trees", seed, 6, None);
+        assert_eq!(report.violation, None, "seed {seed}");
+    }
+}
+
 /// The tables of the state machine are hash maps with random keys.
 #[test]
 fn a_seed_replays_the_same_games() {

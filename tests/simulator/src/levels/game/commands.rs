@@ -103,6 +103,7 @@ impl TreeGame {
             } => self.rescue(id, root, parent),
             TreeCommand::Restore(homes) => homes.iter().for_each(|(_, home)| self.restore(home)),
             TreeCommand::Reset(nodes) => nodes.into_iter().for_each(|id| self.reset(id)),
+            TreeCommand::Rename(key) => self.objects[key].name.push('2'),
             TreeCommand::Reload => {}
             TreeCommand::Report(id, fault) => return self.report(id, &fault),
         }

@@ -3,6 +3,7 @@
 use synced_client::event::{Joined, SessionEvent};
 use synced_protocol::{
     id::{ClientSeq, NodeId},
+    limits::MAX_TREE_DEPTH,
     mutation::ParentRef,
     time::Micros,
 };
@@ -232,7 +233,10 @@ impl TreeGame {
         ) = Default::default();
         self.run(LifeEvent::SessionEnded);
         self.free_queued();
-        self.end_frame();
+        // Freeing an instance parks the travelers below it, which the next frame frees.
+        for _ in 0..MAX_TREE_DEPTH {
+            self.end_frame();
+        }
         if let Some(what) = self.leftover() {
             self.fail(Invariant::NoLeftovers, what);
         }
