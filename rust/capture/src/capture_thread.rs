@@ -1,14 +1,12 @@
 //! A thread that samples an in-process source at 1 kHz.
 
-use std::{
-    sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread::{self, JoinHandle},
+use std::sync::{
+    Arc, Mutex, MutexGuard, PoisonError,
+    atomic::{AtomicBool, Ordering},
 };
 
 use synced_protocol::{input::InputFrame, time::Micros};
+use synced_transport::{clock, lockstep, worker::Worker};
 
 use super::{
     monotonic_clock::LocalClock,
@@ -25,7 +23,7 @@ pub trait SampleSource: Send + 'static {
 }
 
 /// Threads that were asked to stop and may still be running.
-static STOPPING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
+static STOPPING: Mutex<Vec<Worker<()>>> = Mutex::new(Vec::new());
 
 /// Joins all threads that were asked to stop. Must be called before the library is unloaded.
 pub fn join_all() {
@@ -35,12 +33,12 @@ pub fn join_all() {
     }
 }
 
-fn stopping() -> MutexGuard<'static, Vec<JoinHandle<()>>> {
+fn stopping() -> MutexGuard<'static, Vec<Worker<()>>> {
     STOPPING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Hands a stopping thread over to [`join_all`].
-pub(crate) fn join_later(thread: JoinHandle<()>) {
+pub(crate) fn join_later(thread: Worker<()>) {
     let mut stopping = stopping();
     for ended in stopping.extract_if(.., |thread| thread.is_finished()) {
         let _ = ended.join();
@@ -53,7 +51,7 @@ pub(crate) fn join_later(thread: JoinHandle<()>) {
 pub struct CaptureThread {
     stop: Arc<AtomicBool>,
     meter: PaceMeter,
-    thread: Option<JoinHandle<()>>,
+    thread: Option<Worker<()>>,
 }
 
 impl CaptureThread {
@@ -61,18 +59,23 @@ impl CaptureThread {
     pub fn start(source: impl SampleSource, writer: SampleWriter) -> Result<Self, String> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(PaceCounters::default());
-        let body = {
-            let (stop, counters) = (stop.clone(), counters.clone());
-            move || run(source, writer, &stop, &counters)
+        let mut sampler = Sampler { source, writer };
+        let (is_stopped, counted) = (stop.clone(), counters.clone());
+        let thread = if let Some(participant) = lockstep::current() {
+            let begun = clock::now();
+            participant.add_sampler(move |from, to| {
+                !is_stopped.load(Ordering::Relaxed) && sampler.catch_up(begun, from, to, &counted)
+            });
+            None
+        } else {
+            let thread =
+                Worker::spawn("synced-capture", move || sampler.run(&is_stopped, &counted));
+            Some(thread.map_err(|error| format!("cannot start the capture thread: {error}"))?)
         };
-        let thread = thread::Builder::new()
-            .name("synced-capture".to_owned())
-            .spawn(body);
-        let thread = thread.map_err(|error| format!("cannot start the capture thread: {error}"))?;
         Ok(Self {
             stop,
             meter: PaceMeter::new(counters),
-            thread: Some(thread),
+            thread,
         })
     }
 
@@ -101,26 +104,44 @@ impl Drop for CaptureThread {
     }
 }
 
-fn run(
-    mut source: impl SampleSource,
-    mut writer: SampleWriter,
-    stop: &AtomicBool,
-    counters: &PaceCounters,
-) {
-    let mut pacer = Pacer::start(INTERVAL);
-    let clock = LocalClock::read();
-    let begun = clock.local(pacer.woken());
-    while !stop.load(Ordering::Relaxed) {
-        let elapsed = clock.local(pacer.woken()) - begun;
-        let has_more = source.samples(elapsed, &mut |frame| {
-            writer.sample(InputFrame {
+struct Sampler<S> {
+    source: S,
+    writer: SampleWriter,
+}
+
+impl<S: SampleSource> Sampler<S> {
+    fn run(mut self, stop: &AtomicBool, counters: &PaceCounters) {
+        let mut pacer = Pacer::start(INTERVAL);
+        let clock = LocalClock::read();
+        let begun = clock.local(pacer.woken());
+        while !stop.load(Ordering::Relaxed) && self.sample(begun, clock.local(pacer.woken())) {
+            pacer.wait(counters);
+        }
+    }
+
+    /// Takes the samples that a thread would have taken after `from` and until `to`.
+    fn catch_up(
+        &mut self,
+        begun: Micros,
+        from: Micros,
+        to: Micros,
+        counters: &PaceCounters,
+    ) -> bool {
+        let [first, last] = [from, to].map(|time| time.since(begun).0 / INTERVAL.0);
+        counters.ticks.fetch_add(last - first, Ordering::Relaxed);
+        (first + 1..=last).all(|tick| {
+            counters.intervals.record(INTERVAL);
+            self.sample(begun, begun + Micros(tick * INTERVAL.0))
+        })
+    }
+
+    /// Returns false once the source is exhausted.
+    fn sample(&mut self, begun: Micros, now: Micros) -> bool {
+        self.source.samples(now - begun, &mut |frame| {
+            self.writer.sample(InputFrame {
                 sampled_at: begun + frame.sampled_at,
                 ..frame
             });
-        });
-        if !has_more {
-            return;
-        }
-        pacer.wait(counters);
+        })
     }
 }

@@ -4,12 +4,9 @@ use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use serde_json::{Value, json};
 use synced_protocol::{latency::LatencySummary, time::Micros};
+use synced_transport::clock;
 
-use super::{
-    histogram::HistogramSnapshot,
-    monotonic_clock::{self, Nanos},
-    pacing::PaceCounters,
-};
+use super::{histogram::HistogramSnapshot, pacing::PaceCounters};
 
 /// The approximate window over which the current rate is measured.
 const WINDOW: Micros = Micros::from_secs(1);
@@ -25,7 +22,7 @@ pub(crate) struct PaceMeter {
 /// A snapshot of the counters.
 #[derive(Debug, Default)]
 struct CounterReading {
-    at: Option<Nanos>,
+    at: Option<Micros>,
     ticks: u64,
     intervals: HistogramSnapshot,
 }
@@ -50,8 +47,8 @@ impl PaceMeter {
 
     /// Must be called once per frame.
     pub(crate) fn update(&mut self) {
-        let now = monotonic_clock::now();
-        let since = self.earlier.at.map(|at| (now - at).as_micros());
+        let now = clock::now();
+        let since = self.earlier.at.map(|at| now - at);
         if since.is_some_and(|since| since < WINDOW) {
             return;
         }

@@ -10,7 +10,7 @@ use godot::{
 
 use crate::{
     classes::{debugger, node::SyncedNode, session::SyncedSession, voice::SyncedVoice},
-    engine::{docs_warning, first_import, game_server, level_list},
+    engine::{docs_warning, first_import, game_server, level_list, lockstep},
     session::{network_conditions, room_options, tuning},
     tracker::openxr,
 };
@@ -34,6 +34,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
     fn on_stage_init(stage: InitStage) {
         // The editor does not open an OpenXR session, and it reloads the library.
         if stage == InitStage::Core && !godot::init::is_editor_hint() {
+            lockstep::join();
             docs_warning::suppress();
             openxr::register();
         }
@@ -53,6 +54,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
             first_import::skip_help_update();
         }
         if stage == InitStage::MainLoop {
+            lockstep::begin();
             level_list::note_first_scene();
             SyncedSession::start_up(SyncedSession::singleton());
             debugger::start_agent();
@@ -61,6 +63,7 @@ unsafe impl ExtensionLibrary for SyncedNodeExtension {
 
     fn on_main_loop_frame() {
         SyncedSession::after_rendering();
+        lockstep::end_frame();
     }
 
     fn on_stage_deinit(stage: InitStage) {

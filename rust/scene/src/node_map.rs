@@ -3,6 +3,7 @@
 use std::{
     collections::HashMap,
     hash::{BuildHasher, Hasher, RandomState},
+    sync::OnceLock,
 };
 
 use synced_protocol::id::{NodeId, mix};
@@ -17,9 +18,19 @@ pub type NodeMap<V> = HashMap<NodeId, V, IdHasher>;
 #[derive(Debug, Clone, Copy)]
 pub struct IdHasher(u64);
 
+static FIXED_START: OnceLock<u64> = OnceLock::new();
+
+impl IdHasher {
+    /// Makes all later maps of this process start from `seed`, so that their order repeats.
+    pub fn fix(seed: u64) {
+        FIXED_START.get_or_init(|| seed);
+    }
+}
+
 impl Default for IdHasher {
     fn default() -> Self {
-        Self(RandomState::new().hash_one(()))
+        let random = || RandomState::new().hash_one(());
+        Self(FIXED_START.get().copied().unwrap_or_else(random))
     }
 }
 

@@ -86,16 +86,25 @@ impl Background {
         ended
     }
 
-    fn work(&mut self, loaded: OnLoaded<'_>) -> StorageResult<()> {
+    /// Does all work that is waiting, and returns. Like [`run`](Self::run), it calls `loaded`.
+    ///
+    /// # Errors
+    /// See [`run`](Self::run).
+    pub fn catch_up(&mut self, loaded: OnLoaded<'_>) -> StorageResult<()> {
         loop {
             self.attend(loaded)?;
-            if let Some(next) = self.queue.pop_front() {
-                let folder = self.folder.clone();
-                snapshot_file::write(&folder, next.file, &next.snapshot, || self.attend(loaded))?;
-                self.unreported.push(next);
-                continue;
-            }
-            self.report_written()?;
+            let Some(next) = self.queue.pop_front() else {
+                return self.report_written();
+            };
+            let folder = self.folder.clone();
+            snapshot_file::write(&folder, next.file, &next.snapshot, || self.attend(loaded))?;
+            self.unreported.push(next);
+        }
+    }
+
+    fn work(&mut self, loaded: OnLoaded<'_>) -> StorageResult<()> {
+        loop {
+            self.catch_up(loaded)?;
             match self
                 .tasks
                 .recv_timeout(self.next_sync.saturating_duration_since(Instant::now()))

@@ -2,7 +2,10 @@
 
 use std::{
     cell::Cell,
-    sync::OnceLock,
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
     time::{Duration, Instant, SystemTime},
 };
 
@@ -12,6 +15,14 @@ use synced_protocol::time::Micros;
 pub(crate) const NEVER: Micros = Micros(u64::MAX);
 
 static PROCESS_START: OnceLock<Instant> = OnceLock::new();
+/// Set only in [lockstep](crate::lockstep).
+static VIRTUAL: OnceLock<VirtualClock> = OnceLock::new();
+
+struct VirtualClock {
+    now_us: AtomicU64,
+    /// The system time at which the local time is zero.
+    unix_origin: Micros,
+}
 
 thread_local! {
     /// The start time of the simulation on this thread.
@@ -25,8 +36,40 @@ thread_local! {
 /// so that they are comparable.
 #[must_use]
 pub fn now() -> Micros {
+    if let Some(clock) = VIRTUAL.get() {
+        return Micros(clock.now_us.load(Relaxed));
+    }
     // Tokio's clock follows the system clock unless a simulation has paused it.
     micros(tokio::time::Instant::now().duration_since(origin().into()))
+}
+
+/// Like [`now`], for a loop that has a time budget and has just done work of about `cost`. A
+/// virtual clock advances by that much, because such a loop would otherwise never pause.
+#[must_use]
+pub fn now_after(cost: Micros) -> Micros {
+    VIRTUAL.get().map_or_else(now, |clock| {
+        Micros(clock.now_us.fetch_add(cost.0, Relaxed)) + cost
+    })
+}
+
+/// Whether this process runs in [lockstep](crate::lockstep).
+#[must_use]
+pub fn is_virtual() -> bool {
+    VIRTUAL.get().is_some()
+}
+
+pub(crate) fn begin_virtual(unix_origin: Micros) {
+    VIRTUAL.get_or_init(|| VirtualClock {
+        now_us: AtomicU64::new(0),
+        unix_origin,
+    });
+}
+
+/// Advances the virtual clock, unless work has already taken it further.
+pub(crate) fn advance_to(time: Micros) {
+    if let Some(clock) = VIRTUAL.get() {
+        clock.now_us.fetch_max(time.0, Relaxed);
+    }
 }
 
 /// Resets this thread's local time to zero, for a simulation in a `current_thread` runtime with a
@@ -37,13 +80,16 @@ pub fn simulate() {
 }
 
 pub(crate) fn is_simulated() -> bool {
-    SIMULATION_START.get().is_some()
+    SIMULATION_START.get().is_some() || is_virtual()
 }
 
 /// Returns the system time in microseconds since the Unix epoch, or zero before the epoch. The
 /// system time may jump.
 #[must_use]
 pub fn unix_now() -> Micros {
+    if let Some(clock) = VIRTUAL.get() {
+        return clock.unix_origin + now();
+    }
     SystemTime::now()
         .duration_since(SystemTime::UNIX_EPOCH)
         .map_or(Micros::ZERO, micros)
@@ -58,6 +104,9 @@ pub(crate) fn instant(at: Micros) -> tokio::time::Instant {
 
 /// Returns the current time as QUIC takes it.
 pub(crate) fn quic_now() -> Instant {
+    if is_virtual() {
+        return origin() + Duration::from_micros(now().0);
+    }
     tokio::time::Instant::now().into_std()
 }
 

@@ -128,9 +128,11 @@ mod error;
 pub mod http;
 pub mod lan;
 pub mod limits;
+pub mod lockstep;
 mod peers;
 mod players;
 pub mod process_usage;
+mod random;
 mod sanitize;
 mod socket;
 mod stats;
@@ -142,6 +144,7 @@ mod tls;
 mod tunnel;
 mod wake_flag;
 pub mod work;
+pub mod worker;
 
 pub use address::{
     error::{AddressError, DEFAULT_PORT},
@@ -171,7 +174,11 @@ pub use endpoint::{
 pub use error::TransportError;
 pub use peers::{config::PeerEndpointConfig, requests::RequestSender};
 pub use players::client_config::{ClientEndpointConfig, UdpHistory};
-pub use socket::simulated::{PacketNetwork, PacketSocket};
+pub use random::random_bytes;
+pub use socket::{
+    bound::is_port_taken,
+    simulated::{PacketNetwork, PacketSocket},
+};
 pub use stats::{TransportCounters, TransportStats};
 pub use tls::{
     crypto::crypto_provider,

@@ -5,28 +5,31 @@ use std::{
     future::poll_fn,
     pin::Pin,
     task::{Context, Poll, ready},
+    time::Duration,
 };
 
 use synced_protocol::time::Micros;
 use tokio::time::{self, Sleep};
 
-use crate::{clock, error::TransportError};
+use crate::{clock, error::TransportError, lockstep::alarms::Alarm};
 
 /// Sleeps until a local time.
 #[derive(Debug)]
 pub(crate) struct PreciseTimer {
-    system: imp::SystemTimer,
+    /// `None` in a simulation.
+    system: Option<imp::SystemTimer>,
     /// Serves simulations, and systems without a precise timer.
-    coarse: Pin<Box<Sleep>>,
+    coarse: CoarseTimer,
 }
 
 impl PreciseTimer {
     /// Must be called within a runtime.
     pub(crate) fn new() -> Result<Self, TransportError> {
+        let system = (!clock::is_simulated()).then(imp::SystemTimer::new);
         Ok(Self {
-            system: imp::SystemTimer::new()
+            system: (system.transpose())
                 .map_err(|error| TransportError::system("a timer", error))?,
-            coarse: Box::pin(time::sleep_until(clock::instant(clock::NEVER))),
+            coarse: CoarseTimer::new(),
         })
     }
 
@@ -36,17 +39,62 @@ impl PreciseTimer {
     }
 
     pub(crate) fn poll_until(&mut self, cx: &mut Context<'_>, at: Micros) -> Poll<()> {
-        loop {
-            let now = clock::now();
-            if at <= now {
-                return Poll::Ready(());
-            }
-            if !clock::is_simulated() && self.system.wake_at(cx, now, at).is_ok() {
-                return Poll::Pending;
-            }
-            self.coarse.as_mut().reset(clock::instant(at));
-            ready!(self.coarse.as_mut().poll(cx));
+        let now = clock::now();
+        if at <= now {
+            return Poll::Ready(());
         }
+        match self.system.as_mut().map(|timer| timer.wake_at(cx, now, at)) {
+            Some(Ok(())) => Poll::Pending,
+            _ => self.coarse.poll_until(cx, at),
+        }
+    }
+}
+
+/// A timer that needs no resource of the system.
+#[derive(Debug)]
+pub(crate) enum CoarseTimer {
+    Runtime(Pin<Box<Sleep>>),
+    Lockstep(Alarm),
+}
+
+impl CoarseTimer {
+    /// Must be called within a runtime.
+    pub(crate) fn new() -> Self {
+        if clock::is_virtual() {
+            return Self::Lockstep(Alarm::default());
+        }
+        Self::Runtime(Box::pin(time::sleep_until(clock::instant(clock::NEVER))))
+    }
+
+    pub(crate) fn poll_until(&mut self, cx: &mut Context<'_>, at: Micros) -> Poll<()> {
+        while clock::now() < at {
+            match self {
+                Self::Runtime(sleep) => {
+                    sleep.as_mut().reset(clock::instant(at));
+                    ready!(sleep.as_mut().poll(cx));
+                }
+                Self::Lockstep(alarm) => {
+                    alarm.set(cx, at);
+                    return Poll::Pending;
+                }
+            }
+        }
+        Poll::Ready(())
+    }
+}
+
+/// Like tokio's function, but also in lockstep.
+pub(crate) async fn sleep(span: Duration) {
+    let (mut timer, until) = (CoarseTimer::new(), clock::now() + clock::micros(span));
+    poll_fn(|cx| timer.poll_until(cx, until)).await;
+}
+
+/// Returns `None` if `future` takes longer than `span`.
+pub(crate) async fn timeout<T>(span: Duration, future: impl Future<Output = T>) -> Option<T> {
+    tokio::select! {
+        biased;
+        output = future => Some(output),
+        () = sleep(span) => None,
     }
 }
 

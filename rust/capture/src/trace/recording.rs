@@ -3,7 +3,6 @@
 use std::{
     io::{self, Write},
     sync::{Arc, OnceLock},
-    thread::{self, JoinHandle},
 };
 
 use rtrb::{Producer, RingBuffer};
@@ -11,6 +10,7 @@ use synced_protocol::input::InputFrame;
 
 use super::{format::SAMPLES_MAX, writer};
 use crate::capture_thread;
+use synced_transport::worker::Worker;
 
 /// The number of samples that can be queued for the disk: eight seconds at 1 kHz.
 const RING_SAMPLES: usize = 8_192;
@@ -20,7 +20,7 @@ const RING_SAMPLES: usize = 8_192;
 pub struct Recording {
     path: String,
     ring: Option<Producer<InputFrame>>,
-    writer: Option<JoinHandle<()>>,
+    writer: Option<Worker<()>>,
     written: Arc<OnceLock<io::Result<()>>>,
     samples: usize,
     samples_max: usize,
@@ -57,9 +57,7 @@ impl Recording {
             let written = written.clone();
             move || _ = written.set(writer::write(samples, file))
         };
-        let writer = thread::Builder::new()
-            .name("synced-recording".to_owned())
-            .spawn(body)?;
+        let writer = Worker::spawn("synced-recording", body)?;
         Ok(Self {
             path,
             ring: Some(ring),
@@ -103,7 +101,7 @@ impl Recording {
     pub fn end(&mut self) {
         self.ring = None;
         if let Some(writer) = &self.writer {
-            writer.thread().unpark();
+            writer.unpark();
         }
     }
 
@@ -193,7 +191,7 @@ mod tests {
             if let Some(recorded) = recording.poll() {
                 return recorded;
             }
-            thread::yield_now();
+            std::thread::yield_now();
         }
     }
 

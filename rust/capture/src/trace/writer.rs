@@ -2,12 +2,12 @@
 
 use std::{
     io::{self, BufWriter, Write},
-    thread,
     time::Duration,
 };
 
 use rtrb::Consumer;
 use synced_protocol::input::InputFrame;
+use synced_transport::worker;
 
 use super::{
     format::{HEADER, LINE_BYTES_MAX},
@@ -37,6 +37,6 @@ pub(super) fn write(mut samples: Consumer<InputFrame>, file: impl Write) -> io::
         if is_last {
             return Ok(());
         }
-        thread::park_timeout(PAUSE);
+        worker::park(Some(PAUSE));
     }
 }

@@ -11,7 +11,7 @@ use godot::{
 
 use super::{context, session::SyncedSession};
 use crate::{
-    engine::hierarchy,
+    engine::{hierarchy, lockstep},
     features::levels,
     send::hand_over,
     session::{
@@ -82,6 +82,7 @@ impl INode for SyncedDriver {
         match &mut self.passes {
             Passes::Early(frame) => frame.run(&session, &features, self.budget.get()),
             Passes::Late(frame) => {
+                lockstep::after_scripts();
                 frame.run(&session, &features, self.budget.get());
                 SyncedSession::follow_postponed_invitation(&session);
             }

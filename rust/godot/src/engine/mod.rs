@@ -21,6 +21,7 @@ pub(crate) mod hierarchy;
 mod invertible;
 pub(crate) mod joints;
 pub(crate) mod level_list;
+pub(crate) mod lockstep;
 pub(crate) mod math;
 pub(crate) mod physics_interpolation;
 pub(crate) mod placement;

@@ -2,7 +2,7 @@
 //!
 //! No peer is thread-safe, so the main thread moves the packets, several times in each frame.
 
-use std::{mem, thread, time::Duration};
+use std::{mem, time::Duration};
 
 use godot::{
     classes::{
@@ -13,7 +13,9 @@ use godot::{
     prelude::*,
 };
 use synced_protocol::time::Micros;
-use synced_transport::{CARRIER_HOST_ID, Carrier, CarrierPath, CarrierRole, CarrierStatus, clock};
+use synced_transport::{
+    CARRIER_HOST_ID, Carrier, CarrierPath, CarrierRole, CarrierStatus, clock, worker,
+};
 
 use crate::{engine::hierarchy, state::Shared};
 
@@ -75,7 +77,7 @@ impl Carriers {
         let until = clock::now() + PAUSE_DELAY;
         while !self.0.borrow().is_empty() && clock::now() < until {
             self.exchange();
-            thread::sleep(Duration::from_millis(2));
+            worker::sleep(Duration::from_millis(2));
         }
     }
 
@@ -85,7 +87,7 @@ impl Carriers {
         let mut all = self.0.with(mem::take);
         while !all.is_empty() {
             all.retain_mut(CarrierPeer::take_turn);
-            thread::sleep(Duration::from_millis(2));
+            worker::sleep(Duration::from_millis(2));
         }
     }
 }

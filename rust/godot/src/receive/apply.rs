@@ -22,6 +22,8 @@ use crate::{
 
 /// The number of cheap events between two clock readings.
 const EVENTS_PER_CLOCK_READING: u32 = 16;
+/// The time that an event takes in lockstep.
+const EVENT_COST: Micros = Micros(2);
 /// The estimated time that the engine takes to free one node. Nodes are freed at the end of the
 /// frame, outside this pass.
 const FREE_COST: Micros = Micros(5);
@@ -286,7 +288,7 @@ impl ApplyPass {
     }
 
     fn read_clock(&mut self) {
-        self.now = clock::now();
+        self.now = clock::now_after(Micros(EVENT_COST.0 * u64::from(self.since_reading)));
         self.since_reading = 0;
     }
 }

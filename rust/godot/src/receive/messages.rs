@@ -8,6 +8,7 @@ use synced_transport::clock;
 use super::rpc_call;
 use crate::{
     engine::error_log,
+    engine::lockstep::STEP_COST,
     scene::physics::PhysicsScene,
     state::{Label, Proposal, SessionHandle, SessionState},
 };
@@ -43,7 +44,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
             let (from, channel) = (i64::from(message.from.0), i64::from(message.channel.number));
             session.emit("message_received", vslice![from, bytes, channel]);
         }
-        if deadline.is_some_and(|deadline| clock::now() > deadline) {
+        if deadline.is_some_and(|deadline| clock::now_after(STEP_COST) > deadline) {
             break;
         }
     }

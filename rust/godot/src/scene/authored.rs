@@ -13,6 +13,7 @@ use synced_transport::clock;
 
 use super::{authored_record::record, instantiate, returning};
 use crate::{
+    engine::lockstep::STEP_COST,
     engine::{placement, raw::EngineValue, rigid_body::RigidBody, variant},
     state::{
         AuthoredNode, AuthoredStage, AuthoredValue, Chore, SceneNode, SessionHandle, SessionState,
@@ -56,7 +57,7 @@ pub(crate) fn advance(session: &SessionHandle, mut deadline: Micros) {
             deadline = deadline - FREE_COST;
         }
         perform(session, chore);
-        if is_large && clock::now() >= deadline {
+        if is_large && clock::now_after(STEP_COST) >= deadline {
             break;
         }
     }

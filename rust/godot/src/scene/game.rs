@@ -18,6 +18,7 @@ use super::{audience, levels, returning, travel};
 use crate::{
     engine::{
         hierarchy::{self, key},
+        lockstep::STEP_COST,
         pose::GlobalPose,
     },
     state::{Proposal, SessionQueries, SessionState, TreeNode},
@@ -147,7 +148,7 @@ impl Game for SessionState {
     }
 
     fn now(&self) -> Micros {
-        clock::now()
+        clock::now_after(STEP_COST)
     }
 
     fn propose(&mut self, proposal: Proposal) -> Option<ClientSeq> {

@@ -12,7 +12,7 @@ use synced_client::{
 use synced_protocol::{
     id::NodeId, intent::Outcome, mutation::Rejection, room_part::RoomFault, value::Value,
 };
-use synced_transport::clock;
+use synced_transport::{clock, worker};
 
 use super::report;
 use crate::{
@@ -170,7 +170,7 @@ pub(crate) fn finish(state: &mut SessionState, mut pump: impl FnMut()) {
     let until = clock::now() + PLAYER_DATA_LINGER_MAX;
     settle(state, || {
         pump();
-        std::thread::sleep(Duration::from_millis(2));
+        worker::sleep(Duration::from_millis(2));
         clock::now() < until
     });
     state.player_data.end_session();

@@ -147,8 +147,7 @@ fn read_or_create(folder: &Path) -> io::Result<[u8; KEY_BYTES]> {
 }
 
 fn create(file: &mut File, folder: &Path) -> io::Result<[u8; KEY_BYTES]> {
-    let mut key = [0; KEY_BYTES];
-    getrandom::fill(&mut key).map_err(|error| io::Error::other(error.to_string()))?;
+    let key = synced_transport::random_bytes().map_err(io::Error::other)?;
     file.rewind()?;
     file.write_all(&key)?;
     file.sync_all()?;

@@ -32,7 +32,7 @@ use synced_transport::{
     TransportError, Trust, UdpHistory, Waker, clock,
     lan::{Announcement, Announcer},
     limits::CARRIER_PEER_MESSAGES_MAX,
-    reachable_ip,
+    random_bytes, reachable_ip,
 };
 use synced_world::World;
 
@@ -113,7 +113,11 @@ pub(crate) fn connect(mut route: Route, seen: &SeenTimes) -> Result<NetworkThrea
     let endpoint = endpoint(&route)?;
     let waker = Waker::new();
     let wake = waker.clone();
-    let mut session = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
+    let mut session = Session::new(
+        session,
+        JoinKey(random_bytes()?),
+        u64::from_le_bytes(random_bytes()?),
+    );
     // A hosting game and a game server trust their server, and the whole room depends on them.
     let memory = SessionMemory::open(match route.config.host_token {
         Some(_) => usize::MAX,
@@ -223,7 +227,11 @@ pub(crate) fn local(
     mut session: SessionConfig,
 ) -> Result<LocalSession, StartFault> {
     let (server, world) = embedded_server(options, &mut session)?;
-    let client = Session::new(session, JoinKey(random()?), u64::from_le_bytes(random()?));
+    let client = Session::new(
+        session,
+        JoinKey(random_bytes()?),
+        u64::from_le_bytes(random_bytes()?),
+    );
     Ok(LocalSession::new(client, server, world))
 }
 
@@ -240,7 +248,7 @@ fn embedded_server(
         .transpose()?;
     let is_loaded = saved.is_some();
     let bans = saved.iter().flat_map(World::bans).copied().collect();
-    let host_token = ResumeToken(random()?);
+    let host_token = ResumeToken(random_bytes()?);
     let mut config = server_config(&session.game, &options);
     config.host_token = Some(host_token);
     config.waits_for_host = true;
@@ -342,9 +350,9 @@ fn start_server(config: ServerConfig, saved: Option<World>) -> Result<Server, St
         Some(world) => {
             let index = world.log_index();
             let parts = write_snapshot(world).map_err(|error| error.to_string())?;
-            Server::from_snapshot(config, random()?, index, parts)
+            Server::from_snapshot(config, random_bytes()?, index, parts)
         }
-        None => Server::new(config, random()?),
+        None => Server::new(config, random_bytes()?),
     };
     Ok(server.map_err(|error| error.to_string())?)
 }
@@ -378,16 +386,5 @@ const fn loopback(listen: IpAddr) -> IpAddr {
         IpAddr::V4(Ipv4Addr::LOCALHOST)
     } else {
         listen
-    }
-}
-
-/// Secure random bytes from the operating system.
-fn random<const N: usize>() -> Result<[u8; N], StartFault> {
-    let mut bytes = [0; N];
-    match getrandom::fill(&mut bytes) {
-        Ok(()) => Ok(bytes),
-        Err(error) => Err(StartFault::Other(format!(
-            "cannot get random bytes from the operating system: {error}"
-        ))),
     }
 }

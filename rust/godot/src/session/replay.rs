@@ -8,7 +8,6 @@ use std::{
         atomic::Ordering,
         mpsc::{self, Receiver},
     },
-    thread,
     time::Duration,
 };
 
@@ -17,7 +16,10 @@ use synced_client::{
 };
 use synced_events::recording::{Content, Entry, Recording, RecordingError};
 use synced_protocol::time::Micros;
-use synced_transport::clock;
+use synced_transport::{
+    clock,
+    worker::{self, Worker},
+};
 
 use crate::state::{Replay, ReplayShared, ReplaySummary};
 
@@ -33,9 +35,7 @@ pub(crate) fn start(path: PathBuf, game: String, playout: PlayoutConfig) -> Resu
         wanted: PlaybackPoint::default(),
         played: None,
     };
-    let thread = thread::Builder::new()
-        .name("synced-replay".to_owned())
-        .spawn(move || reader.run(&path, &game))
+    let thread = Worker::spawn("synced-replay", move || reader.run(&path, &game))
         .map_err(|fault| format!("cannot start a thread: {fault}"))?;
     Ok(Replay::new(channel, thread, shared, sender))
 }
@@ -60,7 +60,7 @@ impl Reader {
         }
         // The main thread stops this one once it has seen the end.
         while self.wait_for_room() {
-            thread::park();
+            worker::park(None);
         }
     }
 
@@ -92,7 +92,7 @@ impl Reader {
                 self.wanted.position = self.wanted.position.min(length);
             }
             if self.played == Some(self.wanted) {
-                thread::park();
+                worker::park(None);
                 continue;
             }
             let time = start + self.wanted.position;
@@ -140,7 +140,7 @@ impl Reader {
             if self.spectator.exchange() {
                 return true;
             }
-            thread::park_timeout(Duration::from_micros(EVENT_RETRY.0));
+            worker::park(Some(Duration::from_micros(EVENT_RETRY.0)));
         }
         false
     }

@@ -9,12 +9,12 @@ use std::{
     io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
     sync::{Condvar, Mutex, MutexGuard, PoisonError},
-    thread::{self, JoinHandle},
     time::{Duration, SystemTime},
 };
 
 use synced_client::cache::{CacheFault, CacheLabel, CachedRoom, RoomCopy, RoomStore};
 use synced_protocol::{message::Game, room::RoomCode};
+use synced_transport::worker::{self, Worker};
 
 use super::server_log;
 use crate::engine::heap::SessionMemory;
@@ -35,7 +35,7 @@ struct Writes {
     /// The files that are being replaced, or the folder if it is being cleared.
     pending: Vec<PathBuf>,
     /// Each thread first joins the previous one, so changes happen in order.
-    last: Option<JoinHandle<()>>,
+    last: Option<Worker<()>>,
 }
 
 /// Validates the `cache_size_mb` property, and returns it in bytes.
@@ -54,7 +54,7 @@ pub(crate) fn clear(folder: PathBuf) {
 /// Waits until everything is written. Only for use when the game exits.
 pub(crate) fn finish() {
     let last = writes().last.take();
-    _ = last.map(JoinHandle::join);
+    _ = last.map(Worker::join);
 }
 
 /// The files of one game on one server.
@@ -127,6 +127,7 @@ impl RoomStore for RoomFiles {
 
     fn load(&mut self, room: Option<RoomCode>) -> Option<CachedRoom> {
         let (path, label) = self.file(room);
+        worker::call_all();
         drop(
             WRITTEN.wait_timeout_while(writes(), WRITE_WAIT_MAX, |writes| {
                 writes.pending.iter().any(|other| path.starts_with(other))
@@ -182,30 +183,28 @@ fn writes() -> MutexGuard<'static, Writes> {
 fn write_later(path: PathBuf, change: impl FnOnce(&Path) -> io::Result<()> + Send + 'static) {
     let mut all = writes();
     let (previous, own) = (all.last.take(), path.clone());
-    let thread = thread::Builder::new()
-        .name("synced-cache".to_owned())
-        .spawn(move || {
-            _ = previous.map(JoinHandle::join);
-            if let Err(error) = change(&own) {
-                server_log::warn(format!(
-                    "cannot update the cache at {}: {error}. Make that folder writable, or set \
+    let thread = Worker::spawn("synced-cache", move || {
+        _ = previous.map(Worker::join);
+        if let Err(error) = change(&own) {
+            server_log::warn(format!(
+                "cannot update the cache at {}: {error}. Make that folder writable, or set \
                      cache_size_mb to 0",
-                    own.display()
-                ));
-            }
-            let mut all = writes();
-            if let Some(index) = all.pending.iter().position(|other| *other == own) {
-                all.pending.remove(index);
-            }
-            WRITTEN.notify_all();
-        });
+                own.display()
+            ));
+        }
+        let mut all = writes();
+        if let Some(index) = all.pending.iter().position(|other| *other == own) {
+            all.pending.remove(index);
+        }
+        WRITTEN.notify_all();
+    });
     all.last = thread.ok().inspect(|_| all.pending.push(path));
 }
 
 /// Replaces a file atomically with what `encode` writes, or removes it if that returns false. It
 /// is not synced, because the checksum reveals a lost write.
 fn replace(path: &Path, encode: impl FnOnce(&mut dyn FnMut(&[u8])) -> bool) -> io::Result<()> {
-    let unique = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
+    let unique = u64::from_le_bytes(synced_transport::random_bytes().map_err(io::Error::other)?);
     let draft = path.with_extension(format!("{unique:016x}.draft"));
     // A room that is too small to be stored creates no file.
     let mut file = None;
@@ -294,7 +293,7 @@ mod tests {
                 read.map_or(cfg!(windows), |bytes| bytes == [bytes[0]; 50_000])
             })
         };
-        assert!(thread::scope(|scope| [1, 2, 3]
+        assert!(std::thread::scope(|scope| [1, 2, 3]
             .map(|byte| scope.spawn(move || write(byte)))
             .into_iter()
             .all(|writer| writer.join().is_ok_and(|is_whole| is_whole))));

@@ -3,7 +3,6 @@
 use std::{
     path::PathBuf,
     sync::{Arc, PoisonError, mpsc},
-    thread,
 };
 
 use godot::{
@@ -19,7 +18,10 @@ use synced_protocol::{
     mutation::Mutation,
 };
 use synced_server_core::{BackupFile, without_players, write_snapshot};
-use synced_transport::clock;
+use synced_transport::{
+    clock,
+    worker::{self, Worker},
+};
 use synced_world::World;
 
 use crate::{
@@ -81,28 +83,25 @@ pub(crate) fn save(session: &SessionHandle, path: &str) -> Result<(), (Error, St
             .to_string(),
     );
     let (sender, receiver) = mpsc::channel();
-    let thread = thread::Builder::new()
-        .name("synced-save".to_owned())
-        .spawn(move || {
-            let mut world: World = receiver
-                .recv()
-                .map_err(|_| "the session has ended".to_owned())?;
-            let mut supplement = supplement.lock().unwrap_or_else(PoisonError::into_inner);
-            supplement
-                .complete(&mut world)
-                .map_err(|fault| fault.to_string())?;
-            for step in live_values {
-                apply_if_valid(&mut world, step);
-            }
-            for ban in bans {
-                world.add_ban(clock::unix_now(), ban);
-            }
-            // A dedicated server that restores the file must not wait for this host to return.
-            let saved = write_snapshot(world).and_then(|parts| without_players(&parts));
-            let saved = saved.and_then(|world| BackupFile::of(game, world));
-            let text = saved.map_err(|fault| fault.to_string())?.to_json();
-            file::replace(&file, &text).map_err(|fault| fault.to_string())
-        });
+    let thread = Worker::spawn("synced-save", move || {
+        let mut world: World = worker::receive(&receiver, std::time::Duration::MAX)
+            .map_err(|_| "the session has ended".to_owned())?;
+        let mut supplement = supplement.lock().unwrap_or_else(PoisonError::into_inner);
+        supplement
+            .complete(&mut world)
+            .map_err(|fault| fault.to_string())?;
+        for step in live_values {
+            apply_if_valid(&mut world, step);
+        }
+        for ban in bans {
+            world.add_ban(clock::unix_now(), ban);
+        }
+        // A dedicated server that restores the file must not wait for this host to return.
+        let saved = write_snapshot(world).and_then(|parts| without_players(&parts));
+        let saved = saved.and_then(|world| BackupFile::of(game, world));
+        let text = saved.map_err(|fault| fault.to_string())?.to_json();
+        file::replace(&file, &text).map_err(|fault| fault.to_string())
+    });
     let thread = thread.map_err(|fault| {
         (
             Error::ERR_CANT_CREATE,

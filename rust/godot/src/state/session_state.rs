@@ -23,7 +23,7 @@ use synced_protocol::{
 };
 use synced_scene::Answer;
 use synced_scene::{
-    FormerPaths, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, Pending,
+    FormerPaths, IdHasher, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, Pending,
     PendingProposals, Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
     pace::Pace,
 };
@@ -116,7 +116,7 @@ pub(crate) struct SessionState {
     /// The frame in which the session last reloaded the scene.
     reopened_at: Option<u64>,
     /// The nodes that this player owns only because it has spawned them or has returned.
-    inherited: HashSet<NodeId>,
+    inherited: HashSet<NodeId, IdHasher>,
     pub world_save: WorldSave,
     pub player_data: PlayerData,
 }

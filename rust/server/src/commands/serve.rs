@@ -2,6 +2,8 @@
 
 use std::{env, net::Ipv4Addr};
 
+use synced_transport::lockstep;
+
 use crate::{
     cli::Serve,
     config::{Config, data_dir, layers, settings::Settings, values::ListenAddress},
@@ -14,6 +16,7 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
     if flags.print_default {
         return output::print(layers::DEFAULT_TOML);
     }
+    lockstep::join().map_err(Failure::configuration)?;
     let unknown = unknown_variables()?;
     let mut settings = Settings::load(flags.config.as_deref(), &flags.settings)?;
     if let Some(file) = &flags.config {
@@ -37,6 +40,7 @@ pub(crate) fn run(flags: &Serve) -> Result<(), Failure> {
 /// Fails for one that resembles a setting, which would be left at its default.
 fn unknown_variables() -> Result<Vec<String>, Failure> {
     let names = env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
+    let names = names.filter(|name| name != lockstep::TICKET_VARIABLE);
     let check = |name: String| match layers::resembled_variable(&name) {
         Some(known) => Err(Failure::configuration(format_args!(
             "environment variable {name} matches no setting: rename it to {known}, or remove it"

@@ -3,7 +3,10 @@
 
 use std::time::Duration;
 
-use synced_transport::{DriverHandle, Waker, lan::Announcer, limits::CLOSE_FLUSH_TIMEOUT};
+use synced_protocol::time::Micros;
+use synced_transport::{
+    DriverHandle, Waker, clock, lan::Announcer, limits::CLOSE_FLUSH_TIMEOUT, lockstep, worker,
+};
 use tokio::{runtime::Runtime, time};
 
 use super::{
@@ -20,7 +23,7 @@ use super::{
 use crate::exit::Failure;
 
 /// How often statistics are written and the server's thread is checked.
-const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Micros = Micros::from_secs(1);
 /// The timeout for a graceful stop, which includes a leadership transfer and waiting for
 /// unresponsive players.
 const STOP_TIME_MAX: Duration = CLOSE_FLUSH_TIMEOUT.saturating_add(Duration::from_secs(2));
@@ -73,24 +76,22 @@ impl Supervisor {
     ) -> Result<(), Failure> {
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         runtime.spawn(super::allocator::trim_periodically());
-        runtime.block_on(async {
-            self.supervise(stops).await;
-            if let Some(announcer) = self.announcer.take() {
-                announcer.join();
-            }
-            // They leave their rooms first, so that other servers replace them at once.
-            self.game_servers = None;
-            self.control.request_stop();
-            self.waker.wake();
-            let finished = async {
-                while !self.handle.is_finished() {
-                    time::sleep(STOP_POLL_INTERVAL).await;
-                }
-            };
-            if time::timeout(STOP_TIME_MAX, finished).await.is_err() {
+        self.supervise(runtime, stops);
+        if let Some(announcer) = self.announcer.take() {
+            announcer.join();
+        }
+        // They leave their rooms first, so that other servers replace them at once.
+        self.game_servers = None;
+        self.control.request_stop();
+        self.waker.wake();
+        let until = clock::now() + Micros(STOP_TIME_MAX.as_micros() as u64);
+        while !self.handle.is_finished() {
+            if clock::now() >= until {
                 tracing::warn!("the graceful stop timed out; forcing the server to stop");
+                break;
             }
-        });
+            worker::sleep(STOP_POLL_INTERVAL);
+        }
         let report = self.handle.join()?.report();
         if let Some(stats) = &self.files.stats {
             stats.write(&report)?;
@@ -113,17 +114,20 @@ impl Supervisor {
         self.control.set_warnings(warnings);
     }
 
-    async fn supervise(&mut self, mut stops: StopRequests) {
-        let mut ticks = time::interval(REPORT_INTERVAL);
-        let mut leaderless = LeaderlessWarning::default();
+    fn supervise(&mut self, runtime: &Runtime, mut stops: StopRequests) {
+        let (mut leaderless, mut pause) = (LeaderlessWarning::default(), Micros::ZERO);
         while !self.handle.is_finished() {
-            tokio::select! {
-                why = stops.next() => {
-                    tracing::info!("{why}: stopping");
-                    return;
-                }
-                _ = ticks.tick() => {}
+            let why = match lockstep::current() {
+                Some(participant) => participant.wait_for_mail(clock::now() + pause),
+                None => runtime.block_on(async {
+                    let stop = time::timeout(Duration::from_micros(pause.0), stops.next()).await;
+                    stop.ok().map(str::to_owned)
+                }),
+            };
+            if let Some(why) = why {
+                return tracing::info!("{why}: stopping");
             }
+            pause = REPORT_INTERVAL;
             logging::report_suppressed_lines();
             self.files.disk.update();
             self.reload_files();

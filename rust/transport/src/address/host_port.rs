@@ -7,9 +7,9 @@ use std::{
 };
 
 use rustls::pki_types::ServerName;
-use tokio::net::lookup_host;
 
 use super::error::{AddressError, DEFAULT_PORT};
+use crate::driver::blocking::blocking;
 
 /// A host and a UDP port: `host:port`.
 ///
@@ -42,7 +42,12 @@ impl HostPort {
     /// Returns at least one address, or an error message.
     pub(crate) async fn resolve(&self) -> Result<Vec<SocketAddr>, String> {
         let failed = |why: &dyn fmt::Display| format!("cannot resolve \"{}\": {why}", self.host);
-        let found = lookup_host((self.host(), self.port)).await;
+        if let Ok(ip) = self.host.parse() {
+            return Ok(vec![SocketAddr::new(ip, self.port)]);
+        }
+        let name = (self.host.clone(), self.port);
+        let found = blocking(move || std::net::ToSocketAddrs::to_socket_addrs(&name)).await;
+        let found = found.map_err(|error| failed(&error))?;
         let addresses: Vec<_> = found.map_err(|error| failed(&error))?.collect();
         if addresses.is_empty() {
             return Err(failed(&"no addresses found"));

@@ -14,11 +14,11 @@ use synced_protocol::id::ServerId;
 
 use super::{
     file_names::{AUTHORITY_FILE, AUTHORITY_KEY_FILE, CertificateFiles},
-    keys::KeySource,
     names::{ClusterId, Subject},
 };
 use crate::{
     error::TransportError,
+    tls::keys::KeySource,
     tls::{
         files,
         fingerprint::Fingerprint,

@@ -25,7 +25,6 @@
 mod authority;
 mod credentials;
 mod file_names;
-mod keys;
 mod names;
 mod verifier;
 

@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use ring::rand::{SecureRandom, SystemRandom};
+use crate::random::random_bytes;
 use synced_protocol::id::ServerId;
 
 use crate::error::TransportError;
@@ -21,10 +21,7 @@ impl ClusterId {
     /// # Errors
     /// Returns [`TransportError::System`] if the system's random number generator fails.
     pub fn random() -> Result<Self, TransportError> {
-        let mut bytes = [0; LENGTH_MAX / 2];
-        SystemRandom::new()
-            .fill(&mut bytes)
-            .map_err(|error| TransportError::system("random bytes", error))?;
+        let bytes = random_bytes::<{ LENGTH_MAX / 2 }>()?;
         Ok(Self(
             bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
         ))

@@ -116,6 +116,7 @@ impl Shared {
     async fn deliver(self: Arc<Self>, mut timer: PreciseTimer) {
         while let Some(next) = self.deliver_arrived() {
             tokio::select! {
+                biased;
                 () = timer.until(next) => {}
                 () = self.changed.notified() => {}
             }

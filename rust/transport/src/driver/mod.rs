@@ -1,5 +1,6 @@
 //! The event loop that drives a logic, and the threads that run it.
 
+pub(crate) mod blocking;
 pub(crate) mod event_loop;
 mod load;
 mod relief;

@@ -3,15 +3,20 @@
 use std::{
     sync::Arc,
     thread::{self, JoinHandle},
+    time::Duration,
 };
 
+use futures_util::FutureExt as _;
 use tokio::{
     runtime::{self, Builder, Runtime},
     task,
 };
 
 use super::{relief, signals::StopSignal};
-use crate::{error::TransportError, limits, players::client::ClientSockets, stats::TransportStats};
+use crate::{
+    error::TransportError, limits, lockstep::participant, players::client::ClientSockets,
+    stats::TransportStats, worker,
+};
 
 /// A handle to a driver in another thread. Dropping it signals the driver to stop, without waiting.
 #[derive(Debug)]
@@ -27,6 +32,8 @@ enum Runner<L> {
     Thread(JoinHandle<Box<L>>),
     /// A task in a shared thread.
     Task(task::JoinHandle<Box<L>>, ClientThread),
+    /// A task that the main thread runs while it waits.
+    Lockstep(task::JoinHandle<Box<L>>),
 }
 
 impl<L> DriverHandle<L> {
@@ -49,7 +56,7 @@ impl<L> DriverHandle<L> {
         match &self.runner {
             None => true,
             Some(Runner::Thread(thread)) => thread.is_finished(),
-            Some(Runner::Task(task, _)) => task.is_finished(),
+            Some(Runner::Task(task, _) | Runner::Lockstep(task)) => task.is_finished(),
         }
     }
 
@@ -74,6 +81,12 @@ impl<L> DriverHandle<L> {
             None => None,
             Some(Runner::Thread(thread)) => thread.join().ok(),
             Some(Runner::Task(task, thread)) => thread.runtime().block_on(task).ok(),
+            Some(Runner::Lockstep(task)) => {
+                while !task.is_finished() {
+                    worker::sleep(Duration::from_millis(1));
+                }
+                task.now_or_never().and_then(Result::ok)
+            }
         };
         Ok(*logic.ok_or(TransportError::Panicked)?)
     }
@@ -108,7 +121,13 @@ where
     L: Send + 'static,
     F: Future<Output = Box<L>> + Send + 'static,
 {
-    let (runtime, stop) = (runtime()?, StopSignal::new());
+    let stop = StopSignal::new();
+    if let Some(participant) = participant::current() {
+        let _within = participant.runtime().enter();
+        let task = task::spawn(Box::pin(create(stop.clone())?));
+        return Ok(DriverHandle::new(stop, stats, Runner::Lockstep(task)));
+    }
+    let runtime = runtime()?;
     let running = {
         let _within = runtime.enter();
         Box::pin(create(stop.clone())?)

@@ -19,6 +19,7 @@ use crate::{
     error::TransportError,
     http::handover::HttpSender,
     limits,
+    lockstep::participant,
     players::{quic_config, server::ServerConnections},
     socket::simulated::PacketNetwork,
     stats::TransportStats,
@@ -72,7 +73,7 @@ impl ServerEndpointConfig {
             connections_max: limits::CONNECTIONS_MAX,
             segmentation_offload: true,
             close_code: CloseCode::ServerStopping,
-            network: None,
+            network: participant::network(),
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     carrier::path::CarrierPath,
     conditioner::control::NetworkConditioner,
     limits,
+    lockstep::participant,
     socket::simulated::PacketNetwork,
     tls::{first_contact::FirstContact, trust::Trust},
 };
@@ -34,7 +35,7 @@ pub struct ClientEndpointConfig {
     pub segmentation_offload: bool,
     /// A simulated network to use instead of the system's sockets.
     pub network: Option<Arc<dyn PacketNetwork>>,
-    /// Emulates a bad network on the system's sockets.
+    /// Emulates a bad network.
     pub conditioner: Option<NetworkConditioner>,
     /// Share this between the endpoints of a game, so that each learns from the previous ones.
     pub udp_history: UdpHistory,
@@ -53,7 +54,7 @@ impl ClientEndpointConfig {
             contact: FirstContact::default(),
             connect_timeout: limits::CONNECT_TIMEOUT,
             segmentation_offload: true,
-            network: None,
+            network: participant::network(),
             conditioner: None,
             udp_history: UdpHistory::default(),
             carrier: None,

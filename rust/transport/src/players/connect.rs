@@ -5,7 +5,6 @@ use std::{
     fmt,
     future::{pending, poll_fn},
     net::{IpAddr, SocketAddr},
-    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -19,10 +18,7 @@ use synced_protocol::{
     internal_error,
     link::{CloseReason, ConnectionId, Target},
 };
-use tokio::{
-    task::{JoinSet, spawn_blocking},
-    time,
-};
+use tokio::task::JoinSet;
 
 use super::{
     client_config::ClientEndpointConfig,
@@ -45,11 +41,13 @@ use crate::{
         quic::{self, NO_APPLICATION_PROTOCOL},
         quic_config::{carrier_transport, client_endpoint_config},
     },
+    driver::blocking::blocking,
     error::TransportError,
     limits,
     sanitize::sanitize,
     socket::{bound::BoundSocket, udp::Socket},
     stats::TransportStats,
+    timer::{self, CoarseTimer},
     tls::trust::{TrustPolicy, TrustVerifier},
     tunnel::client::{
         dialer::{Dialer, OpenTunnel},
@@ -150,10 +148,9 @@ impl Connector {
             return self.connect_over(carrier, to).await;
         }
         let targets = self.targets(to)?;
-        match time::timeout(self.config.connect_timeout, self.retry(&targets)).await {
-            Ok(result) => result,
-            Err(_) => Err(self.timeout_reason(&targets)),
-        }
+        timer::timeout(self.config.connect_timeout, self.retry(&targets))
+            .await
+            .unwrap_or_else(|| Err(self.timeout_reason(&targets)))
     }
 
     /// Opens no socket, so a host cannot learn a guest's address by referring it elsewhere.
@@ -190,9 +187,7 @@ impl Connector {
                  session with its end of the carrier"
             ))
         };
-        let ended = time::timeout(timeout, attempt)
-            .await
-            .map_err(|_| silence())?;
+        let ended = timer::timeout(timeout, attempt).await.ok_or_else(silence)?;
         ended
             .ok_or_else(carrier_lost)?
             .map_err(|failure: ConnectFailure| failure.reason().unwrap_or_else(silence))
@@ -258,7 +253,7 @@ impl Connector {
         let over = |tunnel| self.handshake(address, target.host(), Some((dialer.clone(), tunnel)));
         let over_tcp = async {
             if !self.config.udp_history.was_blocked() {
-                time::sleep(limits::UDP_HEAD_START).await;
+                timer::sleep(limits::UDP_HEAD_START).await;
             }
             over(Some(dialer.open().await)).await
         };
@@ -297,7 +292,7 @@ impl Connector {
         let impossible =
             |error: &dyn fmt::Display| ConnectFailure::Impossible(format!("{address}: {error}"));
         let (connector, name) = (self.clone(), host.to_owned());
-        let (config, verifier) = spawn_blocking(move || connector.quic_config(&name, address.ip()))
+        let (config, verifier) = blocking(move || connector.quic_config(&name, address.ip()))
             .await
             .map_err(|error| impossible(&error))?
             .map_err(|error| impossible(&error))?;
@@ -356,10 +351,8 @@ impl Connector {
 
     fn conditioned(&self, socket: Arc<dyn Socket>) -> Arc<dyn Socket> {
         match self.config.conditioner.clone() {
-            Some(conditioner) if self.config.network.is_none() => {
-                Arc::new(ConditionedSocket::new(socket, conditioner))
-            }
-            _ => socket,
+            Some(conditioner) => Arc::new(ConditionedSocket::new(socket, conditioner)),
+            None => socket,
         }
     }
 
@@ -380,11 +373,11 @@ impl Connector {
 
 /// Runs the handshake of a manager's only connection.
 async fn secure(manager: &mut Manager) -> Result<(), ConnectionEnd> {
-    let mut timer = pin!(time::sleep_until(clock::instant(clock::NEVER)));
+    let mut timer = CoarseTimer::new();
     poll_fn(|cx| {
         loop {
             manager.receive(cx, clock::now());
-            timer.as_mut().reset(clock::instant(manager.transmit()));
+            let next_turn = manager.transmit();
             while let Some(ConnectionEvent::Handshake(_, event)) = manager.next_event() {
                 match event {
                     HandshakeEvent::Secured => return Poll::Ready(Ok(())),
@@ -392,7 +385,7 @@ async fn secure(manager: &mut Manager) -> Result<(), ConnectionEnd> {
                     HandshakeEvent::Responded | HandshakeEvent::Opened => {}
                 }
             }
-            ready!(timer.as_mut().poll(cx));
+            ready!(timer.poll_until(cx, next_turn));
         }
     })
     .await
@@ -414,7 +407,7 @@ where
         let next_attempt = async {
             match attempts.len() {
                 0 => pending().await,
-                _ => time::sleep(limits::CONNECTION_ATTEMPT_DELAY).await,
+                _ => timer::sleep(limits::CONNECTION_ATTEMPT_DELAY).await,
             }
         };
         tokio::select! {

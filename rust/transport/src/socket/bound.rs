@@ -15,7 +15,7 @@ use super::{
     simulated::{PacketNetwork, PacketSocket, QuicPacketSocket},
     udp::Socket,
 };
-use crate::limits::SOCKET_BUFFER_BYTES;
+use crate::{limits::SOCKET_BUFFER_BYTES, lockstep::participant};
 
 /// A bound UDP socket of the system or of a simulated network.
 #[derive(Debug)]
@@ -98,6 +98,13 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
     socket.set_nonblocking(true)?;
     socket.bind(&address.into())?;
     Ok(socket.into())
+}
+
+/// Whether another UDP socket has this address.
+#[must_use]
+pub fn is_port_taken(address: SocketAddr) -> bool {
+    BoundSocket::at(address, participant::network().as_ref())
+        .is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
 }
 
 /// Binds a server's address. On a machine without IPv6, `0.0.0.0` takes the place of `[::]`.

@@ -20,6 +20,7 @@ use super::{
     crypto::crypto_provider,
     files::{read, write_new},
     fingerprint::Fingerprint,
+    keys::KeySource,
 };
 use crate::error::TransportError;
 
@@ -67,7 +68,7 @@ impl ServerIdentity {
     /// # Errors
     /// Returns [`TransportError::System`] if key generation fails.
     pub fn self_signed() -> Result<Self, TransportError> {
-        let key = KeyPair::generate().map_err(certificate_error)?;
+        let key = KeySource::Random.pair("").map_err(certificate_error)?;
         let certificate = certificate_for(&key).map_err(certificate_error)?;
         let key = PrivateKeyDer::try_from(key.serialize_der()).map_err(certificate_error)?;
         Self::certified(vec![certificate.der().clone()], key).map_err(certificate_error)
@@ -219,7 +220,7 @@ pub(crate) fn create_missing(
     if !key.exists() {
         reject_missing_key(certificate, key)?;
         fs::create_dir_all(dir).map_err(|error| TransportError::file(dir, error))?;
-        let fresh = KeyPair::generate().map_err(certificate_error)?;
+        let fresh = KeySource::Random.pair("").map_err(certificate_error)?;
         write_new(key, &fresh.serialize_pem())?;
     }
     if !certificate.exists() {

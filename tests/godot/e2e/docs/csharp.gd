@@ -10,7 +10,7 @@ using Godot.Collections;
 using Array = Godot.Collections.Array;
 """
 ## Classes that games do not use directly.
-const INTERNAL: Array[String] = ["SyncedAvatarMonitor", "SyncedDebugSource", "SyncedDriver", "SyncedHandPointer", "SyncedListener2D", "SyncedListener3D", "SyncedOpenXrExtension", "SyncedPeerHost", "SyncedPoser", "SyncedRigFollower", "SyncedSnapZone"]
+const INTERNAL: Array[String] = ["SyncedAvatarMonitor", "SyncedDebugSource", "SyncedDriver", "SyncedHandPointer", "SyncedListener2D", "SyncedListener3D", "SyncedLockstepCoordinator", "SyncedLockstepGame", "SyncedOpenXrExtension", "SyncedPeerHost", "SyncedPoser", "SyncedRigFollower", "SyncedSnapZone"]
 ## The C# name of each script that games use.
 const SCRIPTS := {
 	"SyncedAvatarHumanoid": "avatar/humanoid/humanoid.gd", "SyncedAvatarHitShape": "avatar/hit_shape.gd",

@@ -1,12 +1,9 @@
 //! The session that a peer has been asked to start.
 
-use std::{
-    io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
-};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use godot::{global::Error, prelude::*};
-use synced_transport::ServerAddress;
+use synced_transport::{ServerAddress, is_port_taken};
 
 use crate::{
     classes::{context, optional::OptionalDictionary, session::SyncedSession},
@@ -109,8 +106,7 @@ impl Request {
             return state.peer().ends_session();
         }
         let ip = Some(listen.ip()).filter(|ip| !ip.is_unspecified());
-        UdpSocket::bind((ip.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), listen.port()))
-            .is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+        is_port_taken((ip.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), listen.port()).into())
     }
 
     /// Starts the session, which prints its own errors. May run scripts.

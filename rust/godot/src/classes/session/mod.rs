@@ -6,6 +6,7 @@ mod game_server;
 mod getters;
 mod invitations;
 mod levels;
+mod lockstep;
 mod messages;
 mod methods;
 mod parts;

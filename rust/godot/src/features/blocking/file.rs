@@ -4,10 +4,10 @@ use std::{
     collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
-    thread::{self, JoinHandle},
 };
 
 use synced_protocol::{hexadecimal, identity::PlayerIdentity};
+use synced_transport::worker::Worker;
 
 use crate::engine::file;
 
@@ -19,8 +19,8 @@ pub(super) type Names = BTreeMap<PlayerIdentity, String>;
 pub(super) struct BlockFile {
     path: PathBuf,
     names: Names,
-    reader: Option<JoinHandle<io::Result<Names>>>,
-    writer: Option<JoinHandle<io::Result<()>>>,
+    reader: Option<Worker<io::Result<Names>>>,
+    writer: Option<Worker<io::Result<()>>>,
     /// The changes that wait for the running writer. `None` removes an identity.
     unwritten: BTreeMap<PlayerIdentity, Option<String>>,
     fault: Option<io::Error>,
@@ -97,15 +97,13 @@ impl BlockFile {
     fn spawn<T: Send + 'static>(
         &mut self,
         work: impl FnOnce() -> T + Send + 'static,
-    ) -> Option<JoinHandle<T>> {
-        let builder = thread::Builder::new().name("synced-blocks".to_owned());
-        builder
-            .spawn(work)
+    ) -> Option<Worker<T>> {
+        Worker::spawn("synced-blocks", work)
             .map_err(|error| self.fault = Some(error))
             .ok()
     }
 
-    fn join<T>(&mut self, thread: JoinHandle<io::Result<T>>) -> Option<T> {
+    fn join<T>(&mut self, thread: Worker<io::Result<T>>) -> Option<T> {
         thread
             .join()
             .ok()?

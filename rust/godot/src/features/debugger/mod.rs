@@ -15,6 +15,7 @@ use synced_transport::clock;
 
 use self::rows::Entry;
 pub(crate) use self::{rows::overlay_row, sweep::Sweep};
+use crate::engine::lockstep::STEP_COST;
 use crate::state::{FramePart, SessionState};
 
 /// The time per frame after which no further row is converted.
@@ -100,7 +101,7 @@ impl DebugFeed {
         let deadline = clock::now() + FRAME_BUDGET;
         let (mut nodes, mut timeline) = (VarArray::new(), VarArray::new());
         for step in 0.. {
-            if step >= ROWS_MIN && clock::now() > deadline {
+            if step >= ROWS_MIN && clock::now_after(STEP_COST) > deadline {
                 break;
             }
             let (traffic, entry) = (self.nodes.next(), self.timeline.pop_front());

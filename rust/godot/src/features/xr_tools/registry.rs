@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use godot::{classes::Node3D, prelude::*};
 use synced_protocol::id::NodeId;
+use synced_scene::IdHasher;
 
 use super::{
     handles::XrToolsHandle,
@@ -20,7 +21,7 @@ pub(crate) struct XrTools {
     /// The `SyncedXRTools` nodes in the tree.
     nodes: Vec<XrToolsHandle>,
     hands: VisibleHands,
-    pickables: HashMap<InstanceId, Pickable>,
+    pickables: HashMap<InstanceId, Pickable, IdHasher>,
     /// The pickable whose signals come from the session at the moment, and not from this player.
     mirrored: Option<InstanceId>,
     /// The pickables that snap zones must not take yet.

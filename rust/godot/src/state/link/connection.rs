@@ -1,7 +1,5 @@
 //! The connection to the session, and this player's identity in it.
 
-use std::thread::JoinHandle;
-
 use godot::obj::InstanceId;
 use synced_client::{
     FormerSession, LateReporter, OutgoingMessage,
@@ -15,6 +13,7 @@ use synced_protocol::{
     presence::AwayReport,
     room::RoomInfo,
 };
+use synced_transport::worker::Worker;
 
 use super::{
     local_session::LocalSession,
@@ -74,7 +73,7 @@ pub(crate) struct SessionConnection {
     /// Threads of earlier sessions, which may still be sending their last message. They must exit
     /// before the library is unloaded.
     retired: Vec<NetworkThreads>,
-    retired_replays: Vec<JoinHandle<()>>,
+    retired_replays: Vec<Worker<()>>,
     me: PlayerId,
     last_spawn_counter: u32,
     /// `None` in the default room.

@@ -1,12 +1,9 @@
 //! The main thread's end of a session that plays a recording.
 
-use std::{
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicBool, Ordering},
-        mpsc::Sender,
-    },
-    thread::JoinHandle,
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicBool, Ordering},
+    mpsc::Sender,
 };
 
 use synced_client::{
@@ -14,6 +11,7 @@ use synced_client::{
     event::{EndReason, PlaybackPoint},
 };
 use synced_protocol::time::Micros;
+use synced_transport::worker::Worker;
 
 /// How far playback may be asked to run ahead of the scene, at normal speed. If the game cannot
 /// apply the events in time, playback slows down instead of building up a backlog.
@@ -41,7 +39,7 @@ pub(crate) struct ReplaySummary {
 #[derive(Debug)]
 pub(crate) struct Replay {
     channel: SessionChannel,
-    thread: JoinHandle<()>,
+    thread: Worker<()>,
     shared: Arc<ReplayShared>,
     requests: Sender<PlaybackPoint>,
     wanted: PlaybackPoint,
@@ -62,7 +60,7 @@ pub(crate) struct ReplayProgress {
 impl Replay {
     pub(crate) fn new(
         channel: SessionChannel,
-        thread: JoinHandle<()>,
+        thread: Worker<()>,
         shared: Arc<ReplayShared>,
         requests: Sender<PlaybackPoint>,
     ) -> Self {
@@ -136,7 +134,7 @@ impl Replay {
         }
         // A thread that has ended is noticed by `silent_end`.
         _ = self.requests.send(self.wanted);
-        self.thread.thread().unpark();
+        self.thread.unpark();
         running.map_or(0.0, |_| self.speed)
     }
 
@@ -154,7 +152,7 @@ impl Replay {
 
     pub(in crate::state) fn stop(&self) {
         self.shared.is_stopped.store(true, Ordering::Relaxed);
-        self.thread.thread().unpark();
+        self.thread.unpark();
     }
 
     /// Why the session has ended, in the cases that produce no event.
@@ -167,7 +165,7 @@ impl Replay {
     }
 
     /// Stops the thread without waiting for it.
-    pub(in crate::state) fn retire(self) -> JoinHandle<()> {
+    pub(in crate::state) fn retire(self) -> Worker<()> {
         self.stop();
         self.thread
     }

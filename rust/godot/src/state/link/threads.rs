@@ -7,7 +7,7 @@ use synced_client::{
     session_channel::{NetworkSession, SessionChannel},
 };
 use synced_protocol::{hlc::HlcTimestamp, message::SignedToken, moderation::RoomBan, time::Micros};
-use synced_transport::{CarrierPath, ServerAddress, TransportStats, clock, lan::Announcer};
+use synced_transport::{CarrierPath, ServerAddress, TransportStats, clock, lan::Announcer, worker};
 
 use super::{
     guest_paths::{GuestPaths, ObservedServer},
@@ -180,7 +180,7 @@ impl NetworkThreads {
         let wait_until = |is_done: &dyn Fn() -> bool| {
             while !is_done() {
                 meanwhile();
-                std::thread::sleep(Duration::from_millis(2));
+                worker::sleep(Duration::from_millis(2));
             }
         };
 

@@ -3,11 +3,11 @@
 use std::{
     collections::HashSet,
     sync::{Arc, Mutex, mpsc::Sender},
-    thread::JoinHandle,
 };
 
 use synced_protocol::{id::NodeId, moderation::RoomBan};
 use synced_server_core::{SaveSupplement, scene_rules::SceneDescription};
+use synced_transport::worker::Worker;
 
 /// What a hosting game has told its server about its scenes.
 #[derive(Debug, Default)]
@@ -81,14 +81,14 @@ pub(crate) struct HostedWorld {
 
 /// The save in progress, if any. It may outlast its session.
 #[derive(Debug, Default)]
-pub(crate) struct WorldSave(Option<(String, JoinHandle<Result<(), String>>)>);
+pub(crate) struct WorldSave(Option<(String, Worker<Result<(), String>>)>);
 
 impl WorldSave {
     pub(crate) const fn is_running(&self) -> bool {
         self.0.is_some()
     }
 
-    pub(crate) fn begin(&mut self, path: String, thread: JoinHandle<Result<(), String>>) {
+    pub(crate) fn begin(&mut self, path: String, thread: Worker<Result<(), String>>) {
         self.0 = Some((path, thread));
     }
 

@@ -9,6 +9,7 @@ use std::{
 
 use godot::prelude::*;
 use synced_protocol::{id::NodeId, value::Value, view::Visibility};
+use synced_scene::IdHasher;
 
 use super::handles::NodeHandle;
 use crate::engine::{property::PropertyTarget, raw::EngineValue};
@@ -59,7 +60,7 @@ pub(crate) struct AuthoredNode {
 pub(crate) struct AuthoredScene {
     stage: AuthoredStage,
     /// By `SyncedNode` and not by id, because a game can keep a level outside the tree.
-    nodes: HashMap<InstanceId, AuthoredNode>,
+    nodes: HashMap<InstanceId, AuthoredNode, IdHasher>,
     /// The number of nodes at which the freed ones are dropped.
     prune_at: usize,
     /// The scene nodes that were in the tree when the session began.

@@ -10,7 +10,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     limits::MAX_NODES,
 };
-use synced_scene::{NodeMap, PropertyKey, visits};
+use synced_scene::{IdHasher, NodeMap, PropertyKey, visits};
 
 use super::{
     handles::SpawnerHandle,
@@ -28,7 +28,7 @@ use crate::{
 pub(crate) struct SceneNodes {
     /// A node is large, and the table's spare slots would count against the session's memory.
     nodes: NodeMap<Box<SceneNode>>,
-    spawners: HashMap<SpawnerId, SpawnerHandle>,
+    spawners: HashMap<SpawnerId, SpawnerHandle, IdHasher>,
     /// The values of the nodes whose binding is spread over frames.
     snapshots: BTreeMap<NodeId, Rc<Snapshot>>,
     /// The node that is being reparented. Its descendants stay registered while they leave and

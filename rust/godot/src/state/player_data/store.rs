@@ -4,12 +4,12 @@ use std::{
     collections::VecDeque,
     path::{Path, PathBuf},
     sync::mpsc::{self, Receiver, RecvTimeoutError, Sender},
-    thread::{self, JoinHandle},
     time::Duration,
 };
 
 use synced_client::player_data::{Change, Files, Report, SaveFault, Values};
 use synced_protocol::player_data::value_hash;
+use synced_transport::worker::{self, Worker};
 
 use super::folder;
 
@@ -29,7 +29,7 @@ enum Request {
 pub(super) struct Store {
     folder: PathBuf,
     /// The thread and its requests, unless it could not be started.
-    worker: Option<(JoinHandle<()>, Sender<Request>)>,
+    worker: Option<(Worker<()>, Sender<Request>)>,
     reports: Receiver<Report>,
     /// The reports of the writes that have not reached the thread.
     failures: VecDeque<Report>,
@@ -38,10 +38,8 @@ pub(super) struct Store {
 impl Store {
     pub(super) fn new(folder: PathBuf) -> Self {
         let ((requests, received), (sent, reports)) = (mpsc::channel(), mpsc::channel());
-        let (builder, path) = (thread::Builder::new(), folder.clone());
-        let thread = builder
-            .name("synced-data".to_owned())
-            .spawn(move || run(&path, &received, &sent));
+        let path = folder.clone();
+        let thread = Worker::spawn("synced-data", move || run(&path, &received, &sent));
         Self {
             folder,
             worker: thread.ok().map(|thread| (thread, requests)),
@@ -74,7 +72,8 @@ impl Store {
 
     /// Like [`Self::poll`], but waits. Only for use while a write is running.
     pub(super) fn wait(&mut self) -> Option<Report> {
-        self.poll().or_else(|| self.reports.recv().ok())
+        self.poll()
+            .or_else(|| worker::receive(&self.reports, Duration::MAX).ok())
     }
 
     fn send(&self, request: Request) -> Result<(), Request> {
@@ -97,7 +96,7 @@ impl Drop for Store {
 fn run(path: &Path, requests: &Receiver<Request>, reports: &Sender<Report>) {
     let mut known = Files::new();
     loop {
-        let mut report = match requests.recv_timeout(LOOK_INTERVAL) {
+        let mut report = match worker::receive(requests, LOOK_INTERVAL) {
             Ok(Request::Watch(section, values)) => {
                 known.insert(section, values);
                 continue;

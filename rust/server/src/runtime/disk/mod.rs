@@ -9,7 +9,7 @@
 
 mod background;
 mod disk_writer;
-
+mod immediate;
 mod report;
 mod write_queue;
 
@@ -17,10 +17,11 @@ use std::{io, thread::JoinHandle, vec::Drain};
 
 use synced_protocol::{id::GroupId, store::StoreWrite};
 use synced_storage::Store;
-use synced_transport::{Disk, DiskReports, WriteOutcome};
+use synced_transport::{Disk, DiskReports, WriteOutcome, clock};
 
 use self::{
     disk_writer::DiskWriter,
+    immediate::ImmediateDisk,
     report::{LoadResult, WriteReport, WriteResult},
 };
 
@@ -36,6 +37,7 @@ enum DiskState {
     InMemory,
     Idle(Store),
     Begun(DiskWriter, JoinHandle<()>),
+    Immediate(Box<ImmediateDisk>),
     Over,
 }
 
@@ -91,6 +93,15 @@ fn close(store: Store) {
 
 impl Disk for StoreDisk {
     fn begin(&mut self, reports: DiskReports) {
+        if clock::is_virtual() {
+            self.state = match std::mem::replace(&mut self.state, DiskState::Over) {
+                DiskState::Idle(store) => {
+                    DiskState::Immediate(Box::new(ImmediateDisk::new(store, reports)))
+                }
+                other => other,
+            };
+            return;
+        }
         let loads = reports.clone();
         self.start(
             move |ended| match ended {
@@ -105,6 +116,9 @@ impl Disk for StoreDisk {
         match &mut self.state {
             DiskState::InMemory => Ok(WriteOutcome::Already),
             DiskState::Begun(writer, _) => writer.write(writes),
+            DiskState::Immediate(disk) => (disk.write(writes.as_slice()))
+                .map(|()| WriteOutcome::Already)
+                .map_err(|error| error.to_string()),
             DiskState::Idle(_) | DiskState::Over => {
                 Err("the store is not open for writing".to_owned())
             }
@@ -121,6 +135,7 @@ impl Disk for StoreDisk {
                 // The thread does not panic.
                 let _ = background.join();
             }
+            DiskState::Immediate(disk) => disk.end(close),
             DiskState::InMemory | DiskState::Over => {}
         }
     }
