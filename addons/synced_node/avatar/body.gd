@@ -11,7 +11,7 @@ const _HOLDABLE := &"_synced_holdable"
 const _NAME_TAG_GAP := 0.12
 const _AWAY_COLOR := Color(0.55, 0.57, 0.6)
 ## Limits the work that a player causes by changing models.
-const _MODEL_INTERVAL_MSEC := 500
+const _MODEL_INTERVAL_USEC := 500_000
 ## The range that XRServer accepts.
 const _SCALE_MIN := 0.01
 const _SCALE_MAX := 1000.0
@@ -64,7 +64,7 @@ var _shown_name := ""
 var _was_whole := false
 var _was_local := false
 var _shown_index := 0
-var _next_model_msec := 0
+var _next_model_usec := 0
 var _models: Array[PackedScene] = []
 var _hit_shapes: Array = []
 
@@ -180,7 +180,7 @@ func _set_hit_layer(layer: int, can_punch := false) -> void:
 
 func _show_model() -> void:
 	_shown_index = model_index
-	_next_model_msec = Time.get_ticks_msec() + _MODEL_INTERVAL_MSEC
+	_next_model_usec = SyncedSession._get_ticks_usec() + _MODEL_INTERVAL_USEC
 	var index := model_index if model_index >= 0 and model_index < _models.size() else 0
 	humanoid.model = _models[index] if _models else null
 
@@ -249,7 +249,7 @@ func _animate() -> void:
 		_apply_calibration()
 	if world_scale != _shown_scale:
 		_resize()
-	if model_index != _shown_index and Time.get_ticks_msec() >= _next_model_msec:
+	if model_index != _shown_index and SyncedSession._get_ticks_usec() >= _next_model_usec:
 		_show_model()
 	# The engine's methods are faster than its properties, which are looked up by name.
 	name_tag.set_position(head.get_position() + _tag_offset)

@@ -13,7 +13,7 @@ const _DEPARTED_KEPT := 16
 ## Bounds what a player costs who joins again and again.
 const _DEPARTED_MAX := 128
 ## How long a player who has left can be reported.
-const _REPORTABLE_MSEC := 180_000
+const _REPORTABLE_USEC := 180_000_000
 
 var _is_due := false
 
@@ -86,10 +86,10 @@ func _update() -> void:
 ## The briefest visits go first, so that joining and leaving pushes no offender off the list.
 func _limit(departed: Array[_Row]) -> void:
 	for row: _Row in departed.duplicate():
-		if departed.size() > _DEPARTED_KEPT and Time.get_ticks_msec() - row.left_msec > _REPORTABLE_MSEC:
+		if departed.size() > _DEPARTED_KEPT and SyncedSession._get_ticks_usec() - row.left_usec > _REPORTABLE_USEC:
 			departed.erase(row)
 			_remove(row)
-	departed.sort_custom(func(a: _Row, b: _Row) -> bool: return a.get_stay_msec() > b.get_stay_msec())
+	departed.sort_custom(func(a: _Row, b: _Row) -> bool: return a.get_stay_usec() > b.get_stay_usec())
 	while departed.size() > _DEPARTED_MAX:
 		_remove(departed.pop_back())
 

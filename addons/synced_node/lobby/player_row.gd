@@ -13,10 +13,10 @@ var player_name := ""
 var is_banned := false
 var is_own := false
 ## The time at which the player left, or [code]-1[/code].
-var left_msec := -1
+var left_usec := -1
 
 var _is_present := false
-var _joined_msec := Time.get_ticks_msec()
+var _joined_usec := SyncedSession._get_ticks_usec()
 
 
 func _ready() -> void:
@@ -56,13 +56,13 @@ func update(is_present: bool, is_identity_blocked: bool) -> void:
 
 
 func mark_departed() -> void:
-	if left_msec < 0:
-		left_msec = Time.get_ticks_msec()
+	if left_usec < 0:
+		left_usec = SyncedSession._get_ticks_usec()
 
 
 ## Returns how long a player who has left was listed as present.
-func get_stay_msec() -> int:
-	return left_msec - _joined_msec
+func get_stay_usec() -> int:
+	return left_usec - _joined_usec
 
 
 func _show_volume() -> void:

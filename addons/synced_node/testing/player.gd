@@ -8,6 +8,9 @@ const Errors := preload("res://addons/synced_node/testing/errors.gd")
 # Runs before the autoloads are created, so that their errors count too.
 func _init() -> void:
 	OS.add_logger(Errors.new())
+	var lockstep: RefCounted = SyncedSession._get_lockstep()
+	if lockstep:
+		seed(lockstep.get_seed())
 
 
 func _initialize() -> void:

@@ -11,6 +11,20 @@ extends Node
 ## [code]--bandwidth[/code], [code]--outage[/code] and [code]--outage-interval[/code] take the
 ## values of [method SyncedSessionDebug.set_network_conditions]. If you start Godot through a
 ## wrapper script, name it in the environment variable [code]GODOT[/code].
+##
+## [code]--seed=N[/code] runs all games and the server in lockstep on virtual time, so that a run
+## repeats exactly on one machine. The seed decides the losses and the jitter, when each game's
+## frames begin, and the results of [method @GlobalScope.randi]. Use those to choose the moment of a
+## [method crash]. [code]--seeds=N[/code] tries N seeds, from that seed or from 1, until one fails.
+## [code]--hitches[/code] adds frames of 50 to 300 ms and periods at half the frame rate.
+## [code]--sleeps[/code] suspends each game that does not host for up to 4 s, about every 20 s. The
+## frame rate is [member Engine.max_fps], or else 72. A long frame has the right number of physics
+## ticks, but its [code]delta[/code] can be up to half too short. The timeout counts virtual time,
+## and also limits the real time of each frame.
+##
+## In lockstep, each run begins with an empty [code]user://[/code], and no other server can be reached.
+## Session time repeats too. Threads, audio, Godot's own sockets and a [RandomNumberGenerator] without
+## a seed do not. Call [method stall] instead of [method OS.delay_msec].
 
 const _Errors := preload("res://addons/synced_node/testing/errors.gd")
 const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
@@ -32,6 +46,8 @@ var scene: Node:
 	get: return get_tree().current_scene
 
 var _folder := OS.get_environment("SYNCED_TEST_FOLDER")
+## Null in real time.
+var _lockstep: RefCounted = SyncedSession._get_lockstep()
 var _meetings := 0
 ## The conditions that [method until] is waiting for.
 var _pending: Array[String] = []
@@ -108,22 +124,22 @@ func value_of(who: int, value: Variant) -> Variant:
 	return FileAccess.open(path, FileAccess.READ).get_var()
 
 
+## Blocks the current frame for [param seconds], as a slow script does. The network keeps running.
+## Unlike [method OS.delay_msec], this also works on virtual time.
+func stall(seconds: float) -> void:
+	(_lockstep if _lockstep else OS as Object).delay_msec(maxi(ceili(seconds * 1000.0), 0))
+
+
 ## Stops this player's whole process for [param seconds], as a headset does when it sleeps. If
 ## [param announced], the game first gets [constant Node.NOTIFICATION_APPLICATION_PAUSED]. Windows
 ## cannot stop a process, so there it only blocks the main thread and cuts a guest's network.
 func sleep(seconds: float, announced := true) -> void:
 	# The caller may be a signal handler, within which no system pauses a game.
 	await get_tree().process_frame
-	if announced:
-		get_tree().root.propagate_notification(NOTIFICATION_APPLICATION_PAUSED)
-		OS.delay_msec(_ANNOUNCEMENT_MSEC)
-	if OS.has_feature("windows"):
-		SyncedSession.debug.simulate_outage(ceili(seconds * 1000.0))
-		OS.delay_msec(ceili(seconds * 1000.0))
+	if _lockstep:
+		_lockstep.sleep_msec(maxi(ceili(seconds * 1000.0), 0), announced)
 	else:
-		OS.execute("sh", ["-c", "kill -STOP {0}; sleep {1}; kill -CONT {0}".format([OS.get_process_id(), seconds])])
-	if announced:
-		get_tree().root.propagate_notification(NOTIFICATION_APPLICATION_RESUMED)
+		_sleep_in_real_time(seconds, announced)
 	await get_tree().process_frame
 
 
@@ -156,9 +172,9 @@ func expect_error(text: String) -> void:
 
 ## Waits until [param condition] returns true. The test fails after [param seconds].
 func until(what: String, condition: Callable, seconds := 10.0) -> void:
-	var deadline := Time.get_ticks_msec() + seconds * 1000.0
+	var deadline := SyncedSession._get_ticks_usec() + seconds * 1e6
 	_pending.append(what)
-	while not condition.call() and Time.get_ticks_msec() < deadline:
+	while not condition.call() and SyncedSession._get_ticks_usec() < deadline:
 		await get_tree().process_frame
 	_pending.erase(what)
 	check(what, condition.call())
@@ -169,6 +185,19 @@ func check(what: String, holds: bool) -> void:
 	print("player %d: %s %s" % [player, "ok  " if holds else "FAIL", what])
 	if not holds:
 		_Verdict.record_failure()
+
+
+func _sleep_in_real_time(seconds: float, announced: bool) -> void:
+	if announced:
+		get_tree().root.propagate_notification(NOTIFICATION_APPLICATION_PAUSED)
+		OS.delay_msec(_ANNOUNCEMENT_MSEC)
+	if OS.has_feature("windows"):
+		SyncedSession.debug.simulate_outage(ceili(seconds * 1000.0))
+		stall(seconds)
+	else:
+		OS.execute("sh", ["-c", "kill -STOP {0}; sleep {1}; kill -CONT {0}".format([OS.get_process_id(), seconds])])
+	if announced:
+		get_tree().root.propagate_notification(NOTIFICATION_APPLICATION_RESUMED)
 
 
 ## The host leaves last, so that no client loses its session.

@@ -1,6 +1,7 @@
 extends RefCounted
 ## The dedicated server of one test.
 
+const RealTime := preload("res://addons/synced_node/testing/real_time.gd")
 const _START_MSEC_MAX := 30_000
 ## A public server would need tokens for persistent rooms, which a test does not have.
 const _SETTINGS := {SYNCED_TRUST_LOCALHOST = "false", SYNCED_ROOMS_ANONYMOUS_PERSISTENT = "true"}
@@ -12,6 +13,11 @@ var _path := ""
 var _arguments := []
 var _process := {}
 var _output := ""
+var _time: RealTime
+
+
+func _init(time: RealTime) -> void:
+	_time = time
 
 
 ## Starts the program at [param path] on a port of this machine, with the scene rules in the file
@@ -33,15 +39,14 @@ func start(path: String, folder: String, port: int, rules: String) -> String:
 func restart() -> String:
 	stop()
 	_output = ""
-	_process = OS.execute_with_pipe(_path, _arguments, false) if FileAccess.file_exists(_path) else {}
+	_time.launch(0, _execute)
 	var pattern := RegEx.create_from_string("(synced://\\S+)\\s")
-	var deadline := Time.get_ticks_msec() + _START_MSEC_MAX
-	while is_running() and Time.get_ticks_msec() < deadline:
+	var deadline := _time.get_ticks_msec() + _START_MSEC_MAX
+	while _time.advance().is_empty() and is_running() and _time.get_ticks_msec() < deadline:
 		var found := pattern.search(_output)
 		if found:
 			url = found.get_string(1)
 			return ""
-		OS.delay_msec(20)
 	return "the server %s has not started. Pass the path of the program synced.\n%s" % [_path, _output]
 
 
@@ -57,4 +62,9 @@ func is_running() -> bool:
 
 func stop() -> void:
 	if is_running():
-		OS.kill(_process.pid)
+		_time.kill(_process.pid)
+
+
+func _execute() -> int:
+	_process = OS.execute_with_pipe(_path, _arguments, false) if FileAccess.file_exists(_path) else {}
+	return _process.get("pid", -1)

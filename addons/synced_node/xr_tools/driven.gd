@@ -12,7 +12,7 @@ const POSITIONS: Dictionary[String, Array] = {
 	"joystick_moved": [&"joystick_x_position", &"joystick_y_position"],
 }
 ## How long a release waits for the final position, in milliseconds.
-const RELEASE_WAIT_MSEC := 1000
+const RELEASE_WAIT_USEC := 1_000_000
 
 var _moved: Signal
 var _properties := []
@@ -27,7 +27,7 @@ var _is_emitting := false
 ## Whether this player has requested the node in order to center it.
 var _is_centering := false
 ## The time at which a waiting release is emitted, or 0.
-var _release_at_msec := 0
+var _release_at_usec := 0
 
 @onready var _driven := get_parent()
 
@@ -58,9 +58,9 @@ func _process(_delta: float) -> void:
 		_center()
 	if _read_position():
 		_moved.emit.callv(_emitted.duplicate())
-	if _release_at_msec != 0:
+	if _release_at_usec != 0:
 		# The final position is confirmed before the holder gives up the node.
-		if not _is_owned_by_other() or Time.get_ticks_msec() >= _release_at_msec:
+		if not _is_owned_by_other() or SyncedSession._get_ticks_usec() >= _release_at_usec:
 			_show(0)
 
 
@@ -100,18 +100,18 @@ func _on_held(part: int, is_held: bool) -> void:
 
 func _on_touched(parts: int) -> void:
 	if parts & WHOLE:
-		if _release_at_msec != 0:
+		if _release_at_usec != 0:
 			_show(0)
 		_show(parts)
-	elif _shown != 0 and _release_at_msec == 0:
-		_release_at_msec = Time.get_ticks_msec() + RELEASE_WAIT_MSEC
+	elif _shown != 0 and _release_at_usec == 0:
+		_release_at_usec = SyncedSession._get_ticks_usec() + RELEASE_WAIT_USEC
 
 
 func _show(parts: int) -> void:
 	var grabbed := parts & ~_shown
 	var released := _shown & ~parts
 	_shown = parts
-	_release_at_msec = 0
+	_release_at_usec = 0
 	_is_emitting = true
 	for index in _handles.size():
 		var handle: Variant = _handles[index]

@@ -24,7 +24,7 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 17] = [
+const LOCAL_TOOLS: [&str; 18] = [
     "editor/android_permissions.gd",
     "editor/debugger/unshared/finding.gd",
     "editor/debugger/unshared/late_joiner.gd",
@@ -37,6 +37,7 @@ const LOCAL_TOOLS: [&str; 17] = [
     "editor/property_check.gd",
     "editor/property_menu.gd",
     "editor/synced_properties.gd",
+    "testing/lockstep.gd",
     "testing/player.gd",
     "testing/player_test.gd",
     "testing/run.gd",

@@ -63,7 +63,11 @@ fn cycles(krate: &Crate) -> Vec<String> {
         }
         text
     };
-    groups.iter().map(describe).collect()
+    groups
+        .iter()
+        .filter(|group| !group.is_empty())
+        .map(describe)
+        .collect()
 }
 
 #[test]
