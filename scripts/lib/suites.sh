@@ -13,13 +13,12 @@ CHILDREN='package(synced-storage) and (test(=killed::child) or test(=full_disk::
   or test(=full_disk::snapshot_has_no_space))'
 # Other tests would disturb these, so each runs once, on its own. Most return Failure::inconclusive
 # on a busy machine.
-QUICK_MEASUREMENTS='(binary_id(synced-e2e::xr) and test(/^capture::/))
-  or (binary_id(synced-e2e::godot) and test(/^motion::session_time_and_platforms|^prediction::a_node_blends/))'
+QUICK_MEASUREMENTS='binary_id(synced-e2e::xr) and test(/^capture::/)'
 SLOW_MEASUREMENTS='(binary_id(synced-e2e::hands) and test(/^(comparison|headset|marks)::/))
   or (binary_id(synced-bench::program) and test(/^subcommands::bots_/))
   or (binary_id(synced-e2e::cluster) and test(/^backup_load::/))
   or (binary_id(synced-e2e::xr) and test(/^samples::samples_are_fresh/))
-  or (binary_id(synced-e2e::godot) and test(/^trajectory::the_playout_delay_follows_jitter|^carriers::hands_/))
+  or (binary_id(synced-e2e::godot) and test(/^carriers::hands_/))
   or (binary_id(synced-e2e::network) and test(/^(hostile_set::|soak::nothing)/))'
 MEASUREMENTS="($QUICK_MEASUREMENTS) or ($SLOW_MEASUREMENTS)"
 # These take from 12 seconds to two minutes each. Shorter tests cover most of their code.
@@ -28,16 +27,11 @@ LONG='binary_id(synced-e2e::cluster_godot)
   or (binary_id(synced-e2e::cluster) and (test(/^(catching_up|disk|membership|overload)::|^linearizable::writes/)
     or test(/^restarts::(a_rolling|a_leader_that_restarts)|^monitoring::a_cluster_forms|^operator::a_drained/)
     or test(/^health::disks_|^drills::(many_|recoveries)|^partition::(a_flood|a_leader_that_receives|a_leader_whose)/)))
-  or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|migration_guide|frame_allocations|demo_portal)::/)
-    or test(/^recipes::every_recipe_(outlasts|works_in_a_room)|^carriers::a_guest_waits|^avatars::with_scene_rules/)
-    or test(/^levels::a_moving_body_stays|^attachments::.*joints_with_godot_physics/)
-    or test(/^hosting::a_guest_gives_up|^shared_physics::(the_authority_moves|a_thrown_ball_falls_no)/)
-    or test(/^resting::(the_last_values_of_a_resting_node|a_large_level)|^avatars::the_guides_friends/)
-    or test(/^away::(.*clocks_stood_still|a_crashed_guest|a_player_whose_place)/)
-    or test(/^many_players::four_players|^carriers::the_demo|^manual::the_search/)
+  or (binary_id(synced-e2e::godot) and (test(/^(peer_conformance|frame_allocations|demo_portal)::/)
+    or test(/^recipes::.*in_a_room|^carriers::(a_guest_waits|the_demo)|^manual::the_search/)
+    or test(/^resting::a_large_level|^away::.*clocks_stood_still/)
     or test(/^hostile::(fuzz::arbitrary|memory::(worlds|a_world_of_100_000)|attacks::the_nodes_of_a_player)/)
-    or test(/^editor::(a_godot_that_is_too_old|the_first_headless_import|an_addon_without|an_export_has_the_scene)/)
-    or test(/^peer_lifetime::a_room_gets|^recording::a_played_recording_gives/)))
+    or test(/^editor::(a_godot_that_is_too_old|the_first_headless_import|an_addon_without|an_export_has_the_scene)/)))
   or (binary_id(synced-e2e::hands) and test(/^packets::/))
   or (binary_id(synced-e2e::xr) and (test(/^hunt::|^endings::(a_game_that_quits|the_runtime_remains)/)
     or test(/^faults::(each_other|a_thread_that_never|lesser)|^display::a_remote_hand|^headset_check::the_check_measures/)))

@@ -37,7 +37,7 @@ func _process(delta: float) -> void:
 	if _is_driving and player == 3:
 		at("Car").position.z += 30.0 * delta
 	elif _is_driving and player == 2:
-		hand.position = at("Car").position + Vector3(2, 1, 2 + 0.1 * sin(Time.get_ticks_msec() / 300.0))
+		hand.position = at("Car").position + Vector3(2, 1, 2 + 0.1 * sin(SyncedSession._get_ticks_usec() / 3e5))
 	if _is_watching:
 		_measure.call_deferred()
 

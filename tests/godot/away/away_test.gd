@@ -58,7 +58,7 @@ func is_up() -> bool:
 
 
 func now() -> float:
-	return Time.get_unix_time_from_system()
+	return SyncedSession.get_session_time_usec() / 1e6
 
 
 func figure(what: String, since: float) -> void:

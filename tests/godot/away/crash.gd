@@ -10,7 +10,7 @@ func _test() -> void:
 		at("Camera3D").position.z += 5.0
 	await all_see("player 2 has walked off", func() -> bool: return holder_of("Key") == 2 and at("Cup").global_position.z > 4.0)
 	# The restarted game is then the first that could continue the cup, although it has not seen it.
-	SyncedSession.player_returned.connect(func(_id: int) -> void: OS.delay_msec(600))
+	SyncedSession.player_returned.connect(func(_id: int) -> void: stall(0.6))
 	var began: float = await value_of(2, now())
 	if player == 2:
 		crash(true)

@@ -156,7 +156,7 @@ func _watch() -> void:
 		at("Screen").toggle()
 	await all_see("the film plays", func() -> bool: return not video.paused and video.stream_position > 0.2)
 	if player == 2:
-		OS.delay_msec(600)
+		stall(0.6)
 		await frames()
 	await all_see("a stall is made up for", func() -> bool: return absf(video.stream_position - at("Screen").get_seconds()) < 0.2)
 	await picture("shared_video")

@@ -1,7 +1,8 @@
-//! The TCP connection through which a test controls a Godot player.
+//! The connection through which a test controls a Godot player.
 //!
-//! The player connects to a local port. A request is one line of JSON that contains GDScript. The
-//! response is one line of JSON: `{"value": ...}` or `{"error": "..."}`.
+//! The player connects to a local TCP port, or in lockstep uses the coordinator's mail. A request
+//! is one line of JSON that contains GDScript. The response is one line of JSON: `{"value": ...}`
+//! or `{"error": "..."}`.
 
 use std::{
     io::{self, BufRead, BufReader, Write},
@@ -11,8 +12,9 @@ use std::{
 };
 
 use serde_json::{Value, json};
+use synced_transport::lockstep::Seat;
 
-use crate::{Failure, Outcome, process::Process};
+use crate::{Failure, Outcome, lockstep, process::Process};
 
 /// The timeout for a response, in addition to the time that the request itself may take. Allows
 /// for a busy machine.
@@ -40,8 +42,15 @@ pub struct ControlListener(TcpListener);
 /// The test's end of a control connection.
 #[derive(Debug)]
 pub struct ControlConnection {
-    requests: TcpStream,
-    answers: BufReader<TcpStream>,
+    line: Line,
+    /// The timeout for the response to the last request.
+    time_max: Duration,
+}
+
+#[derive(Debug)]
+enum Line {
+    Tcp(BufReader<TcpStream>),
+    Mail(Seat),
 }
 
 impl ControlListener {
@@ -106,10 +115,18 @@ impl ControlConnection {
     fn new(stream: TcpStream) -> io::Result<Self> {
         stream.set_nonblocking(false)?;
         stream.set_nodelay(true)?;
-        Ok(Self {
-            answers: BufReader::new(stream.try_clone()?),
-            requests: stream,
-        })
+        Ok(Self::over(Line::Tcp(BufReader::new(stream))))
+    }
+
+    /// Returns the connection to a player in lockstep.
+    #[must_use]
+    pub const fn by_mail(seat: Seat) -> Self {
+        Self::over(Line::Mail(seat))
+    }
+
+    const fn over(line: Line) -> Self {
+        let time_max = ANSWER_TIME_MAX;
+        Self { line, time_max }
     }
 
     /// Sends a request. Call [`receive`](Self::receive) before sending the next one.
@@ -122,8 +139,7 @@ impl ControlConnection {
             ScriptRequest::Get => ("get", Duration::ZERO),
             ScriptRequest::Until { time_max } => ("until", time_max),
         };
-        self.requests
-            .set_read_timeout(Some(time_max + ANSWER_TIME_MAX))?;
+        self.time_max = time_max + ANSWER_TIME_MAX;
         let line = json!(
             {
                 "verb": name,
@@ -131,7 +147,11 @@ impl ControlConnection {
                 "msec": u64::try_from(time_max.as_millis()).unwrap_or(u64::MAX),
             }
         );
-        self.requests.write_all(format!("{line}\n").as_bytes())
+        match &self.line {
+            Line::Tcp(stream) => stream.get_ref().write_all(format!("{line}\n").as_bytes()),
+            Line::Mail(seat) => lockstep::coordinator(|run| run.send_mail(*seat, line.to_string()))
+                .ok_or_else(|| io::Error::other("the lockstep belongs to another thread")),
+        }
     }
 
     /// Waits for the response to the last request: a value, or the player's error.
@@ -139,15 +159,33 @@ impl ControlConnection {
     /// # Errors
     /// Fails if the connection is closed or the player does not respond in time.
     pub fn receive(&mut self) -> io::Result<Result<Value, String>> {
-        let mut line = String::new();
-        if self.answers.read_line(&mut line)? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
+        let line = self.read_line()?;
         let mut answer: Value = serde_json::from_str(&line)
             .map_err(|error| io::Error::other(format!("{error} in {line}")))?;
         Ok(match answer.get("error") {
             Some(error) => Err(error.as_str().unwrap_or_default().to_owned()),
             None => Ok(answer["value"].take()),
         })
+    }
+
+    fn read_line(&mut self) -> io::Result<String> {
+        match &mut self.line {
+            Line::Tcp(stream) => {
+                stream.get_ref().set_read_timeout(Some(self.time_max))?;
+                let line = stream.lines().next();
+                line.unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()))
+            }
+            Line::Mail(seat) => {
+                let found = lockstep::run_until(self.time_max, |run| match run.take_mail(*seat) {
+                    Some(line) => Some(Ok(line)),
+                    None => run.has_left(*seat).then(|| {
+                        let frame = run.frames(*seat);
+                        Err(io::Error::other(format!("it has ended in frame {frame}")))
+                    }),
+                });
+                let found = found.map_err(io::Error::other)?;
+                found.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
+            }
+        }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     conditions::Conditions,
     folder,
     godot::Godot,
+    lockstep,
     player::Player,
     relay::Relay,
     server::{ServerOptions, SyncedServer},
@@ -189,7 +190,7 @@ impl GameSession {
         let Some((address, fingerprint)) = self.host.get() else {
             return self.host(player);
         };
-        let address = self.behind_network(*address)?;
+        let address = self.behind_network(*address, player)?;
         let url = format!("synced://{address}#{fingerprint}");
         if !self.conditions.has_carrier {
             return join_url(player, &url);
@@ -212,7 +213,8 @@ impl GameSession {
                 "this scenario needs a dedicated server: use GameSession::begin_dedicated",
             ));
         }
-        join_url(player, &self.server.url_by(self.behind_network(address)?))
+        let address = self.behind_network(address, player)?;
+        join_url(player, &self.server.url_by(address))
     }
 
     fn host(&self, player: &mut Player) -> Outcome {
@@ -238,10 +240,13 @@ impl GameSession {
 
     /// Returns an address through which one player reaches `server` under the current network
     /// conditions.
-    fn behind_network(&self, server: SocketAddr) -> Outcome<SocketAddr> {
+    fn behind_network(&self, server: SocketAddr, player: &Player) -> Outcome<SocketAddr> {
         let Some(network) = self.conditions.network() else {
             return Ok(server);
         };
+        if player.seat().is_some() {
+            return player.set_network(network).map(|()| server);
+        }
         let mut relays = self.relays.lock().unwrap_or_else(PoisonError::into_inner);
         let relay = Relay::start(server, network, relays.len() as u64)?;
         let address = relay.address();
@@ -340,7 +345,7 @@ fn poll_until_equal(
         if is_alike && seen == before {
             return Ok(Ok(seen.swap_remove(0)));
         }
-        std::thread::sleep(std::time::Duration::from_millis(500));
+        lockstep::pass(std::time::Duration::from_millis(500))?;
     }
     Ok(Err(seen))
 }

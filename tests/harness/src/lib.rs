@@ -57,6 +57,7 @@ pub mod hands;
 pub mod jumps;
 pub mod lan;
 pub mod linearizability;
+pub mod lockstep;
 pub mod meter;
 pub mod monado;
 pub mod physics;

@@ -4,6 +4,10 @@ use std::{io, net::Ipv4Addr, path::Path, process::Command, thread, time::Duratio
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use synced_transport::{
+    NetworkConditions,
+    lockstep::{Pace, Seat},
+};
 
 use crate::{
     Failure, Outcome,
@@ -13,11 +17,14 @@ use crate::{
     godot::Godot,
     godot_log,
     lan::{HERE, Lan},
+    lockstep,
     process::Process,
 };
 
 /// The project that players run.
 pub const PROJECT: &str = "tests/godot/e2e";
+/// The frame rate of that project.
+const PROJECT_FPS: u16 = 60;
 /// The timeout for a player to connect. Allows for a busy machine.
 const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The default timeout for a condition. Allows for a busy machine.
@@ -79,11 +86,19 @@ impl Player {
         folder: &Path,
     ) -> Outcome<StartingPlayer> {
         let listener = ControlListener::bind(control)?;
-        Conditions::current()?.configure(&mut command);
+        let conditions = Conditions::current()?;
+        conditions.configure(&mut command);
+        let pace = Pace {
+            fixed_fps: conditions.fps.unwrap_or(PROJECT_FPS),
+            has_hitches: conditions.has_hitches,
+            has_sleeps: false,
+        };
+        lockstep::coordinator(|_| command.args(["--fixed-fps", &pace.fixed_fps.to_string()]));
         command
             .args(["--verbose", "--", "--name", name, "--control"])
             .arg(listener.address()?.to_string());
-        let process = Process::spawn(name, &mut command, &folder.join(format!("{name}.log")))?;
+        let log = folder.join(format!("{name}.log"));
+        let process = Process::spawn_paced(name, &mut command, &log, pace)?;
         Ok(StartingPlayer { process, listener })
     }
 
@@ -103,6 +118,15 @@ impl Player {
     /// Fails if the player has exited.
     pub fn add_latency(&mut self) -> Outcome {
         self.run("SyncedSession.debug.set_network_conditions({round_trip_msec = 80})")
+    }
+
+    /// Puts a bad network between this player and all other processes.
+    ///
+    /// # Errors
+    /// Fails in real time, where a [`Relay`](crate::relay::Relay) does that.
+    pub fn set_network(&self, network: NetworkConditions) -> Outcome {
+        let set = |seat| lockstep::coordinator(|run| run.set_conditions(seat, network));
+        (self.seat().and_then(set)).ok_or_else(|| Failure::new("this needs in_lockstep()"))
     }
 
     /// Returns the value of a GDScript expression.
@@ -174,6 +198,12 @@ impl Player {
         })
     }
 
+    /// Returns the player's place in the test's lockstep.
+    #[must_use]
+    pub const fn seat(&self) -> Option<Seat> {
+        self.process.seat()
+    }
+
     /// Returns the process id.
     #[must_use]
     pub fn process_id(&self) -> u32 {
@@ -242,7 +272,10 @@ impl StartingPlayer {
     /// Fails on timeout, if the player exits first, or if it does not run under the current
     /// [`Conditions`].
     pub fn ready(mut self) -> Outcome<Player> {
-        let control = self.listener.accept(&mut self.process, START_TIME_MAX)?;
+        let control = match self.process.seat() {
+            Some(seat) => ControlConnection::by_mail(seat),
+            None => self.listener.accept(&mut self.process, START_TIME_MAX)?,
+        };
         let mut player = Player {
             process: self.process,
             control,
@@ -270,23 +303,6 @@ pub fn all_run(players: &mut [Player], statements: &str) -> Outcome {
     players
         .iter_mut()
         .try_for_each(|player| player.receive(statements).map(drop))
-}
-
-/// Returns the failure of a check that needs the players' frames to be on time. It is
-/// [inconclusive](Failure::inconclusive) if a player is more than a tenth below its frame rate.
-///
-/// # Errors
-/// See [`Player::get`].
-pub fn failure_of_timing(players: [&mut Player; 2], message: String) -> Outcome<Failure> {
-    for player in players {
-        let [fps, limit]: [f64; 2] =
-            player.get("[Engine.get_frames_per_second(), Engine.max_fps]")?;
-        if fps < 0.9 * limit {
-            let reason = format!("a game ran at {fps} of {limit} frames per second");
-            return Ok(Failure::inconclusive(reason));
-        }
-    }
-    Ok(Failure::new(message))
 }
 
 fn lost(process: &Process, script: &str, error: &io::Error) -> Failure {

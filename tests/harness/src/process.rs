@@ -11,8 +11,9 @@ use std::{
 pub use rustix::process::Signal;
 use rustix::process::{Pid, kill_process};
 use synced_protocol::internal_error;
+use synced_transport::lockstep::{Pace, Seat};
 
-use crate::{Failure, Outcome};
+use crate::{Failure, Outcome, lockstep};
 
 /// The polling interval.
 const POLL: Duration = Duration::from_millis(20);
@@ -33,6 +34,8 @@ pub struct Process {
     log: PathBuf,
     /// The file with standard output, which is `log` unless the two are kept apart.
     stdout: PathBuf,
+    /// Its place in the test's lockstep. Waiting for it then takes virtual time.
+    seat: Option<Seat>,
 }
 
 impl Process {
@@ -62,6 +65,25 @@ impl Process {
         Self::start(name, command.stdin(Stdio::piped()), log, log)
     }
 
+    /// Like [`spawn`](Self::spawn), for a game or a server, which takes part in the test's
+    /// [lockstep] if there is one.
+    ///
+    /// # Errors
+    /// See [`spawn`](Self::spawn).
+    pub fn spawn_paced(name: &str, command: &mut Command, log: &Path, pace: Pace) -> Outcome<Self> {
+        let seat = lockstep::invite(command, pace)?;
+        let mut process = Self::spawn(name, command, log)?;
+        lockstep::started(name, process.id());
+        process.seat = seat;
+        Ok(process)
+    }
+
+    /// Returns the program's place in the test's lockstep.
+    #[must_use]
+    pub const fn seat(&self) -> Option<Seat> {
+        self.seat
+    }
+
     fn start(name: &str, command: &mut Command, log: &Path, stdout: &Path) -> Outcome<Self> {
         let cannot_create = |path: &Path| Failure::of(format!("cannot create {}", path.display()));
         let log_file = File::create(log).map_err(cannot_create(log))?;
@@ -82,6 +104,7 @@ impl Process {
             child,
             log: log.to_path_buf(),
             stdout: stdout.to_path_buf(),
+            seat: None,
         })
     }
 
@@ -143,21 +166,46 @@ impl Process {
         time_max: Duration,
         find: impl Fn(&Self) -> Option<T>,
     ) -> Outcome<T> {
-        let deadline = Instant::now() + time_max;
+        let late = format!("not after {} s: {what}", time_max.as_secs());
+        self.poll(time_max, &late, |process, ended| {
+            match (find(process), ended) {
+                (None, Some(status)) => {
+                    Err(process.failure(&format!("ended ({status}) before {what}")))
+                }
+                (found, _) => Ok(found),
+            }
+        })
+    }
+
+    /// `look` also gets the exit status. That is read first, so that no last line is missed.
+    fn poll<T>(
+        &mut self,
+        time_max: Duration,
+        late: &str,
+        look: impl Fn(&Self, Option<ExitStatus>) -> Outcome<Option<T>>,
+    ) -> Outcome<T> {
+        let has_left = |seat| lockstep::coordinator(|run| run.has_left(seat)) != Some(false);
+        let mut left = time_max;
+        // A program that is starting writes its first lines in real time.
+        self.seat
+            .map(|_| lockstep::pass(Duration::ZERO))
+            .transpose()?;
         loop {
-            // Check for exit before reading the output, so that the program's last lines are not
-            // missed.
+            let began_at = Instant::now();
             let ended = self.try_wait()?;
-            if let Some(found) = find(self) {
+            if let Some(found) = look(self, ended)? {
                 return Ok(found);
             }
-            if let Some(status) = ended {
-                return Err(self.failure(&format!("ended ({status}) before {what}")));
+            if left.is_zero() {
+                return Err(self.failure(late));
             }
-            if Instant::now() > deadline {
-                return Err(self.failure(&format!("not after {} s: {what}", time_max.as_secs())));
+            if self.seat.is_none_or(has_left) {
+                thread::sleep(POLL);
+                left = left.saturating_sub(began_at.elapsed());
+            } else {
+                lockstep::pass(POLL)?;
+                left = left.saturating_sub(POLL);
             }
-            thread::sleep(POLL);
         }
     }
 
@@ -177,18 +225,8 @@ impl Process {
     /// # Errors
     /// Fails on timeout.
     pub fn wait(&mut self, time_max: Duration) -> Outcome<ExitStatus> {
-        let deadline = Instant::now() + time_max;
-        loop {
-            if let Some(status) = self.try_wait()? {
-                return Ok(status);
-            }
-            if Instant::now() > deadline {
-                return Err(
-                    self.failure(&format!("is still running after {} s", time_max.as_secs()))
-                );
-            }
-            thread::sleep(POLL);
-        }
+        let late = format!("is still running after {} s", time_max.as_secs());
+        self.poll(time_max, &late, |_, ended| Ok(ended))
     }
 
     /// Returns the exit status if the program has exited.
@@ -252,6 +290,17 @@ impl Process {
     /// # Errors
     /// Fails if the signal cannot be sent.
     pub fn signal(&mut self, signal: Signal) -> Outcome {
+        if let Some(seat) = self.seat {
+            // A signal would arrive at a moment that no seed decides.
+            lockstep::coordinator(|run| match signal {
+                Signal::STOP | Signal::CONT => run.set_frozen(seat, signal == Signal::STOP),
+                Signal::KILL => run.remove(seat),
+                _ => run.send_mail(seat, "SIGTERM".to_owned()),
+            });
+            if signal != Signal::KILL {
+                return Ok(());
+            }
+        }
         // A child that has not been reaped keeps its process id, so no other program is hit.
         if self.try_wait()?.is_some() {
             return Ok(());
@@ -264,6 +313,8 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         let _ = self.child.kill();
+        self.seat
+            .map(|seat| lockstep::coordinator(|run| run.remove(seat)));
         let _ = self.child.wait();
         if !thread::panicking() {
             let log = self.output();

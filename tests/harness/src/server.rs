@@ -9,7 +9,7 @@ use std::{
 };
 
 use synced_server_core::StatsReport;
-use synced_transport::TransportCounters;
+use synced_transport::{TransportCounters, lockstep::Pace};
 
 use crate::{Failure, Outcome, folder, process::Process};
 
@@ -114,7 +114,8 @@ impl SyncedServer {
             command.env("SYNCED_TEMPORARY_WORLD", "true");
         }
         configure(&mut command, &options.settings);
-        let process = Process::spawn("synced serve", &mut command, &folder.join("server.log"))?;
+        let log = folder.join("server.log");
+        let process = Process::spawn_paced("synced serve", &mut command, &log, Pace::default())?;
         Ok(Self {
             stats: Some(stats),
             ..Self::of(process)?

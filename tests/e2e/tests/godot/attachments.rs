@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use synced_harness::{Failure, Outcome, folder};
+use synced_harness::{Failure, Outcome, folder, lockstep::in_lockstep};
 
 use crate::testing::{avatar_project, empty_project, run};
 
@@ -14,16 +14,22 @@ pub(crate) fn play_in(project: &Path, source: &str, script: &str) -> Outcome {
     play_with(project, source, script, &[])
 }
 
-/// Copies the files of `source` into a project, and runs one of them as a test of three players,
-/// with further `options` of the runner.
-pub(crate) fn play_with(project: &Path, source: &str, script: &str, options: &[String]) -> Outcome {
+pub(crate) fn copy_into(project: &Path, source: &str) -> Outcome {
     let source = folder::repository().join(source);
     for file in fs::read_dir(source)
         .map_err(Failure::of("the project"))?
         .flatten()
     {
-        fs::copy(file.path(), project.join(file.file_name())).map_err(Failure::of(script))?;
+        fs::copy(file.path(), project.join(file.file_name()))
+            .map_err(Failure::of("the project"))?;
     }
+    Ok(())
+}
+
+/// Copies the files of `source` into a project, and runs one of them as a test of three players,
+/// with further `options` of the runner.
+pub(crate) fn play_with(project: &Path, source: &str, script: &str, options: &[String]) -> Outcome {
+    copy_into(project, source)?;
     let test = format!("res://{script}.gd");
     let mut arguments = vec![
         "--players=3",
@@ -38,31 +44,37 @@ pub(crate) fn play_with(project: &Path, source: &str, script: &str, options: &[S
 
 #[test]
 fn a_thing_is_carried_together_and_handed_over_but_not_stolen() -> Outcome {
+    in_lockstep();
     play("hand_over")
 }
 
 #[test]
 fn sockets_nest_filter_and_have_one_winner() -> Outcome {
+    in_lockstep();
     play("sockets")
 }
 
 #[test]
 fn a_passengers_things_and_their_colliders_stay_in_the_hand() -> Outcome {
+    in_lockstep();
     play("vehicle")
 }
 
 #[test]
 fn things_travel_with_their_contents_and_a_saved_one_stays_unique() -> Outcome {
+    in_lockstep();
     play("travel")
 }
 
 #[test]
 fn a_hold_can_end_with_a_tap_a_lost_holder_or_a_door() -> Outcome {
+    in_lockstep();
     play("endings")
 }
 
 #[test]
 fn a_thing_that_is_put_down_does_not_follow_the_hand() -> Outcome {
+    in_lockstep();
     play("put_down")
 }
 
@@ -75,16 +87,19 @@ fn play_mechanisms(name: &str, engine: &str) -> Outcome {
 
 #[test]
 fn hands_pull_bodies_on_their_joints_with_jolt() -> Outcome {
+    in_lockstep();
     play_mechanisms("mechanisms-jolt", "Jolt Physics")
 }
 
 #[test]
 fn hands_pull_bodies_on_their_joints_with_godot_physics() -> Outcome {
+    in_lockstep();
     play_mechanisms("mechanisms-godot", "GodotPhysics3D")
 }
 
 #[test]
 fn things_sit_at_their_grips_and_a_player_holds_on_to_another() -> Outcome {
+    in_lockstep();
     play_in(
         &avatar_project("grips")?,
         "tests/godot/attachments",

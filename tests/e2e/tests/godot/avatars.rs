@@ -7,6 +7,7 @@ use synced_harness::{
     code_blocks::CodeBlock,
     folder,
     game_session::{GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
     ports::free_udp_port,
     voice::SoundServer,
@@ -133,6 +134,7 @@ fn assert_both_spawn_and_call(mut players: [&mut Player; 2]) -> Outcome {
 
 #[test]
 fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("avatars-guide")?;
     let script = first_script()?;
     assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5);
@@ -162,6 +164,7 @@ fn the_guides_players_face_each_other_and_wave_over_a_bad_network() -> Outcome {
 
 #[test]
 fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("avatars-talk")?;
     let sound = SoundServer::start(session.folder())?;
     sound.plug_in("microphone")?;
@@ -194,6 +197,7 @@ fn talking_is_heard_and_moves_the_mouth_and_a_mute_outlasts_the_avatar() -> Outc
 
 #[test]
 fn the_guides_friends_meet_by_an_invite_and_play_catch_in_a_room() -> Outcome {
+    in_lockstep();
     let session =
         GameSession::begin_with("avatars-friends", &game_server().set("host_rights", true))?;
     let room = CodeBlock::find(VR_PAGE, "use_xr")?.code;
@@ -244,6 +248,7 @@ fn the_guides_friends_meet_by_an_invite_and_play_catch_in_a_room() -> Outcome {
 
 #[test]
 fn an_avatar_follows_a_camera_and_then_a_headset_with_replaced_models() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("avatars-follow")?;
     let mut ann = session.open("ann", "avatars")?;
     ann.add_latency()?;
@@ -347,6 +352,7 @@ fn join_with_small_model(session: &GameSession, name: &str) -> Outcome<Player> {
 
 #[test]
 fn a_seated_player_keeps_their_size_for_a_late_joiner_a_new_model_and_a_new_avatar() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("avatars-size")?;
     let mut ann = join_with_small_model(&session, "ann")?;
     ann.run(&format!("{OWN}.humanoid.hide()"))?;
@@ -374,6 +380,7 @@ fn a_seated_player_keeps_their_size_for_a_late_joiner_a_new_model_and_a_new_avat
 
 #[test]
 fn a_late_joiner_sees_a_player_lie_on_the_back() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("avatars-lying")?;
     let mut ann = session.join("ann", "avatars")?;
     hold_headset(&mut ann, 0.2, 90.0)?;
@@ -391,6 +398,7 @@ fn a_late_joiner_sees_a_player_lie_on_the_back() -> Outcome {
 
 #[test]
 fn a_model_keeps_its_size_and_the_camera_or_the_world_scale_follows() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("avatars-own-size")?;
     let mut ann = join_with_small_model(&session, "ann")?;
     let mut ben = join_with_small_model(&session, "ben")?;
@@ -419,6 +427,7 @@ fn a_model_keeps_its_size_and_the_camera_or_the_world_scale_follows() -> Outcome
 
 #[test]
 fn a_player_has_one_avatar_alone_in_a_session_and_after_a_scene_change() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("avatars-one")?;
     let mut ann = session.join("ann", "avatars")?;
     let mut ben = session.open("ben", "avatars")?;
@@ -447,6 +456,7 @@ fn a_player_has_one_avatar_alone_in_a_session_and_after_a_scene_change() -> Outc
 
 #[test]
 fn with_scene_rules_and_game_servers_an_avatar_survives_a_restart_and_changes_rooms() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("avatars-export")?;
     let rules = folder.join("scene_rules.json");
     scene_rules::export(&folder, &rules)?;

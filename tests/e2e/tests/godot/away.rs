@@ -2,7 +2,9 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
-use synced_harness::{Failure, Outcome, godot::LAUNCHER_VARIABLE, preload, server};
+use synced_harness::{
+    Failure, Outcome, godot::LAUNCHER_VARIABLE, lockstep::in_lockstep, preload, server,
+};
 
 use crate::{attachments::play_with, testing::avatar_project};
 
@@ -48,6 +50,7 @@ fn freeze_clocks(project: &Path) -> Outcome {
 
 #[test]
 fn a_guest_and_a_hosting_game_return_from_a_sleep() -> Outcome {
+    in_lockstep();
     sleep("sleep-hosted", 6, false, false)
 }
 
@@ -59,6 +62,7 @@ fn a_guest_and_a_rooms_host_return_although_their_clocks_stood_still() -> Outcom
 #[test]
 #[ignore = "sleeps for 17 minutes"]
 fn sleeps_of_minutes_end_in_the_same_session() -> Outcome {
+    in_lockstep();
     let cases = [
         (240, true, true),
         (240, false, false),
@@ -76,11 +80,13 @@ fn sleeps_of_minutes_end_in_the_same_session() -> Outcome {
 
 #[test]
 fn a_crashed_guest_loses_the_key_and_a_crashed_host_lets_nobody_win() -> Outcome {
+    in_lockstep();
     play_with(&avatar_project("away-crash")?, SOURCE, "crash", &[])
 }
 
 #[test]
 fn a_player_whose_place_has_expired_joins_again_unless_kicked_or_canceled() -> Outcome {
+    in_lockstep();
     play_with(
         &avatar_project("away-rejoin")?,
         SOURCE,

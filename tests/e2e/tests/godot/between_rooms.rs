@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use synced_harness::{
     Failure, Outcome, folder,
     game_session::{GameSession, game_server, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -91,6 +92,7 @@ fn wait_until_unloaded(session: &GameSession, player: &mut Player) -> Outcome {
 
 #[test]
 fn a_vault_in_another_room_pays_or_refuses_with_a_reason_and_is_loaded_on_demand() -> Outcome {
+    in_lockstep();
     let worlds = folder::fresh("between-rooms-worlds")?;
     let options = game_server()
         .set("world_dir", worlds.display())
@@ -184,6 +186,7 @@ tx.in_room(\"bank\").add_to_property(\"/root/\" + {VAULT}, \"value\", -{coins})"
 
 #[test]
 fn a_transferred_scene_keeps_its_parts_state_and_pose_for_every_player() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("between-rooms-transfer")?;
     let [mut ann, mut ben, mut cat] = players(&session, ["ann", "ben", "cat"], "portals")?;
     let code = enter(&mut cat, "create_room()")?;
@@ -266,6 +269,7 @@ tx.transfer_to_room(one(\"bag\").synced, {code:?}, \"Player/World/Deck\")"
 
 #[test]
 fn the_other_rooms_scene_rules_decide_what_arrives() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("between-rooms-export")?;
     let rules = folder.join("scene_rules.json");
     scene_rules::export(&folder, &rules)?;
@@ -321,6 +325,7 @@ forge.spawn(\"res://things/thing.tscn\", {label = \"blade\"})",
 
 #[test]
 fn a_player_changes_rooms_and_back_with_a_cup_in_the_hand_or_stays_if_refused() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("between-rooms-portal")?;
     let [mut ann, mut ben] = players(&session, ["ann", "ben"], "portals")?;
     // As a game does, spawn what is missing after each join.

@@ -4,6 +4,7 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
 };
 
 const ALL_REST: &str = "[\"Body1\", \"Body2\", \"Body3\"].all(func(name): return \
@@ -11,6 +12,7 @@ const ALL_REST: &str = "[\"Body1\", \"Body2\", \"Body3\"].all(func(name): return
 
 #[test]
 fn unowned_bodies_fall_and_rest_identically_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("bodies")?;
     let mut both = session.join_all(["ann", "ben"], "bodies")?;
     for player in &mut both {
@@ -26,6 +28,7 @@ fn unowned_bodies_fall_and_rest_identically_for_everyone() -> Outcome {
 
 #[test]
 fn a_body_can_be_given_to_another_player_in_flight() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("body-thrown")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "bodies")?;
     ann.run("synced(\"Body3\").request_ownership()")?;

@@ -2,7 +2,9 @@
 
 use std::{fs, path::PathBuf};
 
-use synced_harness::{Failure, Outcome, game_session::GameSession, player::Player};
+use synced_harness::{
+    Failure, Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player,
+};
 
 const LEAVE: &str = "SyncedSession.leave()\nawait SyncedSession.session_left";
 const COUNTERS: &str = "SyncedSession.debug.get_stats().client.counters";
@@ -26,6 +28,7 @@ fn visit(player: &mut Player, call: &str, label: &str) -> Outcome<[u64; 2]> {
 
 #[test]
 fn a_return_downloads_only_changes_and_unusable_files_are_discarded() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("cache-room")?;
     let url = session.server().url_by(session.server().address());
     let join = |name: &str| {

@@ -1,9 +1,10 @@
 //! Remote calls (RPCs) to all players and to a single player.
 
-use synced_harness::{Outcome, game_session::GameSession};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep};
 
 #[test]
 fn a_call_to_one_player_reaches_only_that_player_and_in_order() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("call-to-one")?;
     let [mut ann, mut ben, mut cleo] = session.join_all(["ann", "ben", "cleo"], "things")?;
     ann.run(
@@ -28,6 +29,7 @@ fn a_call_to_one_player_reaches_only_that_player_and_in_order() -> Outcome {
 
 #[test]
 fn an_immediate_call_runs_locally_without_delay_and_only_once() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("call-immediate")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     let at_once: bool = ann.get(
@@ -58,6 +60,7 @@ fn an_immediate_call_runs_locally_without_delay_and_only_once() -> Outcome {
 
 #[test]
 fn only_marked_methods_are_called_and_the_caller_gets_one_error() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("call-marks")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     let sequences: Vec<u64> = ben.get(
@@ -98,6 +101,7 @@ fn only_marked_methods_are_called_and_the_caller_gets_one_error() -> Outcome {
 
 #[test]
 fn calls_with_wrong_arguments_give_each_player_one_error() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("call-arguments")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run(
@@ -118,6 +122,7 @@ fn calls_with_wrong_arguments_give_each_player_one_error() -> Outcome {
 
 #[test]
 fn arrays_and_dictionaries_get_the_types_of_the_receiving_script() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("call-typed")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run(
@@ -142,6 +147,7 @@ spawner().spawn("res://things/purse.tscn", {tags = ["gold"]})"#,
 
 #[test]
 fn the_authority_is_the_owner_or_else_the_host() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("call-authority")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     let is_called: bool = ann.get("synced(\"Second\").call_synced(\"fine\") > 0")?;

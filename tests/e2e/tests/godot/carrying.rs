@@ -3,6 +3,7 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -40,6 +41,7 @@ fn load(player: &mut Player, label: &str, parent: &str, height: u32) -> Outcome 
 
 #[test]
 fn a_denied_despawn_of_a_scene_node_names_the_setting_to_change() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("protected")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cargo")?;
     ben.run("for name in [\"Key\", \"Note\", \"Coin\"]: synced(name).request_ownership()")?;
@@ -59,6 +61,7 @@ fn a_denied_despawn_of_a_scene_node_names_the_setting_to_change() -> Outcome {
 
 #[test]
 fn carried_nodes_stay_in_place_when_the_owner_of_their_carriers_leaves() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("carrier-leaves")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cargo")?;
     spawn_carrier(&mut ben, "avatar")?;
@@ -92,6 +95,7 @@ fn carried_nodes_stay_in_place_when_the_owner_of_their_carriers_leaves() -> Outc
 
 #[test]
 fn a_carried_node_stays_in_place_however_a_script_removes_its_carrier() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("carrier-removed")?;
     let mut both = session.join_all(["ann", "ben"], "cargo")?;
     for (height, removal) in (1..).zip(REMOVALS) {
@@ -115,6 +119,7 @@ fn a_carried_node_stays_in_place_however_a_script_removes_its_carrier() -> Outco
 
 #[test]
 fn a_node_stays_in_place_if_its_carrier_is_removed_before_the_reparent_is_confirmed() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("carrier-removed-early")?;
     let mut both = session.join_all(["ann", "ben"], "cargo")?;
     both[1].run("SyncedSession.debug.set_network_conditions({round_trip_msec = 100})")?;

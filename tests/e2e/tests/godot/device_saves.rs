@@ -7,7 +7,10 @@ use std::{
 };
 
 use serde_json::Value;
-use synced_harness::{Failure, Outcome, folder, game_session::GameSession, golden, player::Player};
+use synced_harness::{
+    Failure, Outcome, folder, game_session::GameSession, golden, lockstep::in_lockstep,
+    player::Player,
+};
 
 use crate::player_data::{ADD_REWARDS, PROGRESS, REWARDS, has, with_progress};
 
@@ -74,6 +77,7 @@ fn stall(save: &Path) -> Outcome<File> {
 
 #[test]
 fn confirmed_coins_survive_a_kill_alone_as_the_host_and_as_a_guest() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("device-kills")?;
     let host = session.join("host", "nothing")?;
     for (round, role) in [(0, "alone"), (1, "hosting"), (2, "guest")] {
@@ -135,6 +139,7 @@ fn answers_wait_for_the_disk_in_their_order_while_the_game_goes_on() -> Outcome 
 
 #[test]
 fn a_change_that_cannot_be_written_is_undone_and_reported() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("device-full")?;
     let mut ann = start(&session, "ann")?;
     ann.run(&earn(5))?;
@@ -159,6 +164,7 @@ fn a_change_that_cannot_be_written_is_undone_and_reported() -> Outcome {
 
 #[test]
 fn a_damaged_or_newer_file_is_refused_and_left_unchanged() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("device-damaged")?;
     let mut running = start(&session, "running")?;
     running.run(&earn(5))?;
@@ -181,6 +187,7 @@ fn a_damaged_or_newer_file_is_refused_and_left_unchanged() -> Outcome {
 
 #[test]
 fn two_instances_share_one_save_and_erase_nothing() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("device-shared")?;
     let mut both = [start(&session, "ann")?, start(&session, "ben")?];
     let save = path(&mut both[0], SAVE)?;
@@ -247,6 +254,7 @@ fn two_instances_share_one_save_and_erase_nothing() -> Outcome {
 
 #[test]
 fn an_instance_has_the_identity_of_the_device_unless_another_is_on_that_server() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("device-identity")?;
     let visit = |player: &mut Player| {
         session.connect(player)?;
@@ -266,6 +274,7 @@ fn an_instance_has_the_identity_of_the_device_unless_another_is_on_that_server()
 
 #[test]
 fn the_instances_of_the_editor_have_a_save_each() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("device-editor")?;
     let mut instances = Vec::new();
     for (name, coins) in [("first", 1), ("second", 2)] {
@@ -288,6 +297,7 @@ fn the_instances_of_the_editor_have_a_save_each() -> Outcome {
 /// `expected.json` has what the commit's own games have seen in each profile.
 #[test]
 fn the_files_of_released_commits_open_whole() -> Outcome {
+    in_lockstep();
     for commit in ["9ce99ce0", "e24c2f5f"] {
         let session = GameSession::begin_hosted(&format!("device-{commit}"))?;
         let golden = golden::path(&format!("device-{commit}"));

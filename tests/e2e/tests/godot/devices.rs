@@ -1,12 +1,13 @@
 //! Mouse and gamepad as trackers.
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 /// The number of mouse events in one frame.
 const MOVEMENTS: u32 = 16;
 
 #[test]
 fn every_mouse_movement_becomes_a_hand_sample_that_others_see() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("mouse-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "hands")?;
     spawn_hand(&mut ann, &mut ben, "mouse_hand")?;
@@ -46,6 +47,7 @@ fn every_mouse_movement_becomes_a_hand_sample_that_others_see() -> Outcome {
 
 #[test]
 fn each_side_of_a_gamepad_moves_a_hand_in_front_of_the_camera() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("gamepad-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "hands")?;
     ann.run(

@@ -3,12 +3,14 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
 };
 
 const LID: &str = "world.get_node(\"Box/Lid\")";
 
 #[test]
 fn a_node_freed_while_others_change_it_causes_no_other_error() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-here")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); await seconds(0.3)")?;
@@ -31,6 +33,7 @@ fn a_node_freed_while_others_change_it_causes_no_other_error() -> Outcome {
 
 #[test]
 fn a_node_freed_right_after_a_change_disappears_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-pending")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     for number in 0..10 {
@@ -51,6 +54,7 @@ fn a_node_freed_right_after_a_change_disappears_for_everyone() -> Outcome {
 
 #[test]
 fn when_a_child_node_is_freed_the_other_properties_stay_synced() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-part")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "boxes")?;
     ann.run("synced(\"Box\").request_ownership()")?;
@@ -77,6 +81,7 @@ fn when_a_child_node_is_freed_the_other_properties_stay_synced() -> Outcome {
 
 #[test]
 fn a_reopened_scene_shows_the_current_session_state() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("scene-reopened")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(

@@ -4,7 +4,7 @@
 //! Release builds do not check that a node is alive on each engine call. Test builds do, and report
 //! a call on a freed node as an error.
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 const TRAP: &str = "\"res://things/trap.tscn\"";
 const FREED: &str = "a script freed the instance";
@@ -38,6 +38,7 @@ fn check_board(players: &mut [Player; 2]) -> Outcome {
 
 #[test]
 fn a_body_can_be_freed_while_its_synced_node_remains() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-root")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     players[0].run("await seconds(0.2); world.get_node(\"Ball\").free(); await seconds(0.5)")?;
@@ -52,6 +53,7 @@ fn a_body_can_be_freed_while_its_synced_node_remains() -> Outcome {
 
 #[test]
 fn a_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-while-spawned")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let freed = [
@@ -88,6 +90,7 @@ fn a_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
 
 #[test]
 fn a_remotely_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-while-added")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let freed = [
@@ -113,6 +116,7 @@ fn a_remotely_spawned_scene_can_free_nodes_that_the_spawn_is_using() -> Outcome 
 
 #[test]
 fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-by-getter")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let board = "thing(\"Board\")";
@@ -152,6 +156,7 @@ fn a_getter_can_free_nodes_that_change_owner_or_parent() -> Outcome {
 
 #[test]
 fn a_node_freed_during_reparenting_is_forgotten() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-while-moved")?;
     let mut players = session.join_all(["ann", "ben"], "stages")?;
     let spawn = format!("for number in 2: spawner.spawn({TRAP}, {{}}, false)");
@@ -179,6 +184,7 @@ fn a_node_freed_during_reparenting_is_forgotten() -> Outcome {
 
 #[test]
 fn a_grab_can_be_freed_by_its_own_signals() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-grab")?;
     let mut ann = session.open("ann", "stages")?;
     ann.run(

@@ -8,6 +8,7 @@ use std::{
 use synced_harness::{
     Failure, Outcome, folder,
     game_session::{GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
 };
 use synced_protocol::{hlc::HlcTimestamp, scene_file::SceneFile};
@@ -232,6 +233,7 @@ const RELEASES: [Release; 3] = [Release::First, Release::Second, Release::Third]
 
 #[test]
 fn a_hosted_world_keeps_its_state_through_releases() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("game-updates-hosted")?;
     let file = session.folder().join("world.json");
     for (number, release) in [Release::First].into_iter().chain(RELEASES).enumerate() {
@@ -273,11 +275,13 @@ fn a_hosted_world_keeps_its_state_through_releases() -> Outcome {
 
 #[test]
 fn a_servers_world_keeps_its_state_through_releases() -> Outcome {
+    in_lockstep();
     play_on_server("game-updates-server", false)
 }
 
 #[test]
 fn a_world_with_scene_rules_keeps_its_state_through_releases() -> Outcome {
+    in_lockstep();
     play_on_server("game-updates-rules", true)
 }
 

@@ -1,9 +1,10 @@
 //! `SyncedGrab`: hands grab, hold and throw.
 
 use synced_harness::{
-    Failure, Outcome, folder,
+    Outcome, folder,
     game_session::{GameSession, open_players, wait_for_same_tree},
     godot::Godot,
+    lockstep::in_lockstep,
     player::{Player, all_run},
 };
 
@@ -16,18 +17,16 @@ type ShownPosition = (i64, f64, f64);
 
 /// The part of a flight that is compared: until the body hits the ground.
 const FLIGHT_USEC: i64 = 400_000;
-/// The shortest frame that counts as a stall.
-const STALL_USEC: i64 = 50_000;
 /// The allowed position error, which is the distance that the body flies in one physics tick.
 const SEEN_METERS: f64 = 0.1;
-/// How many displayed positions a throw needs, and how many throws may be needed for such a one.
-const POSITIONS_MIN: usize = 4;
-const THROWS_MAX: usize = 12;
+/// How many displayed positions of a flight are compared at least.
+const POSITIONS_MIN: usize = 15;
 /// How often two players grab the same cup.
 const CONTESTS: usize = 6;
 
 #[test]
 fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -52,6 +51,7 @@ fn a_cup_is_grabbed_at_once_thrown_at_hand_velocity_and_released_at_rest() -> Ou
 
 #[test]
 fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("grab-late")?;
     let mut ann = session.join("ann", "tower")?;
     ann.run(
@@ -71,11 +71,13 @@ fn a_held_body_stays_in_the_air_for_late_joiners_until_its_owners_scene_ends() -
 
 #[test]
 fn others_see_a_thrown_body_at_its_position_for_the_playout_time() -> Outcome {
+    in_lockstep();
     assert_throw_is_on_its_course("grab-seen", |_, _| Ok(()))
 }
 
 #[test]
 fn a_body_is_held_and_thrown_at_the_time_of_its_hand_although_other_values_are_later() -> Outcome {
+    in_lockstep();
     assert_throw_is_on_its_course("grab-seen-apart", |ann, ben| {
         // A value that is sent this rarely needs a long delay.
         ann.run(
@@ -95,23 +97,6 @@ timer.start(0.06)",
 type BeforeThrow = fn(&mut Player, &mut Player) -> Outcome;
 
 fn assert_throw_is_on_its_course(name: &str, before: BeforeThrow) -> Outcome {
-    // A stall spoils one throw, whereas a wrong time would spoil all of them.
-    let mut throws = Vec::new();
-    for _ in 0..THROWS_MAX {
-        let mut off = errors_of_a_throw(name, before)?;
-        off.sort_by(f64::total_cmp);
-        if off.len() >= POSITIONS_MIN && off[off.len() / 2] < SEEN_METERS {
-            return Ok(());
-        }
-        throws.push(off);
-    }
-    Err(Failure::new(format!(
-        "no throw was seen on its course: {throws:?}"
-    )))
-}
-
-/// Returns how far from its course another player sees a thrown cup in each frame, in meters.
-fn errors_of_a_throw(name: &str, before: BeforeThrow) -> Outcome<Vec<f64>> {
     let session = GameSession::begin(name)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -142,22 +127,19 @@ player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
         })
     });
     let (flown, seen) = (flown?, seen?);
-    // A stall delays the flight, which then has an earlier time.
-    let has_stalled =
-        |shown: &[ShownPosition]| (shown.windows(2)).any(|pair| pair[1].0 - pair[0].0 > STALL_USEC);
-    assert!(
-        seen.is_sorted_by_key(|(usec, ..)| usec) || has_stalled(&flown) || has_stalled(&seen),
-        "{seen:?}"
-    );
-    session.end([ann, ben])?;
-    Ok(seen
-        .iter()
-        .filter_map(|position| meters_off(position, &flown))
-        .collect())
+    assert!(seen.is_sorted_by_key(|(usec, ..)| usec), "{seen:?}");
+    let off = Vec::from_iter(seen.iter().filter_map(|shown| meters_off(shown, &flown)));
+    // In the first frames, the cup blends from the predicted hand into its flight.
+    let limit = |frame| SEEN_METERS * if frame < 3 { 2.0 } else { 1.0 };
+    let is_on_course =
+        off.len() >= POSITIONS_MIN && (0..).zip(&off).all(|(frame, off)| *off < limit(frame));
+    assert!(is_on_course, "the cup is seen off its course by {off:?} m");
+    session.end([ann, ben])
 }
 
 #[test]
 fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-contest")?;
     let mut both = session.join_all(["ann", "ben"], "cups")?;
     for player in &mut both {
@@ -208,6 +190,7 @@ fn when_two_players_grab_one_cup_exactly_one_gets_it() -> Outcome {
 
 #[test]
 fn without_a_session_a_hand_follows_its_tracker_and_can_throw() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("grab-alone")?;
     let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "cups")?.swap_remove(0);
     ann.run(
@@ -226,6 +209,7 @@ fn without_a_session_a_hand_follows_its_tracker_and_can_throw() -> Outcome {
 
 #[test]
 fn a_throw_adds_the_walking_speed() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("grab-walking")?;
     let mut ann = open_players(&Godot::find()?, &folder, &["ann"], "cups")?.swap_remove(0);
     ann.run(
@@ -258,6 +242,7 @@ fn a_throw_adds_the_walking_speed() -> Outcome {
 
 #[test]
 fn a_stealable_node_is_taken_out_of_the_hand_with_a_signal() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-taken")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     for player in [&mut ann, &mut ben] {
@@ -277,6 +262,7 @@ fn a_stealable_node_is_taken_out_of_the_hand_with_a_signal() -> Outcome {
 
 #[test]
 fn a_player_has_authority_from_the_frame_of_the_grab() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-authority")?;
     let [ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ben)?;
@@ -287,6 +273,7 @@ fn a_player_has_authority_from_the_frame_of_the_grab() -> Outcome {
 
 #[test]
 fn a_node_can_be_grabbed_again_while_its_release_is_pending() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-again")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -307,6 +294,7 @@ fn a_node_can_be_grabbed_again_while_its_release_is_pending() -> Outcome {
 
 #[test]
 fn a_node_without_physics_stays_where_it_is_released() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-no-body")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -331,6 +319,7 @@ fn a_node_without_physics_stays_where_it_is_released() -> Outcome {
 
 #[test]
 fn a_node_that_grows_in_a_hand_keeps_its_new_scale() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-scale")?;
     let mut ann = session.join("ann", "cups")?;
     spawn_hand(&mut ann)?;
@@ -344,6 +333,7 @@ thing("Lantern").scale = Vector3(2, 3, 4); await seconds(0.2)"#,
 
 #[test]
 fn closing_the_grip_near_a_cup_grabs_it_and_opening_it_throws() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-by-grip")?;
     let mut ann = session.join("ann", "cups")?;
     // Disable gravity, or the cup would land before the hand reaches it.
@@ -376,6 +366,7 @@ grab('Cup').released.connect(func(_linear, _angular): \
 
 #[test]
 fn a_held_cup_can_switch_hands_and_falls_when_its_last_hand_is_removed() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-passed-over")?;
     let mut ann = session.join("ann", "cups")?;
     // The cup switches only between hands that are close, so both begin their circle together.
@@ -401,6 +392,7 @@ for label in ['hand 1', 'hand 2']:
 
 #[test]
 fn a_node_follows_the_later_of_two_hands_at_one_place_and_returns_to_the_other() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-two-scripted")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
     both[0].run(
@@ -436,6 +428,7 @@ grab("Ball").grab(synced("Hand2")); thing("Hand2").position.y +="#;
 
 #[test]
 fn auto_grab_keeps_a_node_in_whichever_hand_stays_closed() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("grab-two-grips")?;
     let mut ann = session.join("ann", "cups")?;
     ann.run(

@@ -1,6 +1,6 @@
 //! Guests who have modified their game, in a hosted session.
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 /// Defines `level(change)`, which opens a level with a door that only the host may write. `change`
 /// may modify the level before it enters the tree.
@@ -14,6 +14,7 @@ const LEVEL: &str = r#"var level := func(level_name: String, change: Callable) -
 
 #[test]
 fn a_guest_who_opens_a_level_first_cannot_alter_its_protected_nodes() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("guest-declares")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "nothing")?;
     guest.run(&format!(
@@ -46,6 +47,7 @@ thing("Honest/Vault/Bell").label = "rung""#
 
 #[test]
 fn a_scene_that_a_guest_spawns_with_other_settings_is_despawned() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("guest-spawns")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     guest.run(
@@ -63,6 +65,7 @@ spawner().spawn("res://things/thing.tscn", {label = "forged"})"#,
 
 #[test]
 fn a_guest_cannot_become_the_authority_of_a_server_owned_node() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("guest-authority")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     guest.run(
@@ -77,6 +80,7 @@ synced("Rules").request_ownership()"#,
 
 #[test]
 fn a_node_stays_synced_under_a_parent_that_exists_only_on_a_guest() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("guest-parent")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     let add_shelf = r#"var shelf := Node3D.new(); shelf.name = "Shelf"; world.add_child(shelf)"#;
@@ -96,6 +100,7 @@ cup.synced.reparent_synced(shelf); cup.synced.call_synced("ring"); cup.label = "
 
 #[test]
 fn a_burst_of_a_hundred_reparents_is_coalesced_into_a_few_engine_moves() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("guest-reparents")?;
     let [mut host, mut guest] = session.join_all(["host", "guest"], "things")?;
     host.run(r#"var cup := thing("Cup1"); cup.tree_entered.connect(cup.ring)"#)?;

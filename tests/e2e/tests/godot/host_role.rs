@@ -3,6 +3,7 @@
 use synced_harness::{
     Outcome, folder,
     game_session::{GameSession, game_server, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -11,6 +12,7 @@ const GRACE_MS: u32 = 300_000;
 
 #[test]
 fn the_role_and_its_authority_move_when_the_host_is_away_or_killed() -> Outcome {
+    in_lockstep();
     let server = game_server()
         .set("host_rights", true)
         .set("resume_grace_ms", GRACE_MS);
@@ -53,6 +55,7 @@ fn the_role_and_its_authority_move_when_the_host_is_away_or_killed() -> Outcome 
 
 #[test]
 fn a_restarted_game_gets_its_id_and_nodes_back_and_drops_what_it_held() -> Outcome {
+    in_lockstep();
     let session =
         GameSession::begin_with("returning", &game_server().set("resume_grace_ms", GRACE_MS))?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;

@@ -7,6 +7,7 @@ use synced_harness::{
     game_session::{open_players, wait_for_same_tree},
     godot::Godot,
     godot_log,
+    lockstep::in_lockstep,
     player::Player,
     ports::free_udp_port,
     process::Process,
@@ -18,6 +19,7 @@ const EXIT_TIME_MAX: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_guest_joins_a_hosting_game_and_has_fewer_rights_than_the_host() -> Outcome {
+    in_lockstep();
     let [mut ann, mut ben] = host_and_guest("hosting")?;
     assert!(
         ann.get::<bool>("SyncedSession.is_hosting()")?
@@ -41,6 +43,7 @@ fn a_guest_joins_a_hosting_game_and_has_fewer_rights_than_the_host() -> Outcome 
 /// The root node is outside the tree until `_initialize()` has returned.
 #[test]
 fn a_script_that_replaces_the_main_loop_can_host_before_the_first_frame() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("main-loop")?;
     let project = folder::repository().join("tests/godot/e2e");
     let mut command = Godot::find()?.headless(&project, &folder.join("home"))?;
@@ -55,6 +58,7 @@ fn a_script_that_replaces_the_main_loop_can_host_before_the_first_frame() -> Out
 
 #[test]
 fn hosting_on_a_used_port_or_with_a_bad_epsilon_fails_and_joining_still_works() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("port-taken")?;
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "things")?;
     assert!(
@@ -80,6 +84,7 @@ fn hosting_on_a_used_port_or_with_a_bad_epsilon_fails_and_joining_still_works() 
 
 #[test]
 fn quick_start_hosts_in_the_first_game_and_joins_it_in_the_next() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("quick-start")?;
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "things")?;
     let start = format!("SyncedSession.quick_start({{port = {}}})", free_udp_port()?);
@@ -98,6 +103,7 @@ fn quick_start_hosts_in_the_first_game_and_joins_it_in_the_next() -> Outcome {
 
 #[test]
 fn when_the_host_quits_the_guests_session_ends_and_its_scene_remains() -> Outcome {
+    in_lockstep();
     let [ann, mut ben] = host_and_guest("host-quits")?;
     ann.quit()?;
     ben.until("journal.count(\"session_failed\") == 1")?;
@@ -111,6 +117,7 @@ fn when_the_host_quits_the_guests_session_ends_and_its_scene_remains() -> Outcom
 
 #[test]
 fn a_guest_gives_up_on_a_crashed_host_sooner_than_on_a_dedicated_server() -> Outcome {
+    in_lockstep();
     let [ann, mut ben] = host_and_guest("host-crashes")?;
     ann.kill()?;
     ben.until("journal.count(\"session_failed\") == 1")?;
@@ -121,6 +128,7 @@ fn a_guest_gives_up_on_a_crashed_host_sooner_than_on_a_dedicated_server() -> Out
 
 #[test]
 fn a_scene_that_the_host_reloads_is_reset_for_everyone() -> Outcome {
+    in_lockstep();
     let [mut ann, mut ben] = host_and_guest("host-reopens")?;
     let spawn = |label: &str| {
         format!("spawner().spawn(\"res://things/thing.tscn\", {{label = \"{label}\"}})")
@@ -147,6 +155,7 @@ fn a_scene_that_the_host_reloads_is_reset_for_everyone() -> Outcome {
 
 #[test]
 fn a_spawner_can_despawn_all_of_its_nodes() -> Outcome {
+    in_lockstep();
     let [mut ann, mut ben] = host_and_guest("despawn-all")?;
     for player in [&mut ann, &mut ben] {
         player.run(
@@ -167,6 +176,7 @@ fn a_spawner_can_despawn_all_of_its_nodes() -> Outcome {
 
 #[test]
 fn the_host_can_reset_the_world_for_everyone() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("reset-world")?;
     let mut players = two(open_players(
         &Godot::find()?,
@@ -232,6 +242,7 @@ fn the_host_can_reset_the_world_for_everyone() -> Outcome {
 
 #[test]
 fn the_host_sets_the_resume_grace_period() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("host-reconnect")?;
     let mut players = open_players(&Godot::find()?, &folder, &["ann", "ben"], "things")?;
     host_with(&mut players[0], "reconnect_msec = 0")?;
@@ -274,6 +285,7 @@ fn host_with(player: &mut Player, options: &str) -> Outcome<u16> {
 
 #[test]
 fn a_guest_cannot_despawn_a_node_of_a_scene_that_the_host_opens_later() -> Outcome {
+    in_lockstep();
     let [mut ann, mut ben] = host_and_guest("despawned-in-advance")?;
     ben.run(
         "add_synced(\"Door\", Node.new(), {players_can_despawn = true, write_access = 1}); \

@@ -1,6 +1,6 @@
 //! Humanoid models, driven by plain nodes.
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 const PUPPET: &str = "load('res://acts/puppet.gd')";
 const FIRST: &str = "world.get_child(0)";
@@ -28,6 +28,7 @@ fn assert_reaches(player: &mut Player, model: &str) -> Outcome {
 
 #[test]
 fn a_model_looks_the_same_with_any_names_axes_units_and_rest_pose() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("humanoids-rigs")?;
     let mut ann = session.open("ann", "nothing")?;
     add(&mut ann, "null")?;
@@ -61,6 +62,7 @@ fn a_model_looks_the_same_with_any_names_axes_units_and_rest_pose() -> Outcome {
 
 #[test]
 fn a_near_rider_is_never_late_and_a_distant_humanoid_is_solved_less_often() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("humanoids-ride")?;
     let mut ann = session.open("ann", "nothing")?;
     add(&mut ann, "null")?;
@@ -116,6 +118,7 @@ world.set_meta('seen', [near.updates, far.updates, near.wrist_error, lift])"
 
 #[test]
 fn a_humanoid_blinks_and_follows_the_trackers_of_its_fingers_and_face() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("humanoids-face")?;
     let mut ann = session.open("ann", "nothing")?;
     add(&mut ann, &format!("{PUPPET}.variant('unreal')"))?;
@@ -155,6 +158,7 @@ XRServer.add_tracker(hand)"
 
 #[test]
 fn the_copies_for_the_first_person_follow_the_look_and_the_eyes_in_the_same_frame() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("humanoids-first-person")?;
     let mut ann = session.open("ann", "nothing")?;
     add(&mut ann, "null")?;
@@ -187,6 +191,7 @@ world.set_meta('results', results)"
 
 #[test]
 fn spring_bones_fall_onto_their_colliders_at_any_scale_and_rest_with_their_humanoid() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("humanoids-springs")?;
     let mut ann = session.open("ann", "nothing")?;
     for scale in [1.0, 5.0] {

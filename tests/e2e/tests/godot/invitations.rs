@@ -1,7 +1,8 @@
 //! Invitations to rooms and hosted games. Those that aim at a token are in `tokens`.
 
 use synced_harness::{
-    Outcome, code_blocks::CodeBlock, folder, game_session::GameSession, player::Player,
+    Outcome, code_blocks::CodeBlock, folder, game_session::GameSession, lockstep::in_lockstep,
+    player::Player,
 };
 
 const PAGE: &str = "addons/synced_node/docs/invitations.md";
@@ -24,6 +25,7 @@ fn script(text: &str) -> Outcome<String> {
 
 #[test]
 fn a_game_follows_invitations_at_its_start_and_from_any_session() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("invitations")?;
     let (mut ann, mut cat) = (
         session.open("ann", "nothing")?,
@@ -107,6 +109,7 @@ fn a_game_follows_invitations_at_its_start_and_from_any_session() -> Outcome {
 
 #[test]
 fn the_lobby_shows_an_invitation_and_accepts_it_with_the_rooms_password() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("invitations-lobby")?;
     let (mut ann, mut ben) = (session.open("ann", "lobby")?, session.open("ben", "lobby")?);
     for player in [&mut ann, &mut ben] {

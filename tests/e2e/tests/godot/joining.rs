@@ -6,11 +6,13 @@ use synced_harness::{
     Failure, Outcome, folder,
     game_session::{GameSession, game_server, open_players, wait_for_same_tree},
     godot::Godot,
+    lockstep::in_lockstep,
     server::SyncedServer,
 };
 
 #[test]
 fn a_player_of_another_game_or_version_is_refused_with_a_reason() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("refused")?;
     let mut ann = session.open("ann", "things")?;
     for (setting, ours, theirs) in [
@@ -36,6 +38,7 @@ fn a_player_of_another_game_or_version_is_refused_with_a_reason() -> Outcome {
 
 #[test]
 fn connecting_to_a_missing_or_silent_server_fails_with_a_reason() -> Outcome {
+    in_lockstep();
     let silent = UdpSocket::bind("127.0.0.1:0").map_err(Failure::of("a silent port"))?;
     let silent_port = port_of(&silent)?;
     let closed_port =
@@ -57,6 +60,7 @@ fn connecting_to_a_missing_or_silent_server_fails_with_a_reason() -> Outcome {
 
 #[test]
 fn a_retry_finds_a_server_that_starts_later() -> Outcome {
+    in_lockstep();
     let kept = UdpSocket::bind("127.0.0.1:0").map_err(Failure::of("a port"))?;
     let port = port_of(&kept)?;
     let folder = folder::fresh("retry")?;
@@ -82,6 +86,7 @@ fn a_retry_finds_a_server_that_starts_later() -> Outcome {
 
 #[test]
 fn a_wrong_fingerprint_is_refused_and_the_error_names_the_right_one() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("fingerprint")?;
     let mut ann = session.open("ann", "things")?;
     let wrong = format!(
@@ -100,6 +105,7 @@ fn a_wrong_fingerprint_is_refused_and_the_error_names_the_right_one() -> Outcome
 
 #[test]
 fn a_player_can_rejoin_and_sees_the_same_world() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("join-again")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
@@ -120,6 +126,7 @@ fn a_player_can_rejoin_and_sees_the_same_world() -> Outcome {
 
 #[test]
 fn joining_a_world_with_different_node_settings_warns_once() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("other-settings")?;
     let mut ann = session.join("ann", "things")?;
     ann.until("is_settled()")?;
@@ -155,6 +162,7 @@ fn port_of(socket: &UdpSocket) -> Outcome<u16> {
 #[test]
 #[ignore = "the declarations take 13 s at the rate limit"]
 fn a_host_declares_a_scene_of_ten_thousand_nodes() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("joining-large")?;
     let mut ann = session.open("ann", "nothing")?;
     ann.run("ProjectSettings.set_setting('synced_node/tuning/apply_budget_usec', 1_000_000)")?;

@@ -1,7 +1,8 @@
 //! Jumps of a player's head and hands, and of what they hold.
 
 use synced_harness::{
-    Outcome, game_session::GameSession, jumps::assert_jump_is_instant, player::Player,
+    Outcome, game_session::GameSession, jumps::assert_jump_is_instant, lockstep::in_lockstep,
+    player::Player,
 };
 
 const PARTS: &str = "world.parts()";
@@ -25,6 +26,7 @@ fn join(session: &GameSession, name: &str) -> Outcome<Player> {
 
 #[test]
 fn a_head_its_hands_and_what_they_hold_are_not_interpolated_across_jumps() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("jumps")?;
     let (mut ann, mut ben) = (join(&session, "ann")?, join(&session, "ben")?);
     ann.run(GRAB)?;
@@ -38,6 +40,7 @@ fn a_head_its_hands_and_what_they_hold_are_not_interpolated_across_jumps() -> Ou
 
 #[test]
 fn lost_and_undeclared_leaps_are_neither_interpolated_nor_refused() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("lost-jumps")?;
     let (mut ann, mut ben) = (join(&session, "ann")?, join(&session, "ben")?);
     ann.run("world.wear_headset()")?;
@@ -56,6 +59,7 @@ SyncedSession.debug.set_network_conditions({})";
 
 #[test]
 fn a_jump_adds_nothing_to_a_throw() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("jump-throws")?;
     let mut ann = join(&session, "ann")?;
     ann.run("world.wear_headset()")?;

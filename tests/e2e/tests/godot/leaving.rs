@@ -5,6 +5,7 @@ use std::time::Duration;
 use synced_harness::{
     Outcome, folder,
     game_session::{GameSession, game_server, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -15,6 +16,7 @@ const GONE_TIME_MAX: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_player_who_joins_late_sees_what_the_others_see() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("late-joiner")?;
     let mut ann = session.join("ann", "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); await seconds(0.2)")?;
@@ -33,6 +35,7 @@ fn a_player_who_joins_late_sees_what_the_others_see() -> Outcome {
 
 #[test]
 fn leaving_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("leaving")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     settle_in(&mut ben, &mut ann)?;
@@ -44,6 +47,7 @@ fn leaving_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
 
 #[test]
 fn a_crash_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
+    in_lockstep();
     let server = game_server().set("resume_grace_ms", RESUME_GRACE_MSEC);
     let session = GameSession::begin_with("killed", &server)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
@@ -68,6 +72,7 @@ fn a_crash_despawns_a_players_avatar_and_releases_its_other_nodes() -> Outcome {
 
 #[test]
 fn a_persistent_world_survives_killing_its_server() -> Outcome {
+    in_lockstep();
     let world = folder::fresh("kept-world-server")?;
     let options = game_server().set("world_dir", world.display());
     let session = GameSession::begin_with("kept-world", &options)?;
@@ -92,6 +97,7 @@ fn a_persistent_world_survives_killing_its_server() -> Outcome {
 
 #[test]
 fn a_player_whose_process_was_frozen_resumes_its_session() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("resumed")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     settle_in(&mut ben, &mut ann)?;
@@ -115,6 +121,7 @@ fn a_player_whose_process_was_frozen_resumes_its_session() -> Outcome {
 
 #[test]
 fn resuming_after_the_resume_buffer_overflows_signals_skipped_changes() -> Outcome {
+    in_lockstep();
     let options = game_server().set("resume_grace_ms", 120_000);
     let session = GameSession::begin_with("skipped", &options)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;

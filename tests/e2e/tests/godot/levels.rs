@@ -3,6 +3,7 @@
 use synced_harness::{
     Outcome, folder,
     game_session::{GameSession, game_server, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::{Player, all_run},
 };
 
@@ -111,18 +112,21 @@ fn wander(
 
 #[test]
 fn a_hosted_level_lasts_until_its_last_player_leaves() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-hosted")?;
     wander(session, GameSession::connect, false)
 }
 
 #[test]
 fn a_level_of_a_room_lasts_until_its_last_player_leaves() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_with("levels-room", &game_server().set("host_rights", true))?;
     wander(session, enter_room, false)
 }
 
 #[test]
 fn a_level_that_ends_while_a_player_enters_it_starts_anew() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-swap")?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     for (player, level) in [(&mut ann, FOREST), (&mut ben, CAVE)] {
@@ -149,6 +153,7 @@ await player.get_tree().scene_changed; {LEVEL}.{SPAWN}"
 
 #[test]
 fn a_lasting_world_keeps_its_empty_levels_and_applies_their_scene_rules() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("levels-export")?;
     let rules = folder.join("scene_rules.json");
     scene_rules::export(&folder, &rules)?;
@@ -161,6 +166,7 @@ fn a_lasting_world_keeps_its_empty_levels_and_applies_their_scene_rules() -> Out
 
 #[test]
 fn one_call_moves_everyone_even_after_the_host_has_left() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_with("levels-call", &game_server().set("host_rights", true))?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     enter_room(&session, &mut ann)?;
@@ -206,6 +212,7 @@ SyncedSession.level_loader = func(path: String): world.add_child(load(path).inst
 
 #[test]
 fn a_restart_behind_a_loading_screen_keeps_only_the_spawns_of_the_new_round() -> Outcome {
+    in_lockstep();
     let options = game_server().set("host_rights", true);
     let session = GameSession::begin_with("levels-restart", &options)?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
@@ -260,6 +267,7 @@ fn play_round(mut players: [&mut Player; 2], open: &str, level: &str, round: &st
 
 #[test]
 fn players_of_a_hosted_level_may_reload_it_in_any_order() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-reload")?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     for player in [&mut ann, &mut ben] {
@@ -276,6 +284,7 @@ fn players_of_a_hosted_level_may_reload_it_in_any_order() -> Outcome {
 
 #[test]
 fn a_level_may_be_added_before_its_namesake_is_freed() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-namesake")?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     for player in [&mut ann, &mut ben] {
@@ -296,6 +305,7 @@ fn a_level_may_be_added_before_its_namesake_is_freed() -> Outcome {
 
 #[test]
 fn a_viewport_needs_no_setting_and_other_paths_are_reported() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-paths")?;
     let mut both = session.join_all(["ann", "ben"], "nothing")?;
     let level = "player.get_meta(&\"level\")";
@@ -342,6 +352,7 @@ fn sees_guard_walk(player: &mut Player) -> Outcome<f64> {
 
 #[test]
 fn a_guard_walks_on_without_the_host_and_waits_where_the_last_player_left_it() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben, mut cid]) = in_yard("levels-guard")?;
     for guest in [&mut cid, &mut ben] {
         sees_guard_walk(guest)?;
@@ -377,6 +388,7 @@ fn a_guard_walks_on_without_the_host_and_waits_where_the_last_player_left_it() -
 
 #[test]
 fn a_moving_body_stays_where_its_last_player_left_it() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben, mut cid]) = in_yard("levels-raft")?;
     let raft = format!("{LEVEL}.get_node(\"Raft\")");
     let sail = |player: &mut Player| {
@@ -405,7 +417,9 @@ fn a_moving_body_stays_where_its_last_player_left_it() -> Outcome {
     ann.until("journal.count(\"player_left\") == 1")?;
     // After a long frame, Ann claims nothing for a round trip, in which the raft lies still.
     ann.run(&round_trip(700))?;
-    ann.run("player.get_tree().scene_changed.connect(OS.delay_msec.bind(250), CONNECT_ONE_SHOT)")?;
+    ann.run(
+        "player.get_tree().scene_changed.connect(player.delay_msec.bind(250), CONNECT_ONE_SHOT)",
+    )?;
     walk(&mut ann, YARD)?;
     ann.until(&has_stayed)?;
     session.end([cid, ann])
@@ -413,6 +427,7 @@ fn a_moving_body_stays_where_its_last_player_left_it() -> Outcome {
 
 #[test]
 fn a_persistent_room_restarts_a_level_and_keeps_its_saved_score() -> Outcome {
+    in_lockstep();
     let (session, mut players) = in_yard("levels-score")?;
     let restarts = [
         format!("SyncedSession.change_level({YARD})"),
@@ -440,6 +455,7 @@ fn a_persistent_room_restarts_a_level_and_keeps_its_saved_score() -> Outcome {
 
 #[test]
 fn a_saved_score_survives_a_restart_during_a_restart() -> Outcome {
+    in_lockstep();
     let (session, mut players) = in_yard("levels-twice")?;
     players[0].run(&format!("{LEVEL}.value = 9"))?;
     players[1].until(&format!("{LEVEL}.value == 9"))?;
@@ -457,6 +473,7 @@ await seconds(1.0)",
 
 #[test]
 fn players_see_each_other_while_they_share_any_level() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-wings")?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     for (player, levels) in [(&mut ann, &[FOREST][..]), (&mut ben, &[FOREST, YARD])] {
@@ -477,6 +494,7 @@ fn players_see_each_other_while_they_share_any_level() -> Outcome {
 
 #[test]
 fn the_end_of_a_large_level_is_spread_over_frames() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("levels-large")?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);
     for player in [&mut ann, &mut ben] {
@@ -503,12 +521,14 @@ fn the_end_of_a_large_level_is_spread_over_frames() -> Outcome {
 
 #[test]
 fn a_large_level_keeps_what_scripts_do_before_it_is_ready() -> Outcome {
+    in_lockstep();
     let project = crate::testing::empty_project("large-level")?;
     crate::attachments::play_in(&project, "tests/godot/large_level", "waiting")
 }
 
 #[test]
 fn a_newcomer_among_sleepers_gets_their_level() -> Outcome {
+    in_lockstep();
     let session =
         GameSession::begin_with("levels-sleepers", &game_server().set("host_rights", true))?;
     let (mut ann, mut ben) = (start(&session, "ann")?, start(&session, "ben")?);

@@ -3,7 +3,7 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
-    relay::Relay,
+    lockstep::in_lockstep,
 };
 use synced_transport::NetworkConditions;
 
@@ -16,6 +16,7 @@ type Point = (f64, f64, f64);
 
 #[test]
 fn movement_is_interpolated_and_ends_where_the_owner_left_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("live")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;
@@ -75,6 +76,7 @@ fn movement_is_interpolated_and_ends_where_the_owner_left_it() -> Outcome {
 
 #[test]
 fn an_optimistic_move_is_undone_when_another_player_gets_the_node() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("live-denied")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").position = Vector3(1, 2, 3)")?;
@@ -90,6 +92,7 @@ fn an_optimistic_move_is_undone_when_another_player_gets_the_node() -> Outcome {
 
 #[test]
 fn a_moving_node_can_be_given_to_another_player() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("live-passed")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;
@@ -107,15 +110,12 @@ fn a_moving_node_can_be_given_to_another_player() -> Outcome {
 
 #[test]
 fn streams_recover_from_packet_loss_and_no_confirmed_write_is_lost() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("lossy")?;
-    let relay = Relay::start(
-        session.server().address(),
-        NetworkConditions::losing(LOSS),
-        1,
-    )?;
     let mut ann = session.join("ann", "things")?;
     let mut ben = session.open("ben", "things")?;
-    session.connect_by(relay.address(), &mut ben)?;
+    session.connect(&mut ben)?;
+    ben.set_network(NetworkConditions::losing(LOSS))?;
     for player in [&mut ann, &mut ben] {
         player.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
         player.run("Churn.begin(player, world, me, 4.0)")?;
@@ -138,6 +138,7 @@ fn streams_recover_from_packet_loss_and_no_confirmed_write_is_lost() -> Outcome 
 
 #[test]
 fn a_teleport_shows_no_intermediate_positions() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("live-teleport")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;
@@ -161,6 +162,7 @@ fn a_teleport_shows_no_intermediate_positions() -> Outcome {
 
 #[test]
 fn a_live_value_that_is_too_large_is_reported_once_and_arrives_at_rest() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("live-large")?;
     let mut players = session.join_all(["ann", "ben"], "things")?;
     for player in &mut players {

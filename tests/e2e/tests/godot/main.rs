@@ -1,8 +1,9 @@
-//! Tests of the extension in real Godot processes, against a real server, over real sockets.
+//! Tests of the extension in real Godot processes, against a real server.
 //!
 //! Each test starts players from the project `tests/godot/e2e` and sends them GDScript, which can
-//! use the functions in `player/words.gd`. No test asserts a duration. The files of each test's
-//! last run are in `target/runs`.
+//! use the functions in `player/words.gd`. Most begin with `in_lockstep()`, and run on
+//! virtual time. The others need real sockets, threads or devices, and assert no duration. The
+//! files of each test's last run are in `target/runs`.
 
 mod apply;
 mod attachments;
@@ -80,6 +81,7 @@ mod rooms;
 mod saved_worlds;
 mod scene_rules;
 mod scenes;
+mod seeds;
 mod setters;
 mod shared_physics;
 mod single_player;

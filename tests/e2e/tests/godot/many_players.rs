@@ -1,19 +1,17 @@
 //! Many players who change everything at once.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use synced_harness::{
     Outcome,
     game_session::{GameSession, open_players, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::{Player, all_run},
-    relay::Relay,
 };
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
 
 const PLAY_SEC: u32 = 30;
-/// A busy machine slows down frames, which prolongs the run.
-const PLAY_TIME_MAX: Duration = Duration::from_secs(120);
 const CONTESTS: u32 = 10;
 
 /// The ownership changes of each node.
@@ -21,13 +19,14 @@ type Passes = BTreeMap<String, Vec<(u32, u32)>>;
 
 #[test]
 fn four_players_who_change_everything_at_random_see_the_same_tree() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("many-players")?;
     let mut players = session.join_all(["ann", "ben", "cid", "dot"], "things")?;
     for (seed, player) in (1..).zip(&mut players) {
         player.run(&format!("Churn.begin(player, world, {seed}, {PLAY_SEC})"))?;
     }
     for player in &mut players {
-        player.until_within(PLAY_TIME_MAX, "act(\"Churn\").is_done")?;
+        player.until("act(\"Churn\").is_done")?;
     }
     let digest = wait_for_same_tree(&mut players)?;
     assert_all_did_everything(&mut players)?;
@@ -45,15 +44,14 @@ fn four_players_who_change_everything_at_random_see_the_same_tree() -> Outcome {
 
 #[test]
 fn high_latency_players_who_keep_rebuilding_the_tree_converge() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("many-builders")?;
     let network = NetworkConditions::default().with_round_trip(Micros::from_millis(80));
     let names = ["ann", "ben", "cid"];
     let mut players = open_players(session.godot(), session.folder(), &names, "things")?;
-    let mut relays = Vec::new();
     for player in &mut players {
-        let relay = Relay::start(session.server().address(), network, 1)?;
-        session.connect_by(relay.address(), player)?;
-        relays.push(relay);
+        session.connect(player)?;
+        player.set_network(network)?;
     }
     all_run(
         &mut players,
@@ -61,7 +59,7 @@ fn high_latency_players_who_keep_rebuilding_the_tree_converge() -> Outcome {
          act(\"Churn\").weights = [1, 0.5, 1, 0.5, 3, 0.5, 8, 0, 0, 0.5]",
     )?;
     for player in &mut players {
-        player.until_within(PLAY_TIME_MAX, "act(\"Churn\").is_done")?;
+        player.until("act(\"Churn\").is_done")?;
     }
     players.push(session.join("late", "things")?);
     wait_for_same_tree(&mut players)?;
@@ -70,6 +68,7 @@ fn high_latency_players_who_keep_rebuilding_the_tree_converge() -> Outcome {
 
 #[test]
 fn when_four_players_grab_at_once_exactly_one_gets_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("contest")?;
     let mut players = session.join_all(["ann", "ben", "cid", "dot"], "things")?;
     for contest in 1..=CONTESTS {

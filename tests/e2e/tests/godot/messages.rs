@@ -5,6 +5,7 @@ use synced_harness::{
     Outcome,
     bot::Bot,
     game_session::{GAME_NAME, GAME_VERSION, GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
 };
 use synced_protocol::{
@@ -213,6 +214,7 @@ fn peer_1_outlasts_the_host_role_and_guests_reconnect_when_it_is_gone() -> Outco
 
 #[test]
 fn an_rpc_through_the_peer_needs_call_access() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_with("peer-access", &game_server().set("host_rights", true))?;
     let mut players = session.join_all(["ann", "ben", "cat"], "game")?;
     for player in &mut players {

@@ -3,8 +3,8 @@
 use std::{fs, io, os::unix::fs::symlink, path::Path};
 
 use synced_harness::{
-    Failure, Outcome, code_blocks::CodeBlock, folder, godot::Godot, player::Player,
-    ports::free_udp_port,
+    Failure, Outcome, code_blocks::CodeBlock, folder, godot::Godot, lockstep::in_lockstep,
+    player::Player, ports::free_udp_port,
 };
 
 const PAGE: &str = "addons/synced_node/docs/coming_from_multiplayer_synchronizer.md";
@@ -12,6 +12,7 @@ const MAIN: &str = "player.get_node(\"/root/Main\")";
 
 #[test]
 fn the_coin_game_can_be_played_after_each_step_of_its_port() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("migration-guide")?;
     let project = folder.join("coins");
     create_project(&project).map_err(Failure::of(project.display()))?;

@@ -1,11 +1,12 @@
 //! Blocks, kicks and bans from scripts.
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 use crate::grabbing::spawn_hand;
 
 #[test]
 fn a_block_stops_the_trackers_of_empty_hands_and_outlasts_both_games() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("block")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     spawn_hand(&mut ann)?;
@@ -58,6 +59,7 @@ while moving.slice(0, {expected}.size()) != {expected}:
 
 #[test]
 fn a_hosting_game_kicks_and_bans_and_its_saved_world_keeps_the_ban() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("ban")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
     let may_kick = "[1, 2, 3].map(SyncedSession.moderation.can_kick_player)";

@@ -16,6 +16,7 @@ use synced_harness::{
     folder,
     game_session::{GameSession, game_server, open_players},
     godot::Godot,
+    lockstep::in_lockstep,
     player::Player,
     process::Process,
     server, setup,
@@ -67,6 +68,7 @@ void tick(uint64_t session_time_usec) {
 
 #[test]
 fn the_guides_mod_is_enforced_until_it_is_replaced() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-in-c")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
@@ -85,6 +87,7 @@ fn the_guides_mod_is_enforced_until_it_is_replaced() -> Outcome {
 
 #[test]
 fn the_same_rules_hold_in_rust() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-in-rust")?;
     let rules = build(&zig, &folder.join("rules.rs"), &code("rust", "on_propose")?)?;
@@ -96,6 +99,7 @@ fn the_same_rules_hold_in_rust() -> Outcome {
 
 #[test]
 fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-hosted")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
@@ -130,6 +134,7 @@ fn a_hosting_game_runs_mods_in_order_and_prints_their_output() -> Outcome {
 
 #[test]
 fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-predicting")?;
     let rules = build(&zig, &folder.join("rules.c"), &code("c", "on_propose")?)?;
@@ -162,6 +167,7 @@ fn a_player_running_the_same_mod_predicts_the_servers_decision() -> Outcome {
 
 #[test]
 fn the_demos_compiled_mods_match_their_sources() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let project = folder::repository().join("godot_project/mods");
     let folder = folder::fresh("mods-of-the-demo")?;
@@ -181,6 +187,7 @@ fn the_demos_compiled_mods_match_their_sources() -> Outcome {
 
 #[test]
 fn a_mod_can_trigger_a_celebration_and_dim_the_lamp_without_a_proposal() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-that-act")?;
     let source = code("c", "on_event")?.replace("Main/Lamp", "Player/World/Lamp");
@@ -200,6 +207,7 @@ fn a_mod_can_trigger_a_celebration_and_dim_the_lamp_without_a_proposal() -> Outc
 
 #[test]
 fn a_tick_that_always_fails_is_logged_once() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-without-end")?;
     let rules = build(&zig, &folder.join("rules.c"), ENDLESS_TICK)?;
@@ -217,6 +225,7 @@ fn a_tick_that_always_fails_is_logged_once() -> Outcome {
 
 #[test]
 fn a_mod_can_be_tested_against_a_stored_session() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-tested")?;
     let world = folder.join("world");
@@ -254,6 +263,7 @@ fn a_mod_can_be_tested_against_a_stored_session() -> Outcome {
 
 #[test]
 fn a_running_mod_is_recompiled_when_its_source_changes() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-running")?;
     let source = folder.join("rules.c");
@@ -281,6 +291,7 @@ fn a_running_mod_is_recompiled_when_its_source_changes() -> Outcome {
 
 #[test]
 fn the_guides_dealer_deals_hidden_hands_and_a_draw_is_not_predicted() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-dealing")?;
     let cards = build(&zig, &folder.join("cards.c"), &code("c", "shuffle")?)?;
@@ -331,6 +342,7 @@ fn the_guides_dealer_deals_hidden_hands_and_a_draw_is_not_predicted() -> Outcome
 
 #[test]
 fn a_hosting_game_runs_the_dealer_in_rust() -> Outcome {
+    in_lockstep();
     let zig = setup::path("mods")?;
     let folder = folder::fresh("mods-dealing-hosted")?;
     let cards = build(&zig, &folder.join("cards.rs"), &code("rust", "shuffle")?)?;

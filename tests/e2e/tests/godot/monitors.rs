@@ -1,11 +1,12 @@
 //! The performance monitors, as the editor's debugger and a game read them.
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 const GROUP: &str = "synced_node/";
 
 #[test]
 fn monitors_show_the_streams_during_a_session() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("monitors")?;
     let mut ann = session.open("ann", "things")?;
     assert_eq!(
@@ -24,8 +25,7 @@ fn monitors_show_the_streams_during_a_session() -> Outcome {
     assert_eq!(read(&mut ann, "synced_node/capture_hz")?, 0.0);
 
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
-    // Sampling once per frame would give 60 Hz. Even a busy machine must clearly exceed that.
-    ann.until(&above("capture_hz", 150.0))?;
+    ann.until(&above("capture_hz", 950.0))?;
     ann.until(&above("bits_per_sample", 10.0))?;
     ann.until(&above("capture_interval_p99", 0.0009))?;
     ben.until(&above("playout_delay", 0.0099))?;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use synced_harness::{
     Outcome,
     game_session::GameSession,
-    player::{Player, all_run, failure_of_timing},
-    relay::Relay,
+    lockstep::in_lockstep,
+    player::{Player, all_run},
 };
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
@@ -19,6 +19,7 @@ type Seen = BTreeMap<String, Vec<f64>>;
 
 #[test]
 fn a_teleport_by_half_a_meter_is_never_interpolated() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-teleport")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -65,6 +66,7 @@ for frame in range(1, 181):
 
 #[test]
 fn a_node_that_is_moved_and_shown_in_one_frame_appears_at_its_new_position() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-lanes")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -90,7 +92,7 @@ var versions := {"Runner": {}, "Car": {}}
 for frame in range(1, 101):
 	await player.get_tree().process_frame
 	for path in ["Flying", "Called", "Runner"]: world.get_node(path).position.y += 0.02
-	world.get_node("Car").position.y = Time.get_ticks_usec() * 30e-6
+	world.get_node("Car").position.y = SyncedSession._get_ticks_usec() * 30e-6
 	if frame > 5: world.get_node("Car").process_priority = frame
 	# The confirmation of the initial rest may still be on its way before that.
 	if frame >= 40:
@@ -108,9 +110,7 @@ world.set_meta("versions", versions.values().map(func(it): return it.size()))"#,
     )?;
     let [runner, car]: [u32; 2] = ann.get(r#"world.get_meta("versions")"#)?;
     assert_eq!(runner, 1, "steady motion went through the log");
-    // A stall within a frame makes one step of a fast node look like a jump. The fault would send
-    // all 60 steps.
-    assert!(car <= 40, "{car} steps of the car went through the log");
+    assert_eq!(car, 1, "fast motion went through the log");
     ben.until(r#"world.get_node("Called").process_priority == 5"#)?;
     for (name, behind) in seen(&mut ben)? {
         assert!(largest(&behind) < 0.01, "{name} was behind: {behind:?}");
@@ -120,6 +120,7 @@ world.set_meta("versions", versions.values().map(func(it): return it.size()))"#,
 
 #[test]
 fn a_child_that_is_shown_while_its_parent_jumps_appears_at_the_new_position() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-child")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -148,6 +149,7 @@ world.watch("Model", func(): return model.process_priority * 20 - model.global_p
 
 #[test]
 fn a_body_stays_where_its_owner_freezes_and_moves_it_just_after_it_rests() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-freeze")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -173,6 +175,7 @@ for ball in names:
 
 #[test]
 fn angles_and_hues_take_the_shortest_path_when_they_wrap() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-angles")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -211,6 +214,7 @@ world.watch("Hue", func(): return absf(angle_difference(hue.modulate.h * TAU, 0.
 
 #[test]
 fn with_physics_interpolation_nodes_are_drawn_where_the_extension_puts_them() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-interpolation")?;
     let [mut ann, mut ben] = stage(
         &session,
@@ -252,12 +256,11 @@ for path in {paths}:
 
 #[test]
 fn session_time_and_platforms_advance_by_even_steps_in_physics_ticks() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("motion-ticks")?;
     let [mut ann, mut ben] = stage(
         &session,
-        // The delay must cover the stalls of a busy machine, which are uneven steps too.
-        r#"SyncedSession.playout_delay_min_msec = 200
-world.add("Lift", AnimatableBody3D.new(), ["position"])
+        r#"world.add("Lift", AnimatableBody3D.new(), ["position"])
 world.add("Raft", AnimatableBody2D.new(), ["position"])"#,
     )?;
     ann.run(
@@ -276,36 +279,26 @@ world.watch_ticks("Time", func(): return (SyncedSession.get_session_time_usec() 
 world.watch_ticks("Lift", func(): return stage.get_node("Lift").position.y / 0.02)
 world.watch_ticks("Raft", func(): return stage.get_node("Raft").position.x / 2.0)"#,
     )?;
-    let is_even = |values: &[f64]| {
-        let changes = values.windows(3);
+    ben.until("world.seen.Time.size() > 300")?;
+    for (name, values) in seen(&mut ben)? {
+        // The clocks settle during the first second.
+        let changes = values[60..].windows(3);
         let changes = changes.map(|triple| (triple[2] - 2.0 * triple[1] + triple[0]).abs());
         // At 72 fps, using the frame's time would make two of every five steps uneven.
-        let uneven = changes.filter(|change| *change > 0.2).count();
-        uneven < values.len() / 5 && largest(values) > values[0] + 180.0
-    };
-    // That fault would show in every stretch of ticks, and a sender's stalls only in some.
-    let mut uneven = Seen::new();
-    for ticks in (300..=6_000).step_by(300) {
-        ben.until(&format!("world.seen.Time.size() > {ticks}"))?;
-        uneven = seen(&mut ben)?;
-        // The clocks settle during the first second.
-        uneven.retain(|_, values| !values[60..].windows(240).any(is_even));
-        if uneven.is_empty() {
-            break;
-        }
-    }
-    if !uneven.is_empty() {
-        let message = format!("the steps are uneven: {uneven:?}");
-        return Err(failure_of_timing([&mut ann, &mut ben], message)?);
+        let is_even = largest(&Vec::from_iter(changes)) < 0.2;
+        assert!(
+            is_even && largest(&values) > values[0] + 290.0,
+            "{name}: {values:?}"
+        );
     }
     session.end([ann, ben])
 }
 
 #[test]
 fn impulses_of_a_distant_player_move_bodies_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("motion-pushes")?;
     let distant = NetworkConditions::default().with_round_trip(Micros::from_millis(80));
-    let relay = Relay::start(session.server().address(), distant, 1)?;
     let mut both = open_stage(
         &session,
         r#"world.add_child(world.boxed(StaticBody3D.new(), Vector3(0, -0.5, 0), Vector3(40, 1, 40)))
@@ -316,7 +309,8 @@ world.add("Puck", world.drifting(RigidBody2D.new()), ["transform"])"#,
     )?;
     let [ann, ben] = &mut both;
     session.connect(ann)?;
-    session.connect_by(relay.address(), ben)?;
+    session.connect(ben)?;
+    ben.set_network(distant)?;
     ann.run(r#"world.get_node("Target").linear_velocity = Vector3(1, 0, 0)"#)?;
     ben.until(r#"world.get_node("Target").position.x > 1.0"#)?;
     ben.run(

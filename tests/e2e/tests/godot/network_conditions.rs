@@ -3,6 +3,7 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::{Player, all_run},
 };
 
@@ -14,6 +15,7 @@ const SEND_BULK: &str =
 
 #[test]
 fn latency_loss_and_bandwidth_affect_only_the_player_who_sets_them() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("conditioner")?;
     let mut both = session.join_all(["ann", "ben"], "things")?;
 
@@ -44,6 +46,7 @@ fn latency_loss_and_bandwidth_affect_only_the_player_who_sets_them() -> Outcome 
 
 #[test]
 fn a_session_is_lost_in_an_outage_and_resumes_after_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("conditioner-outage")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("SyncedSession.debug.simulate_outage(600_000); thing(\"Board\").label = \"late\"")?;

@@ -1,10 +1,13 @@
 //! What the end of a session leaves to its handlers, and to the next session.
 
 use serde_json::{Value, json};
-use synced_harness::{Outcome, code_blocks::CodeBlock, game_session::GameSession};
+use synced_harness::{
+    Outcome, code_blocks::CodeBlock, game_session::GameSession, lockstep::in_lockstep,
+};
 
 #[test]
 fn the_next_session_starts_with_the_scene_from_before_the_last() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("next-session")?;
     let mut ann = session.join("ann", "things")?;
     let mut ben = session.open("ben", "things")?;
@@ -51,6 +54,7 @@ synced('Cup3').public_visibility = false; SyncedSession.leave()",
 
 #[test]
 fn only_a_guest_who_hosts_continues_the_world_of_a_host_who_has_quit() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("next-host")?;
     let [mut ann, mut ben, mut cleo, mut dan] =
         session.join_all(["ann", "ben", "cleo", "dan"], "things")?;

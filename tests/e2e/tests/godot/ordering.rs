@@ -1,11 +1,14 @@
 //! Every player sees writes, calls, spawns and ownership changes in the order of the script.
 
-use synced_harness::{Failure, Outcome, game_session::GameSession, player::Player};
+use synced_harness::{
+    Failure, Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player,
+};
 
 const PURSE: &str = "\"res://things/purse.tscn\"";
 
 #[test]
 fn a_call_sees_the_writes_and_spawns_before_it_and_no_later_write_to_its_node() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("order-calls")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run(&format!(
@@ -30,6 +33,7 @@ count.call(); purse(\"First\").coins = 7"
 
 #[test]
 fn a_reported_write_to_one_node_arrives_before_the_next_operation_on_another() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("order-signals")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ben.run("synced(\"First\").request_ownership()")?;
@@ -62,6 +66,7 @@ set_coins.call(6)"
 
 #[test]
 fn one_shot_effects_play_once_for_every_player() -> Outcome {
+    in_lockstep();
     const TURNS: u32 = 3;
     let session = GameSession::begin("order-effects")?;
     let mut ann = session.open("ann", "nothing")?;
@@ -106,6 +111,7 @@ await seconds(0.2)",
 
 #[test]
 fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("order-successor")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
     let animation = r#"world.get_node("Actor/AnimationPlayer")"#;
@@ -126,7 +132,7 @@ fn a_late_transition_to_a_queued_animation_does_not_stop_a_newer_animation() -> 
     ben.run(&format!(
         r#"var stall := func() -> void:
 	FileAccess.open({stalled:?}, FileAccess.WRITE).close()
-	while not FileAccess.file_exists({file:?}): OS.delay_msec(5)
+	while not FileAccess.file_exists({file:?}): player.delay_msec(5)
 	{animation}.advance(11.0)
 var hook := Timer.new(); hook.timeout.connect(stall, CONNECT_ONE_SHOT)
 world.add_child(hook); hook.start(0.001)"#
@@ -148,6 +154,7 @@ world.add_child(hook); hook.start(0.001)"#
 
 #[test]
 fn a_write_just_before_another_player_takes_the_node_causes_no_error() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("order-snatch")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership()")?;
@@ -183,6 +190,7 @@ fn wait_for_end(player: &mut Player, turn: u32) -> Outcome {
 
 #[test]
 fn a_call_arrives_after_earlier_pooling_and_teleports() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("order-pool")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     ann.run(

@@ -4,6 +4,7 @@ use synced_harness::{
     Outcome,
     bot::Bot,
     game_session::{GAME_NAME, GAME_VERSION, GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::{Player, all_run},
 };
 use synced_protocol::{
@@ -18,6 +19,7 @@ const PUSH: &str = "world.ball.linear_velocity = Vector3(3, 0, 0)";
 
 #[test]
 fn a_return_confirms_what_only_the_receivers_copy_has_met() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("outcomes-return")?;
     let mut players = join_with_latency(&session)?;
     let [ann, ben] = &mut players;
@@ -31,6 +33,7 @@ fn a_return_confirms_what_only_the_receivers_copy_has_met() -> Outcome {
 
 #[test]
 fn a_push_and_a_paddle_are_touches_and_a_late_joiner_learns_the_last() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("outcomes-paddle")?;
     let mut players = join_with_latency(&session)?;
     players[1].run("synced('Paddle').request_ownership()")?;
@@ -45,6 +48,7 @@ fn a_push_and_a_paddle_are_touches_and_a_late_joiner_learns_the_last() -> Outcom
 
 #[test]
 fn without_a_session_each_stroke_counts_and_lasting_contact_is_one_hit() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("outcomes-alone")?;
     let mut alone = [session.open("ann", "pitch")?];
     alone[0].until("world.ball.sleeping")?;
@@ -65,6 +69,7 @@ world.ball.gravity_scale = 1.0; world.ball.linear_velocity = Vector3(-0.5, 0, 3)
 
 #[test]
 fn each_serve_of_a_frozen_ball_is_a_touch_and_repeats_no_old_hit() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("outcomes-serve")?;
     let mut alone = [session.join("ann", "pitch")?];
     alone[0].run(

@@ -3,10 +3,12 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
 };
 
 #[test]
 fn a_scene_node_is_freed_for_everyone_unless_another_player_owns_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-free")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").queue_free()")?;
@@ -30,6 +32,7 @@ fn a_scene_node_is_freed_for_everyone_unless_another_player_owns_it() -> Outcome
 
 #[test]
 fn a_plain_reparent_is_reverted_and_the_error_names_the_alternative() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-reparent")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
@@ -46,6 +49,7 @@ fn a_plain_reparent_is_reverted_and_the_error_names_the_alternative() -> Outcome
 
 #[test]
 fn a_spawn_sets_the_transform_exported_variables_and_listed_properties() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-spawn")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "purses")?;
     let name: String = ben.get(
@@ -67,6 +71,7 @@ fn a_spawn_sets_the_transform_exported_variables_and_listed_properties() -> Outc
 
 #[test]
 fn a_misspelled_property_is_reported_once() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-misspelt")?;
     let [mut ann] = session.join_all(["ann"], "things")?;
     ann.run(
@@ -83,6 +88,7 @@ fn a_misspelled_property_is_reported_once() -> Outcome {
 
 #[test]
 fn a_subproperty_without_its_node_gets_the_right_path_as_a_hint() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-subproperty")?;
     let [mut ann] = session.join_all(["ann"], "nothing")?;
     ann.run(
@@ -95,6 +101,7 @@ fn a_subproperty_without_its_node_gets_the_right_path_as_a_hint() -> Outcome {
 
 #[test]
 fn adding_a_spawnable_scene_with_add_child_is_reported() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-add")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
@@ -107,6 +114,7 @@ fn adding_a_spawnable_scene_with_add_child_is_reported() -> Outcome {
 
 #[test]
 fn moving_a_live_node_without_owning_it_is_reported_and_reverted() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-move")?;
     let [ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ben.run("await seconds(0.5); thing(\"Cup1\").position = Vector3(5, 5, 5)")?;
@@ -119,6 +127,7 @@ fn moving_a_live_node_without_owning_it_is_reported_and_reverted() -> Outcome {
 
 #[test]
 fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-pool")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cargo")?;
     ben.run(
@@ -157,6 +166,7 @@ fn a_pooled_scene_disappears_for_everyone_and_returns_with_its_name() -> Outcome
 
 #[test]
 fn each_unreplicated_tree_change_reports_one_error() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("own-local")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     // Code that runs on every machine may rename nodes.

@@ -1,6 +1,8 @@
 //! `SyncedMultiplayerPeer` starts and ends its session as a game's menus expect.
 
-use synced_harness::{Outcome, game_session::GameSession, ports::free_udp_port};
+use synced_harness::{
+    Outcome, game_session::GameSession, lockstep::in_lockstep, ports::free_udp_port,
+};
 
 const CONNECTED: &str = "world.has(\"connected_to_server\")";
 const FAILED: &str = "world.has(\"connection_failed\")";
@@ -14,6 +16,7 @@ fn has_ended(code: &str) -> String {
 
 #[test]
 fn matches_follow_each_other_at_once_and_a_kick_frees_the_only_seat() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("peer-matches")?;
     let open = |name| session.open(name, "game");
     let (mut ann, mut ben, mut cat) = (open("ann")?, open("ben")?, open("cat")?);
@@ -70,6 +73,7 @@ fn matches_follow_each_other_at_once_and_a_kick_frees_the_only_seat() -> Outcome
 
 #[test]
 fn a_room_gets_the_peer_1_that_was_asked_for_and_no_wait_is_endless() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("peer-roles")?;
     let open = |name| session.open(name, "game");
     let (mut ann, mut ben, mut cat) = (open("ann")?, open("ben")?, open("cat")?);
@@ -107,6 +111,7 @@ fn a_room_gets_the_peer_1_that_was_asked_for_and_no_wait_is_endless() -> Outcome
 
 #[test]
 fn an_attempt_fails_if_the_host_has_just_closed_or_if_it_ends_before_a_poll() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("peer-late")?;
     let (mut ann, mut ben) = (session.open("ann", "game")?, session.open("ben", "game")?);
     let port = free_udp_port()?;

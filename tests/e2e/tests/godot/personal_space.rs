@@ -1,11 +1,14 @@
 //! Avatars that come too close fade out, and those of blocked players are gone.
 
-use synced_harness::{Outcome, folder, game_session::GameSession, godot::Godot, player::Player};
+use synced_harness::{
+    Outcome, folder, game_session::GameSession, godot::Godot, lockstep::in_lockstep, player::Player,
+};
 
 const AVATARS: &str = "world.get_node('SyncedAvatar')";
 
 #[test]
 fn heads_bodies_and_hands_intrude_but_a_handshake_does_not() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("personal-space")?;
     let (mut ann, mut ben) = (
         session.join("ann", "avatars")?,
@@ -81,6 +84,7 @@ fn heads_bodies_and_hands_intrude_but_a_handshake_does_not() -> Outcome {
 
 #[test]
 fn a_blocked_avatar_is_hidden_and_touches_nothing_also_after_its_player_rejoins() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("blocked-avatar")?;
     let (mut ann, mut ben) = (
         session.join("ann", "avatars")?,
@@ -119,6 +123,7 @@ fn a_blocked_avatar_is_hidden_and_touches_nothing_also_after_its_player_rejoins(
 /// `SYNCED_NODE_RENDERER=mobile` selects a renderer that takes much longer to start without a GPU.
 #[test]
 fn the_fade_shows_in_the_pixels_of_every_kind_of_material() -> Outcome {
+    in_lockstep();
     let (folder, repository) = (folder::fresh("fade")?, folder::repository());
     let mut command = Godot::find()?.drawing(
         Some(&repository.join("scripts/with-display")),

@@ -6,6 +6,7 @@ use synced_harness::{
     code_blocks::CodeBlock,
     folder,
     game_session::{GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
     setup,
 };
@@ -66,6 +67,7 @@ pub(crate) fn play(player: &mut Player) -> Outcome {
 
 #[test]
 fn an_account_has_its_data_on_two_devices_and_after_a_crash_of_the_server() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("player-data-files")?;
     let token = tokens::signed(&folder, "synced token player --player ann")?;
     let options = game_server()
@@ -101,6 +103,7 @@ fn an_account_has_its_data_on_two_devices_and_after_a_crash_of_the_server() -> O
 
 #[test]
 fn the_first_call_after_a_join_finds_the_data_and_the_values_of_its_time() -> Outcome {
+    in_lockstep();
     let options = game_server().set("host_rights", true);
     let session = GameSession::begin_with("player-data-calls", &options)?;
     let mut ann = session.open("ann", "nothing")?;
@@ -137,6 +140,7 @@ synced('Round').get_parent().finished.connect(func(is_in_order: bool) -> void:
 
 #[test]
 fn a_guest_and_a_lone_player_keep_their_data_on_the_device() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("player-data-hosted")?;
     let (mut host, mut guest) = (start(&session, "host")?, start(&session, "guest")?);
     play(&mut host)?;
@@ -174,6 +178,7 @@ fn a_guest_and_a_lone_player_keep_their_data_on_the_device() -> Outcome {
 
 #[test]
 fn a_mod_pays_once_and_a_modified_host_cannot_pay_itself() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("player-data-mod-files")?;
     let source = CodeBlock::in_language(PAGE, "c", "get_player_data")?.code;
     let rules = mods::build(&setup::path("mods")?, &folder.join("mine.c"), &source)?;

@@ -3,13 +3,15 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, game_server, wait_for_same_tree},
-    player::{Player, failure_of_timing},
+    lockstep::in_lockstep,
+    player::Player,
 };
 
 const GRIP: &str = "Transform3D(Basis(Vector3.UP, 1.0), Vector3(0.1, 0, 0.5))";
 
 #[test]
 fn a_hand_is_predicted_up_to_the_limit_in_frames_and_is_measured_in_physics_ticks() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("prediction")?;
     let ann = join_with_hand(&session)?;
     for (name, settings, lead_msec) in [
@@ -34,6 +36,7 @@ fn a_hand_is_predicted_up_to_the_limit_in_frames_and_is_measured_in_physics_tick
 
 #[test]
 fn a_grabbed_body_or_node_is_in_the_predicted_hand_until_it_is_released() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("prediction-grab")?;
     let mut ann = join_with_hand(&session)?;
     let mut ben = watch(&session, "ben", "pass")?;
@@ -53,31 +56,29 @@ fn a_grabbed_body_or_node_is_in_the_predicted_hand_until_it_is_released() -> Out
 
 #[test]
 fn a_node_blends_into_the_hand_and_out_of_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("prediction-blend")?;
     let mut ann = join_with_hand(&session)?;
     let mut ben = watch(&session, "ben", "pass")?;
     let last_step = |list| format!("HandWatcher.last_step(act(\"HandWatcher\").{list})");
-    let mut steps = Vec::new();
-    // A stall of the machine can skip a blend. Without one, each step is about 75 mm.
-    // If the blend ends exactly with a frame, its last step is 2% of 0.9 m.
-    while !steps.last().is_some_and(|step| *step < 0.025) {
-        if steps.len() == 30 {
-            let message = format!("the node snaps by {steps:?} m");
-            return Err(failure_of_timing([&mut ann, &mut ben], message)?);
-        }
+    for _ in 0..3 {
         watch_object(&mut ben, "Lantern")?;
         grab(&mut ann, "Lantern")?;
         until_usual(&mut ben, "slips", 0.0, 0.002)?;
         let into: f64 = ben.get(&last_step("slips"))?;
         ann.run("grab(\"Lantern\").release()")?;
         until_usual(&mut ben, "displacements", 0.0, 1e-6)?;
-        steps.push(into.max(ben.get(&last_step("displacements"))?));
+        let step = into.max(ben.get(&last_step("displacements"))?);
+        // Without a blend, the step is about 75 mm. With one, it is at most 4% of 0.9 m and the
+        // rotation's part, depending on where the blend ends between two frames.
+        assert!(step < 0.045, "the node snaps by {step} m");
     }
     session.end([ann, ben])
 }
 
 #[test]
 fn a_node_that_a_script_moves_with_a_hand_is_in_it_until_the_script_stops() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("prediction-script")?;
     let mut ann = join_with_hand(&session)?;
     let mut ben = watch(&session, "ben", "pass")?;
@@ -95,6 +96,7 @@ fn a_node_that_a_script_moves_with_a_hand_is_in_it_until_the_script_stops() -> O
 
 #[test]
 fn a_late_joiner_on_the_smallest_budget_sees_a_body_in_its_hand() -> Outcome {
+    in_lockstep();
     let options = game_server().set("player_bandwidth", 8_000);
     let session = GameSession::begin_with("prediction-budget", &options)?;
     let mut ann = join_with_hand(&session)?;

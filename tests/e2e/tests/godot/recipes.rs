@@ -3,7 +3,9 @@
 
 use std::fs;
 
-use synced_harness::{Failure, Outcome, game_session::GameSession, server::ServerOptions};
+use synced_harness::{
+    Failure, Outcome, game_session::GameSession, lockstep::in_lockstep, server::ServerOptions,
+};
 
 use crate::{attachments::play_in, testing::avatar_project};
 
@@ -11,6 +13,7 @@ const SOURCE: &str = "tests/godot/recipes";
 
 #[test]
 fn every_recipe_works_for_a_hosting_game_a_guest_and_a_late_joiner() -> Outcome {
+    in_lockstep();
     play_in(&avatar_project("recipes-hosted")?, SOURCE, "play")
 }
 
@@ -26,6 +29,7 @@ fn every_recipe_outlasts_a_sleep_in_a_room() -> Outcome {
 
 #[test]
 fn every_recipe_outlasts_a_sleep_of_a_hosting_game() -> Outcome {
+    in_lockstep();
     play_in(&avatar_project("recipes-hosted-sleep")?, SOURCE, "sleep")
 }
 

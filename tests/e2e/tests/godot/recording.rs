@@ -2,13 +2,16 @@
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
-use synced_harness::{Failure, Outcome, game_session::GameSession, player::Player};
+use synced_harness::{
+    Failure, Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player,
+};
 
 /// Two seconds at 1 kHz. At one sample per frame, this would take half a minute.
 const SAMPLES: usize = 2_000;
 
 #[test]
 fn a_played_recording_gives_the_same_samples_at_the_same_times() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("recording")?;
     let mut ann = session.join("ann", "hands")?;
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
@@ -39,6 +42,7 @@ fn a_played_recording_gives_the_same_samples_at_the_same_times() -> Outcome {
 
 #[test]
 fn a_full_disk_ends_a_recording_with_a_signal() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("recording-disk-full")?;
     let mut ann = session.join("ann", "hands")?;
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;
@@ -55,6 +59,7 @@ fn a_full_disk_ends_a_recording_with_a_signal() -> Outcome {
 
 #[test]
 fn a_recording_that_cannot_start_returns_an_error() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("recording-refused")?;
     let mut ann = session.join("ann", "hands")?;
     ann.run("spawner().spawn(\"res://things/hand.tscn\", {label = \"hand\"})")?;

@@ -3,11 +3,13 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
 #[test]
 fn writing_another_players_node_is_rejected_and_undone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("not-owner")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"mine\"")?;
@@ -51,6 +53,7 @@ fn writing_another_players_node_is_rejected_and_undone() -> Outcome {
 
 #[test]
 fn proposals_for_a_missing_node_are_rejected() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("missing-node")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("spawner().spawn(\"res://things/thing.tscn\", {label = \"new\"})")?;
@@ -68,6 +71,7 @@ fn proposals_for_a_missing_node_are_rejected() -> Outcome {
 
 #[test]
 fn an_unsupported_value_is_rejected_with_a_reason_and_undone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("unsupported-values")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("thing(\"Board\").value = \"good\"")?;
@@ -113,6 +117,7 @@ var label := \"\"
 
 #[test]
 fn an_unsupported_property_does_not_stop_the_others_from_syncing() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("odd-properties")?;
     let mut players = session.join_all(["ann", "ben"], "things")?;
     let script = serde_json::Value::from(ODD);
@@ -153,6 +158,7 @@ fn an_unsupported_property_does_not_stop_the_others_from_syncing() -> Outcome {
 
 #[test]
 fn an_oversized_transaction_is_rejected_as_too_large() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("too-large")?;
     let mut ann = session.join("ann", "things")?;
     let before = wait_for_same_tree(std::slice::from_mut(&mut ann))?;
@@ -172,6 +178,7 @@ fn an_oversized_transaction_is_rejected_as_too_large() -> Outcome {
 
 #[test]
 fn a_guest_is_told_of_each_refusal_once_and_the_advice_works() -> Outcome {
+    in_lockstep();
     crate::attachments::play("refusals")
 }
 

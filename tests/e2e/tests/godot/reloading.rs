@@ -3,11 +3,13 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::all_run,
 };
 
 #[test]
 fn a_scene_that_the_host_reloads_can_spawn_and_call_in_the_same_frame() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("reload-spawn")?;
     let mut both = session.join_all(["host", "guest"], "nothing")?;
     // The level is below a plain node, as it is below the tree's root in a game.
@@ -36,6 +38,7 @@ synced("Holder/World/First").call_synced("greet")"#
 
 #[test]
 fn carried_nodes_outlive_a_plain_node_that_every_player_frees() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("freed-plain-carrier")?;
     let mut both = session.join_all(["ann", "ben"], "things")?;
     all_run(

@@ -7,6 +7,7 @@ use synced_e2e::browser::Browser;
 use synced_harness::{
     Outcome,
     game_session::{GAME_NAME, GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
     voice::SoundServer,
 };
@@ -24,6 +25,7 @@ fn report(reporter: &mut Player, id: i64) -> Outcome<String> {
 
 #[test]
 fn a_hosted_game_has_no_operator() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("reports-hosted")?;
     let mut ann = session.join("ann", "nothing")?;
     let mut ben = session.open("ben", "nothing")?;
@@ -38,6 +40,7 @@ fn a_hosted_game_has_no_operator() -> Outcome {
 
 #[test]
 fn a_banned_player_reports_the_host_also_after_a_refused_join() -> Outcome {
+    in_lockstep();
     let options = game_server().set("host_rights", true);
     let session = GameSession::begin_with("reports-banned", &options)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;

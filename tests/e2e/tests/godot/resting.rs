@@ -3,6 +3,7 @@
 use synced_harness::{
     Failure, Outcome,
     game_session::{GameSession, game_server, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -65,6 +66,7 @@ fn node(name: &str) -> String {
 
 #[test]
 fn an_idle_frame_visits_no_sleeping_body_and_no_resting_transform() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("resting-idle", "range(300), ['Post', 'Ball']")?;
     fill(
         &mut players,
@@ -79,6 +81,7 @@ fn an_idle_frame_visits_no_sleeping_body_and_no_resting_transform() -> Outcome {
 
 #[test]
 fn a_resting_transform_is_sent_when_it_moves_and_its_listener_is_hidden() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben]) = begin("resting-posts", "[0], ['Post']")?;
     let post = node("Post0");
     ann.run(&format!(
@@ -117,6 +120,7 @@ copy.free()"
 
 #[test]
 fn a_guest_claims_a_dormant_body_by_a_push_but_not_by_the_hosts_collision() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin(
         "resting-pushes",
         "range(2), ['Ball'], {confirm_contacts = true}",
@@ -149,6 +153,7 @@ fn a_guest_claims_a_dormant_body_by_a_push_but_not_by_the_hosts_collision() -> O
 
 #[test]
 fn a_large_level_is_read_in_every_frame_and_every_short_change_arrives() -> Outcome {
+    in_lockstep();
     const CRATES: u64 = 2_000;
     let (session, [mut ann, mut ben]) = begin("resting-exact", "range(2000), ['Crate']")?;
     wait_for_binding(&mut ann, CRATES)?;
@@ -177,6 +182,7 @@ fn a_large_level_is_read_in_every_frame_and_every_short_change_arrives() -> Outc
 
 #[test]
 fn a_short_change_arrives_from_a_node_that_waits_for_its_binding() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben]) = begin("resting-waiting", "[], []")?;
     ben.run("Warehouse.fill(world, range(2000), ['Crate'])")?;
     ann.run(
@@ -191,6 +197,7 @@ for it in world.get_children().slice(-12):
 
 #[test]
 fn the_calls_of_a_frame_share_one_scan_and_follow_the_writes_to_resting_nodes() -> Outcome {
+    in_lockstep();
     const CRATES: u64 = 900;
     let (session, [mut ann, mut ben]) = begin("resting-calls", "range(900), ['Crate']")?;
     wait_for_binding(&mut ann, CRATES)?;
@@ -218,6 +225,7 @@ fn the_calls_of_a_frame_share_one_scan_and_follow_the_writes_to_resting_nodes() 
 
 #[test]
 fn a_write_does_not_overtake_the_operation_that_hides_its_node() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben]) = begin("resting-secret", "range(3), ['Crate']")?;
     let [hand, card, other] = ["Crate0", "Crate1", "Crate2"].map(node);
     ben.run(&format!("world.set_meta('card', {card})"))?;
@@ -233,6 +241,7 @@ await seconds(0.1); {other}.count = 1"
 
 #[test]
 fn a_node_without_polling_keeps_the_order_of_its_writes_and_reports_an_unmarked_one() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben]) = begin(
         "resting-marks",
         "range(400), ['Crate'], {poll_changes = false}",
@@ -262,6 +271,7 @@ synced('Crate0').call_synced('inspect', [{other}])
 
 #[test]
 fn the_last_values_of_a_resting_node_arrive_when_its_player_lets_go_of_it() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben]) = begin("resting-last", "range(900), ['Crate']")?;
     ann.run("for number in [1, 2]: synced('Crate%d' % number).request_ownership()")?;
     for (number, farewell) in [
@@ -291,6 +301,7 @@ fn the_last_values_of_a_resting_node_arrive_when_its_player_lets_go_of_it() -> O
 
 #[test]
 fn the_last_values_of_resting_nodes_arrive_when_their_game_quits() -> Outcome {
+    in_lockstep();
     let (session, [mut ann, mut ben]) = begin("resting-quit", "range(900), ['Crate']")?;
     wait_for_rest(&mut ann, [905, 900])?;
     let crates = "world.get_children().slice(1, 900, 45)";

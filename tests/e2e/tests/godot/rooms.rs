@@ -9,6 +9,7 @@ use synced_harness::{
     folder,
     game_session::{GAME_NAME, GAME_VERSION, game_server, open_players},
     godot::Godot,
+    lockstep::in_lockstep,
     player::Player,
     server::SyncedServer,
 };
@@ -67,6 +68,7 @@ fn run_guide(player: &mut Player, block: &str, call: &str) -> Outcome {
 
 #[test]
 fn friends_meet_by_code_name_and_quick_match_and_each_failure_has_its_code() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("rooms")?;
     let server = SyncedServer::start(&folder, &game_server())?;
     let [mut ann, mut ben] = players(&folder, &server.url(), ["ann", "ben"])?;
@@ -165,6 +167,7 @@ fn friends_meet_by_code_name_and_quick_match_and_each_failure_has_its_code() -> 
 
 #[test]
 fn the_lobby_works_with_a_mouse_a_controller_and_a_pointer() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("rooms-lobby")?;
     let server = SyncedServer::start(&folder, &game_server())?;
     let [mut ann, mut ben] = players(&folder, &server.url(), ["ann", "ben"])?;

@@ -9,6 +9,7 @@ use std::{
 use synced_harness::{
     Failure, Outcome, folder,
     game_session::{GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
     server::{self, ServerOptions},
 };
@@ -50,6 +51,7 @@ const RESET: &str = r#"Vault/Door: "label" has another type"#;
 
 #[test]
 fn a_saved_world_survives_an_update_when_hosted_and_on_dedicated_servers() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("saved-worlds")?;
     let folder = session.folder().to_owned();
     let file = folder.join("world.json");

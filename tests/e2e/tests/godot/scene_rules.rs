@@ -8,6 +8,7 @@ use synced_harness::{
     folder,
     game_session::{GameSession, game_server, open_players},
     godot::Godot,
+    lockstep::in_lockstep,
     player::Player,
     ports::free_udp_port,
     process::Process,
@@ -31,6 +32,7 @@ const VAULT: &str = "player.add_child(load(\"res://things/vault.tscn\").instanti
 
 #[test]
 fn exported_rules_override_the_first_players_declaration() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("scene-rules-export")?;
     let rules = folder.join("scene_rules.json");
     export(&folder, &rules)?;
@@ -55,6 +57,7 @@ fn exported_rules_override_the_first_players_declaration() -> Outcome {
 
 #[test]
 fn the_hosts_scene_determines_the_rules() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("scene-rules-hosted")?;
     let players = open_players(&Godot::find()?, &folder, &["host", "guest"], "nothing")?;
     let [mut host, mut guest]: [Player; 2] = players
@@ -84,6 +87,7 @@ fn the_hosts_scene_determines_the_rules() -> Outcome {
 
 #[test]
 fn a_hosting_game_decides_anchors_first_values_and_the_number_of_spawns() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("scene-rules-casino-hosted")?;
     let (host, guest) = cheat_in_the_casino(&session)?;
     // The guest declares its card again, unless the host's own declaration reaches it first.
@@ -96,6 +100,7 @@ fn a_hosting_game_decides_anchors_first_values_and_the_number_of_spawns() -> Out
 
 #[test]
 fn exported_rules_decide_anchors_first_values_and_the_number_of_spawns() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("scene-rules-casino-export")?;
     let rules = folder.join("scene_rules.json");
     export(&folder, &rules)?;

@@ -3,11 +3,13 @@
 use synced_harness::{
     Failure, Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
 #[test]
 fn one_scene_instanced_twice_gives_nodes_that_do_not_collide() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("two-rooms")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     let ids = "[synced(\"Room1/Lamp\"), synced(\"Room2/Lamp\")].map(func(lamp): return \
@@ -36,6 +38,7 @@ fn one_scene_instanced_twice_gives_nodes_that_do_not_collide() -> Outcome {
 
 #[test]
 fn a_spawned_node_appears_locally_at_once_and_then_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("spawning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run(
@@ -86,6 +89,7 @@ const BUILD_WALL: &str = "spawner().spawn_function = func(data: Dictionary) -> N
 
 #[test]
 fn a_spawn_function_builds_the_node_for_everyone_including_late_joiners() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("spawn-function")?;
     let mut players = Vec::new();
     for name in ["ann", "ben", "late"] {
@@ -124,6 +128,7 @@ fn a_spawn_function_builds_the_node_for_everyone_including_late_joiners() -> Out
 
 #[test]
 fn a_large_spawned_scene_can_spawn_another_in_ready() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("spawn-within")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     for player in [&mut ann, &mut ben] {
@@ -148,6 +153,7 @@ fn a_large_spawned_scene_can_spawn_another_in_ready() -> Outcome {
 
 #[test]
 fn a_reparented_node_keeps_its_global_position_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("reparenting")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     for player in [&mut ann, &mut ben] {

@@ -1,11 +1,12 @@
 //! Properties whose setters write other properties.
 
-use synced_harness::{Outcome, game_session::GameSession};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep};
 
 const WEAPON: &str = "world.get_node(\"Weapon\")";
 
 #[test]
 fn writes_by_a_setter_during_replication_are_not_sent_back() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("setters")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "weapons")?;
     ann.run(&format!("{WEAPON}.kind = 2; {WEAPON}.shots = 5"))?;
@@ -27,6 +28,7 @@ fn writes_by_a_setter_during_replication_are_not_sent_back() -> Outcome {
 
 #[test]
 fn a_subproperty_of_the_root_can_be_synced() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("sub-property")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "weapons")?;
     ann.run(&format!("{WEAPON}.position = Vector3(1, 2, 3)"))?;

@@ -5,6 +5,7 @@ use synced_harness::{
     Outcome,
     conditions::Conditions,
     game_session::{GameSession, game_server, wait_for_same_tree, wait_until_equal},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -26,6 +27,7 @@ const TURN_MAX: f64 = 0.3;
 
 #[test]
 fn a_crate_in_the_level_falls_and_rests_identically_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-crate")?;
     let mut players = session.join_all(["ann", "ben", "cid"], "tower")?;
     for player in &mut players {
@@ -37,6 +39,7 @@ fn a_crate_in_the_level_falls_and_rests_identically_for_everyone() -> Outcome {
 
 #[test]
 fn the_cup_of_the_guide_flies_when_it_is_thrown_and_falls_when_let_go() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-cup")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ben.run(
@@ -63,6 +66,7 @@ fn the_cup_of_the_guide_flies_when_it_is_thrown_and_falls_when_let_go() -> Outco
 
 #[test]
 fn a_body_pushed_by_any_players_script_flies_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-push")?;
     let mut players = session.join_all(["ann", "ben", "cid"], "tower")?;
     for pusher in [2, 1, 0] {
@@ -78,19 +82,7 @@ fn a_body_pushed_by_any_players_script_flies_for_everyone() -> Outcome {
 
 #[test]
 fn a_thrown_body_with_synced_position_and_rotation_rotates_smoothly() -> Outcome {
-    // A stall causes a correction in one throw, whereas the fault would show in all of them.
-    let mut turns = Vec::new();
-    for _ in 0..5 {
-        let turn = widest_turn_of_a_throw()?;
-        if turn < TURN_MAX {
-            return Ok(());
-        }
-        turns.push(turn);
-    }
-    panic!("the body rotated by {turns:?} rad in one tick");
-}
-
-fn widest_turn_of_a_throw() -> Outcome<f64> {
+    in_lockstep();
     let session = GameSession::begin("physics-turning")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ann.run(
@@ -105,13 +97,17 @@ fn widest_turn_of_a_throw() -> Outcome<f64> {
     ben.until("thing(\"Cup\").position.y > 4.0")?;
     ben.run("FallWatcher.begin(player, thing(\"Cup\"))")?;
     ben.until("thing(\"Cup\").linear_velocity.y < -20.0")?;
-    let turn = ben.get("act(\"FallWatcher\").widest_turn")?;
-    session.end([ann, ben])?;
-    Ok(turn)
+    let turn: f64 = ben.get("act(\"FallWatcher\").widest_turn")?;
+    assert!(
+        turn < TURN_MAX,
+        "the body rotated by {turn} rad in one tick"
+    );
+    session.end([ann, ben])
 }
 
 #[test]
 fn a_tower_that_a_ball_hits_falls_for_everyone_and_for_late_joiners() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-tower")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
     wait_for_identical_rest(&mut both)?;
@@ -129,6 +125,7 @@ fn a_tower_that_a_ball_hits_falls_for_everyone_and_for_late_joiners() -> Outcome
 
 #[test]
 fn a_tall_tower_stands_still_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-tall")?;
     let mut both = [session.open("ann", "tower")?, session.open("ben", "tower")?];
     for player in &mut both {
@@ -152,6 +149,7 @@ fn a_tall_tower_stands_still_for_everyone() -> Outcome {
 
 #[test]
 fn a_late_joiner_sees_a_ball_in_flight() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-joining")?;
     let mut ann = session.join("ann", "tower")?;
     let mut ben = session.open("ben", "tower")?;
@@ -165,16 +163,19 @@ fn a_late_joiner_sees_a_ball_in_flight() -> Outcome {
 
 #[test]
 fn a_thrown_ball_keeps_flying_when_its_thrower_leaves() -> Outcome {
+    in_lockstep();
     assert_ball_outlives_thrower("physics-leaving", Player::quit)
 }
 
 #[test]
 fn a_thrown_ball_keeps_flying_when_its_thrower_is_killed() -> Outcome {
+    in_lockstep();
     assert_ball_outlives_thrower("physics-killed", Player::kill)
 }
 
 #[test]
 fn a_ball_that_the_last_player_threw_or_held_falls_for_the_next_one() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("physics-interrupted")?;
     let has_fallen = |x| format!("thing(\"Ball\").position.distance_to(Vector3({x}, 0, 0)) < 0.5");
     let mut ann = session.join("ann", "tower")?;
@@ -197,6 +198,7 @@ fn a_ball_that_the_last_player_threw_or_held_falls_for_the_next_one() -> Outcome
 
 #[test]
 fn a_thrown_ball_falls_no_matter_which_player_pauses() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-paused")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
     for player in &mut both {
@@ -227,6 +229,7 @@ fn a_thrown_ball_falls_no_matter_which_player_pauses() -> Outcome {
 
 #[test]
 fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-caught")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ben.run("Flight.begin(player, thing(\"Ball\"))")?;
@@ -253,6 +256,7 @@ fn a_thrown_ball_is_caught_in_flight_by_another_player() -> Outcome {
 
 #[test]
 fn a_thrown_ball_slows_down_only_toward_another_player_and_keeps_its_velocity() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-filter")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
@@ -278,6 +282,7 @@ ball.set_meta('arrival', [ticks, ball.linear_velocity.length()])"
 
 #[test]
 fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-held")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
@@ -304,6 +309,7 @@ fn a_held_body_cannot_be_taken_or_pushed_away() -> Outcome {
 
 #[test]
 fn a_body_with_synced_freeze_can_be_lifted_and_dropped() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-freeze")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     ann.run(
@@ -322,6 +328,7 @@ fn a_body_with_synced_freeze_can_be_lifted_and_dropped() -> Outcome {
 
 #[test]
 fn a_body_with_synced_freeze_falls_when_its_holder_is_killed() -> Outcome {
+    in_lockstep();
     let server = game_server().set("resume_grace_ms", 500);
     let session = GameSession::begin_with("physics-held-killed", &server)?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
@@ -339,6 +346,7 @@ fn a_body_with_synced_freeze_falls_when_its_holder_is_killed() -> Outcome {
 /// A correction would move the ball by a few centimeters in each tick.
 #[test]
 fn a_late_joiner_gets_a_slow_body_in_one_step() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-late-slide")?;
     let [mut ann] = session.join_all(["ann"], "tower")?;
     let mut ben = session.open("ben", "tower")?;
@@ -374,6 +382,7 @@ player.get_tree().physics_frame.connect(func():
 
 #[test]
 fn an_arrow_frozen_on_impact_stays_in_place_for_late_joiners_too() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-arrow")?;
     let mut players = ["ann", "ben", "cid"].map(|name| session.open(name, "tower"));
     for player in players.iter_mut().flatten() {
@@ -412,6 +421,7 @@ world.add_child(wall)",
 
 #[test]
 fn freezing_and_moving_an_unowned_body_reports_that_ownership_is_needed() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-unrequested")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     // In the first tick after its rest is confirmed, the ball is not yet at its exact position.
@@ -438,6 +448,7 @@ for frame in 60:
 
 #[test]
 fn the_authority_moves_an_unowned_body_whether_it_is_frozen_or_not() -> Outcome {
+    in_lockstep();
     const BALL: &str = "thing(\"Ball\")";
     let options = game_server().set("host_rights", true);
     let session = GameSession::begin_with("physics-authority", &options)?;
@@ -471,6 +482,7 @@ for frame in 40:
 
 #[test]
 fn the_authority_streams_the_other_live_properties_of_an_unowned_body() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("physics-authority-values")?;
     let mut both = [session.open("ann", "tower")?, session.open("ben", "tower")?];
     for player in &mut both {
@@ -496,6 +508,7 @@ player.add_child(world)",
 
 #[test]
 fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-scaled")?;
     let mut both = [session.open("ann", "tower")?, session.open("ben", "tower")?];
     for player in &mut both {
@@ -524,6 +537,7 @@ fn a_body_that_is_scaled_keeps_its_size_in_flight() -> Outcome {
 
 #[test]
 fn vehicles_jointed_bodies_and_2d_bodies_are_replicated() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-kinds")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "body_kinds")?;
     ann.run(
@@ -559,6 +573,7 @@ for path in [^\"Coin\", ^\"Lamp\"]: synced(path).release_ownership()",
 
 #[test]
 fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-absurd")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;
@@ -593,6 +608,7 @@ fn a_body_with_an_absurd_speed_does_not_harm_other_players() -> Outcome {
 
 #[test]
 fn a_copy_with_an_invalid_state_is_reported_once_and_returns_to_its_pose() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-invalid")?;
     let mut both = session.join_all(["ann", "ben"], "tower")?;
     wait_for_identical_rest(&mut both)?;
@@ -617,6 +633,7 @@ fn a_copy_with_an_invalid_state_is_reported_once_and_returns_to_its_pose() -> Ou
 
 #[test]
 fn claiming_and_releasing_every_frame_does_not_block_other_grabs() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("physics-flapping")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "tower")?;
     take_hands([&mut ann, &mut ben])?;

@@ -4,6 +4,7 @@ use synced_harness::{
     Outcome, folder,
     game_session::{GameSession, open_players, wait_for_same_tree},
     godot::Godot,
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -74,6 +75,7 @@ fn alone(name: &str) -> Outcome<Player> {
 
 #[test]
 fn one_script_gives_the_same_record_hosted_and_without_a_session() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("alone-record")?;
     let names = ["hosted", "without"];
     let players = open_players(&Godot::find()?, &folder, &names, "things")?;
@@ -111,6 +113,7 @@ fn one_script_gives_the_same_record_hosted_and_without_a_session() -> Outcome {
 
 #[test]
 fn a_session_replaces_what_was_played_alone_and_play_continues_after_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("alone-transitions")?;
     let mut both = [
         session.open("ann", "things")?,
@@ -148,6 +151,7 @@ fn a_session_replaces_what_was_played_alone_and_play_continues_after_it() -> Out
 
 #[test]
 fn requests_fail_while_connecting_and_work_again_after_a_failure() -> Outcome {
+    in_lockstep();
     let mut ann = alone("alone-connecting")?;
     ann.run(&format!(
         "{SPAWN}
@@ -166,6 +170,7 @@ await SyncedSession.session_failed
 
 #[test]
 fn a_scene_can_spawn_while_it_becomes_ready_and_the_peer_stays_alone() -> Outcome {
+    in_lockstep();
     let mut ann = alone("alone-ready")?;
     ann.run(
         r#"player.multiplayer.multiplayer_peer = SyncedSession.get_multiplayer_peer()
@@ -188,6 +193,7 @@ player.add_child(world)"#,
 
 #[test]
 fn a_world_that_was_played_alone_can_be_hosted_again() -> Outcome {
+    in_lockstep();
     let mut ann = alone("alone-saved")?;
     ann.run(
         r#"SyncedSession.host({port = 0})

@@ -3,7 +3,9 @@
 
 use std::fs;
 
-use synced_harness::{Failure, Outcome, code_blocks::CodeBlock, folder, quotes, server};
+use synced_harness::{
+    Failure, Outcome, code_blocks::CodeBlock, folder, lockstep::in_lockstep, quotes, server,
+};
 
 use crate::{attachments::play_with, testing::avatar_project};
 
@@ -128,22 +130,26 @@ fn play(script: &str, has_server: bool) -> Outcome {
 
 #[test]
 fn the_snippets_for_a_running_session_work_for_a_guest() -> Outcome {
+    in_lockstep();
     play("playing", false)
 }
 
 #[test]
 fn the_snippets_that_host_a_session_or_change_levels_work_for_a_guest() -> Outcome {
+    in_lockstep();
     play("hosting", false)
 }
 
 #[test]
 fn the_snippets_for_a_dedicated_server_work_for_a_guest() -> Outcome {
+    in_lockstep();
     play("rooms", true)
 }
 
 /// The recipes are played from their index. A script for a store's SDK cannot run here.
 #[test]
 fn every_snippet_of_the_manual_is_played() -> Outcome {
+    in_lockstep();
     let mut played = Vec::new();
     for (module, page, texts) in ELSEWHERE {
         let source = quotes::read(format!("tests/e2e/tests/godot/{module}.rs"))?;

@@ -1,11 +1,12 @@
 //! The pose in which a scene enters the tree.
 
-use synced_harness::{Outcome, game_session::GameSession};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep};
 
 const OPEN_CLOCK: &str = "world.add_child(load(\"res://things/clock.tscn\").instantiate())";
 
 #[test]
 fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("first-pose")?;
     let [mut ann] = session.join_all(["ann"], "cargo")?;
     // The deck is at (10, 0, 0) and is rotated.
@@ -56,6 +57,7 @@ fn a_late_joiner_gets_a_scenes_pose_before_the_scene_enters_the_tree() -> Outcom
 
 #[test]
 fn a_late_joiner_sees_nothing_of_a_scenes_past() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("no-past")?;
     let [mut ann] = session.join_all(["ann"], "gates")?;
     ann.run(
@@ -79,6 +81,7 @@ await seconds(1.0)"#,
 
 #[test]
 fn only_the_players_who_see_a_despawn_get_its_signal() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("past-despawn")?;
     let [mut ann] = session.join_all(["ann"], "belfry")?;
     ann.run("synced('Bell').despawn()")?;

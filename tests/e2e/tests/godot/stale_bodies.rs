@@ -5,6 +5,7 @@ use std::fs;
 use synced_harness::{
     Failure, Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
 };
 
 const THROW: &str = r#"synced("Cup").request_ownership()
@@ -21,22 +22,26 @@ enum Stall {
 
 #[test]
 fn a_thrower_whose_main_thread_stalled_takes_the_confirmed_pose() -> Outcome {
+    in_lockstep();
     assert_flight_is_not_replayed(GameSession::begin("stale-thread")?, Stall::MainThread)
 }
 
 #[test]
 fn a_thrower_whose_process_stalled_takes_the_confirmed_pose() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("stale-process")?;
     assert_flight_is_not_replayed(session, Stall::Process)
 }
 
 #[test]
 fn a_thrower_that_stalled_with_its_server_does_not_replay_the_flight() -> Outcome {
+    in_lockstep();
     assert_flight_is_not_replayed(GameSession::begin_hosted("stale-host")?, Stall::Process)
 }
 
 #[test]
 fn an_onlooker_whose_process_stalled_does_not_rewind_a_flight() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("stale-onlooker")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     for player in [&mut ann, &mut ben] {
@@ -59,6 +64,7 @@ thing("Cup").linear_damp_mode = RigidBody3D.DAMP_MODE_REPLACE"#,
 
 #[test]
 fn a_flying_body_that_is_frozen_at_the_same_place_again_is_there_for_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("stale-serve")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     ann.run(r#"synced("Cup").request_ownership()"#)?;
@@ -78,6 +84,7 @@ thing("Cup").transform = Transform3D(Basis.IDENTITY, Vector3(5, 1, 0))
 
 #[test]
 fn a_teleport_sends_an_unchanged_value() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("stale-teleport")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     let version = r#"synced("Lantern").get_property_version("transform")"#;

@@ -1,6 +1,9 @@
 //! What a standalone headset needs: bare hands, and the lock on its Wi-Fi.
 
-use synced_harness::{Outcome, code_blocks::CodeBlock, game_session::GameSession, player::Player};
+use synced_harness::{
+    Outcome, code_blocks::CodeBlock, game_session::GameSession, lockstep::in_lockstep,
+    player::Player,
+};
 
 const RIGHT: &str = "act(\"Right\")";
 const GRAB: &str = "world.get_node(\"Cup/SyncedGrab\")";
@@ -45,6 +48,7 @@ fn move_right(player: &mut Player, x: f32) -> Outcome {
 
 #[test]
 fn a_fist_holds_through_a_loss_of_tracking_and_takes_turns_with_a_controller() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("bare-hands-grab")?;
     let [mut ann, mut ben] = [
         session.open("ann", "avatars")?,
@@ -115,6 +119,7 @@ fn a_fist_holds_through_a_loss_of_tracking_and_takes_turns_with_a_controller() -
 
 #[test]
 fn bare_hands_open_the_safety_menu_and_click_in_it() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("bare-hands-lobby")?;
     let mut ann = session.open("ann", "lobby")?;
     add_hands(&mut ann)?;
@@ -151,6 +156,7 @@ fn bare_hands_open_the_safety_menu_and_click_in_it() -> Outcome {
 
 #[test]
 fn android_holds_a_low_latency_wifi_lock_during_a_session() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("wifi-lock")?;
     let mut ann = session.open("ann", "avatars")?;
     ann.run(&format!(

@@ -10,8 +10,14 @@ use std::{
 };
 
 use synced_harness::{
-    Failure, Outcome, code_blocks::CodeBlock, folder, godot::LAUNCHER_VARIABLE,
-    ports::free_udp_port, process::Process, server,
+    Failure, Outcome,
+    code_blocks::CodeBlock,
+    folder,
+    godot::LAUNCHER_VARIABLE,
+    lockstep,
+    ports::free_udp_port,
+    process::{Process, tail},
+    server,
 };
 
 /// The timeout for the import and two tests. Allows for a busy machine.
@@ -98,7 +104,7 @@ fn a_failed_check_fails_the_run() -> Outcome {
     let then_quit = "func _test():\n\tcheck('first', false)\n\tget_tree().quit(0)";
     must_fail(&project, then_quit, &[ONE], "player 1 failed a check")?;
     let not_awaited = "func _test():\n\tuntil('never', func(): return false)";
-    must_fail(&project, not_awaited, &[ONE], "Write `await`")
+    must_fail(&project, not_awaited, &[ONE], "Write `await`").map(drop)
 }
 
 #[test]
@@ -116,7 +122,7 @@ fn a_script_error_fails_the_run() -> Outcome {
     let settings = format!("{PROJECT}[autoload]\nEarly=\"*res://early.gd\"\n");
     write(&project, "early.gd", autoload)?;
     write(&project, "project.godot", &settings)?;
-    must_fail(&project, "func _test(): pass", &[ONE], "printed an error")
+    must_fail(&project, "func _test(): pass", &[ONE], "printed an error").map(drop)
 }
 
 #[test]
@@ -126,14 +132,14 @@ fn a_crash_or_an_early_exit_fails_the_run() -> Outcome {
     let killed = "func _test(): pass\nfunc _exit_tree(): OS.kill(OS.get_process_id())";
     must_fail(&project, killed, &[ONE], "player 1 crashed")?;
     let quits = "func _test():\n\tget_tree().quit(0)\n\tawait renamed";
-    must_fail(&project, quits, &[ONE], "quit before the end of the test")
+    must_fail(&project, quits, &[ONE], "quit before the end of the test").map(drop)
 }
 
 #[test]
 fn a_timeout_fails_the_run() -> Outcome {
     let hangs = "func _test(): await renamed";
     let options = [ONE, "--timeout=1"];
-    must_fail(&empty_project("timeout")?, hangs, &options, "timed out")
+    must_fail(&empty_project("timeout")?, hangs, &options, "timed out").map(drop)
 }
 
 #[test]
@@ -146,8 +152,8 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
         "has no _test() method",
     )?;
     let passes = "func _test(): pass";
-    must_fail(&project, passes, &["--players=0"], "at least 1")?;
-    must_fail(&project, passes, &["--player=3"], "Unknown option --player")
+    must_fail(&project, passes, &["--players=0"], "from 1 to")?;
+    must_fail(&project, passes, &["--player=3"], "Unknown option --player").map(drop)
 }
 
 /// A test that checks the network conditions: the 300 ms setting applies only to the guest, and the
@@ -195,6 +201,7 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
         &[ONE, "--round-trip=-1"],
         "from 0 to 2000",
     )
+    .map(drop)
 }
 
 #[test]
@@ -215,7 +222,7 @@ fn an_expected_error_is_allowed_and_required() -> Outcome {
         "tests/failing_test.gd",
         &format!("extends '{BASE}'\n{prints}"),
     )?;
-    run(&project, &test, 0, "1 of 1 tests passed")
+    run(&project, &test, 0, "1 of 1 tests passed").map(drop)
 }
 
 const SERVED_SCENE: &str = r#"[gd_scene format=3]
@@ -318,16 +325,37 @@ fn write(project: &Path, file: &str, text: &str) -> Outcome {
     fs::write(project.join(file), text).map_err(Failure::of(file))
 }
 
-/// Runs a test with these `functions`, and requires exit code 1 and `reason` in the output.
-fn must_fail(project: &Path, functions: &str, options: &[&str], reason: &str) -> Outcome {
+/// Runs a test with these `functions`, and requires exit code 1 and `reason` in the output,
+/// which it returns.
+pub(crate) fn must_fail(
+    project: &Path,
+    functions: &str,
+    options: &[&str],
+    reason: &str,
+) -> Outcome<String> {
     let script = format!("extends '{BASE}'\n{functions}\n");
     write(project, "tests/failing_test.gd", &script)?;
     let arguments = [options, &["res://tests/failing_test.gd"]].concat();
-    run(project, &arguments, 1, reason)
+    containing(output_of(project, &arguments, 1)?, reason)
 }
 
-/// Runs the runner. The players start through the project's file `launcher`, if there is one.
 pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str) -> Outcome {
+    containing(output_of(project, arguments, code)?, expected).map(drop)
+}
+
+fn containing(output: String, expected: &str) -> Outcome<String> {
+    if output.contains(expected) {
+        return Ok(output);
+    }
+    Err(
+        Failure::new(format!("the runner has not printed {expected:?}"))
+            .with("the end", &tail(&output)),
+    )
+}
+
+/// Runs the runner, with the seed of a test in lockstep. The players start through the project's
+/// file `launcher`, if there is one.
+pub(crate) fn output_of(project: &Path, arguments: &[&str], code: i32) -> Outcome<String> {
     let launcher = std::env::var_os(LAUNCHER_VARIABLE)
         .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
     let own_launcher = Some(project.join("launcher")).filter(|path| path.exists());
@@ -343,6 +371,9 @@ pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str)
             "res://addons/synced_node/testing/run.gd",
             "--",
         ])
+        .args(lockstep::coordinator(|run| {
+            format!("--seed={}", run.seed())
+        }))
         .args(arguments)
         .current_dir(project)
         .envs(own_launcher.map(|path| ("GODOT", path)))
@@ -350,10 +381,8 @@ pub(crate) fn run(project: &Path, arguments: &[&str], code: i32, expected: &str)
     let log = project.join(format!("../exit-{code}.log"));
     let mut runner = Process::spawn("the runner", &mut command, &log)?;
     let status = runner.wait(time_max)?;
-    if status.code() == Some(code) && runner.output().contains(expected) {
-        return Ok(());
+    if status.code() == Some(code) {
+        return Ok(runner.output());
     }
-    Err(runner.failure(&format!(
-        "exited with {status}, but expected code {code} and \"{expected}\""
-    )))
+    Err(runner.failure(&format!("exited with {status}, but expected code {code}")))
 }

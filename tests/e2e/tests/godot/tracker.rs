@@ -4,6 +4,7 @@ use synced_client::playout::{EXTRAPOLATION_MAX, SMOOTHING};
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -12,6 +13,7 @@ const SAMPLES: u32 = 2_000;
 
 #[test]
 fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("synthetic-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand", "Hand")?;
@@ -50,6 +52,7 @@ fn a_synthetic_hand_is_sampled_faster_than_frames_and_seen_by_others() -> Outcom
 
 #[test]
 fn a_hand_trace_is_played_back_and_seen_by_others() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("traced-hand")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "traced_hand", "TracedHand")?;

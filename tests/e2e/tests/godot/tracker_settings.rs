@@ -1,9 +1,10 @@
 //! Invalid settings cause errors that name the node and say how to fix it.
 
-use synced_harness::{Outcome, game_session::GameSession};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep};
 
 #[test]
 fn a_session_does_not_begin_with_stream_settings_out_of_bounds() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("stream-settings")?;
     let mut ann = session.open("ann", "things")?;
     let url = session.server().url();
@@ -58,6 +59,7 @@ fn a_session_does_not_begin_with_stream_settings_out_of_bounds() -> Outcome {
 
 #[test]
 fn a_wrong_tracker_setting_is_reported_and_the_node_is_still_synced() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("tracker-settings")?;
     let [mut ann, ben] = session.join_all(["ann", "ben"], "things")?;
     ann.run("add_synced(\"Foot\", Node3D.new(), {tracker = \"left_foot\"})")?;

@@ -1,11 +1,9 @@
 //! The trajectory of a tracker, as games read it for their own player and for others.
 
-use std::time::Duration;
-
 use serde::{Deserialize, de::DeserializeOwned};
 use synced_harness::{
-    Outcome, distribution::Distribution, game_session::GameSession, player::Player, relay::Relay,
-    stalls::Stalls,
+    Outcome, distribution::Distribution, game_session::GameSession, lockstep::in_lockstep,
+    player::Player,
 };
 use synced_protocol::time::Micros;
 use synced_transport::NetworkConditions;
@@ -30,21 +28,18 @@ const RATES: Vector = [4.0, 5.0, 3.0];
 const SPEED_M_S_MAX: f64 = 1.3;
 /// The largest difference between two players' estimates of session time.
 const CLOCKS_APART_SEC_MAX: f64 = 2e-3;
-/// The largest constant part of that difference, which is less than a frame.
-const CLOCK_SHIFT_MSEC_MAX: i64 = 6;
 /// The jitter of the bad network.
 const JITTER_MSEC: u64 = 150;
 /// The largest correction in one frame after an extrapolation: about half of the longest
-/// extrapolation. After a machine stall, the movement during the stall is added.
+/// extrapolation.
 const CORRECTION_M_MAX: f64 = 0.03;
-/// Shorter stalls do not matter.
-const STALL_MIN: Duration = Duration::from_millis(5);
 /// The codec's default quantization error for positions and velocities.
 const CODEC_M: f64 = 1e-4;
 const VELOCITY_M_S: f64 = 1e-2;
 
 #[test]
 fn all_players_can_read_samples_and_see_each_at_its_timestamp() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("trajectory")?;
     let (mut ann, mut ben) = (
         session.join("ann", "things")?,
@@ -72,27 +67,16 @@ fn all_players_can_read_samples_and_see_each_at_its_timestamp() -> Outcome {
     }
     let truth = Truth(&own);
     let tolerance = CODEC_M + SPEED_M_S_MAX * CLOCKS_APART_SEC_MAX;
-    let worst = |shift: i64| {
-        let errors = theirs.iter().filter_map(|Sample(at, position, ..)| {
-            Some(distance(truth.at(*at + shift)?, *position))
-        });
-        errors.fold(0.0, f64::max)
-    };
-    // On a busy machine, the two clocks are further apart, but by the same time for all samples.
-    let shifts = (-CLOCK_SHIFT_MSEC_MAX..=CLOCK_SHIFT_MSEC_MAX).map(|msec| msec * 1_000);
-    let shift = shifts
-        .min_by(|one, other| worst(*one).total_cmp(&worst(*other)))
-        .unwrap_or(0);
-    assert!(
-        worst(shift) < tolerance,
-        "a sample is {} m off",
-        worst(shift)
-    );
+    let errors = theirs
+        .iter()
+        .filter_map(|Sample(at, position, ..)| Some(distance(truth.at(*at)?, *position)));
+    let worst = errors.fold(0.0, f64::max);
+    assert!(worst < tolerance, "a sample is {worst} m off");
 
     let shown: Vec<Shown> = ben.get("act(\"Recorder\").shown")?;
     let mut off: Vec<_> = shown
         .iter()
-        .filter_map(|Shown(at, position, _)| Some(distance(truth.at(*at + shift)?, *position)))
+        .filter_map(|Shown(at, position, _)| Some(distance(truth.at(*at)?, *position)))
         .collect();
     off.sort_by(f64::total_cmp);
     assert!(off.len() > 60, "{} frames", off.len());
@@ -106,6 +90,7 @@ fn all_players_can_read_samples_and_see_each_at_its_timestamp() -> Outcome {
 
 #[test]
 fn playout_time_never_goes_back_and_the_delay_stays_within_bounds() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("playout-delay")?;
     let mut players = [("ann", 10, 200), ("ben", 10, 200), ("cat", 120, 150)]
         .map(|(name, least, most)| -> Outcome<Player> {
@@ -146,35 +131,29 @@ fn playout_time_never_goes_back_and_the_delay_stays_within_bounds() -> Outcome {
 
 #[test]
 fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("jitter")?;
-    let relay = Relay::start(session.server().address(), NetworkConditions::default(), 1)?;
     let mut ann = session.join("ann", "things")?;
     let mut ben = session.open("ben", "things")?;
-    session.connect_by(relay.address(), &mut ben)?;
+    session.connect(&mut ben)?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
     ben.until("SyncedSession.debug.get_stats().client.live.playout_delay_us_max > 0")?;
     ben.run("await seconds(1.0)")?;
     let delay = "Performance.get_custom_monitor(\"synced_node/playout_delay\")";
     let calm: f64 = ben.get(delay)?;
 
-    let stalls = Stalls::watch(STALL_MIN);
     record(&mut [&mut ben], 0)?;
-    relay
-        .set_network(NetworkConditions::losing(0.05).with_jitter(Micros::from_millis(JITTER_MSEC)));
+    ben.set_network(NetworkConditions::losing(0.05).with_jitter(Micros::from_millis(JITTER_MSEC)))?;
     ben.until(&format!("{delay} > {calm} + 0.015"))?;
-    // Wait until the delay is higher than a busy machine alone could cause. Otherwise it might not
-    // drop again.
     ben.run("await seconds(5.0)")?;
     let rough: f64 = ben.get(delay)?;
-    relay.set_network(NetworkConditions::default());
+    ben.set_network(NetworkConditions::default())?;
     ben.until(&format!("{delay} < {rough} - 0.01"))?;
 
     let shown: Vec<Shown> = recorded(&mut ben, "shown")?;
-    let stalled = stalls.end().iter().map(|stall| stall.late).max();
-    let wrong_m_max = CORRECTION_M_MAX + SPEED_M_S_MAX * stalled.unwrap_or_default().as_secs_f64();
     let leap = shown.windows(2).find(|pair| {
         let seconds = (pair[1].0 - pair[0].0) as f64 * 1e-6;
-        distance(pair[0].1, pair[1].1) > SPEED_M_S_MAX * seconds + wrong_m_max
+        distance(pair[0].1, pair[1].1) > SPEED_M_S_MAX * seconds + CORRECTION_M_MAX
     });
     assert!(leap.is_none(), "it leapt: {leap:?}");
     session.end([ann, ben])
@@ -182,6 +161,7 @@ fn the_playout_delay_follows_jitter_up_and_down_without_jumps() -> Outcome {
 
 #[test]
 fn a_fitted_velocity_is_accurate_for_the_owner_and_for_others() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("fitted-velocity")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
@@ -204,6 +184,7 @@ fn a_fitted_velocity_is_accurate_for_the_owner_and_for_others() -> Outcome {
 
 #[test]
 fn times_without_samples_give_empty_results() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("unknown-time")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;
@@ -241,6 +222,7 @@ fn times_without_samples_give_empty_results() -> Outcome {
 
 #[test]
 fn a_teleport_is_not_interpolated_and_is_signalled() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("teleport")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "teleporting_hand")?;
@@ -264,6 +246,7 @@ fn a_teleport_is_not_interpolated_and_is_signalled() -> Outcome {
 
 #[test]
 fn a_stream_is_sent_only_to_subscribed_players() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("unwanted")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     spawn_hand(&mut ann, &mut ben, "hand")?;

@@ -3,11 +3,13 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
 #[test]
 fn a_transaction_whose_guards_hold_is_applied_as_a_whole() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("transaction-holds")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     own_two_cups(&mut ann)?;
@@ -34,6 +36,7 @@ fn a_transaction_whose_guards_hold_is_applied_as_a_whole() -> Outcome {
 
 #[test]
 fn a_transaction_whose_guard_fails_changes_nothing() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("transaction-fails")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     own_two_cups(&mut ann)?;
@@ -70,6 +73,7 @@ fn a_transaction_whose_guard_fails_changes_nothing() -> Outcome {
 
 #[test]
 fn additions_all_count_within_their_bounds_and_the_players_rights() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("transaction-adds")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     own_two_cups(&mut ann)?;

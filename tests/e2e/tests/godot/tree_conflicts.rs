@@ -6,6 +6,7 @@ use std::fs;
 use synced_harness::{
     Failure, Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -58,6 +59,7 @@ impl Conflict {
 
 #[test]
 fn a_reparenting_below_a_node_despawned_in_that_frame_is_rejected() -> Outcome {
+    in_lockstep();
     let mut conflict = Conflict::begin("below-despawned")?;
     conflict.ben.run("hang(\"b2\", one(\"b\"))")?;
     conflict.ann.until("is_below(\"b2\", one(\"b\"))")?;
@@ -74,6 +76,7 @@ fn a_reparenting_below_a_node_despawned_in_that_frame_is_rejected() -> Outcome {
 
 #[test]
 fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcome {
+    in_lockstep();
     let mut conflict = Conflict::begin("out-of-freed")?;
     conflict.ben.run(
         "synced(\"Cup1\").request_ownership(); thing(\"Cup1\").label = \"cup\"; \
@@ -92,6 +95,7 @@ fn a_child_that_another_player_moved_out_of_a_freed_node_is_restored() -> Outcom
 
 #[test]
 fn a_freed_node_whose_despawn_is_rejected_comes_back_with_its_children() -> Outcome {
+    in_lockstep();
     let mut conflict = Conflict::begin("free-rejected")?;
     conflict.ann.run("hang(\"a\", thing(\"Cup1\"))")?;
     conflict.ben.until("is_below(\"a\", thing(\"Cup1\"))")?;

@@ -3,10 +3,12 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, wait_for_same_tree},
+    lockstep::in_lockstep,
 };
 
 #[test]
 fn every_supported_value_arrives_unchanged_by_property_and_by_call() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("values")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     let count: usize = ann.get("Values.all(thing(\"Cup1\")).size()")?;
@@ -31,6 +33,7 @@ fn every_supported_value_arrives_unchanged_by_property_and_by_call() -> Outcome 
 
 #[test]
 fn a_write_just_before_an_ownership_transfer_reaches_everyone() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("written-last")?;
     let mut both = session.join_all(["ann", "ben"], "things")?;
     both[0].run(
@@ -54,6 +57,7 @@ fn a_write_just_before_an_ownership_transfer_reaches_everyone() -> Outcome {
 
 #[test]
 fn a_call_runs_once_on_every_machine_with_all_its_arguments() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("calls")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     for number in 0..20 {
@@ -86,6 +90,7 @@ fn a_call_runs_once_on_every_machine_with_all_its_arguments() -> Outcome {
 
 #[test]
 fn wrongly_typed_and_infinite_values_do_not_reach_the_engine() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("wrong-values")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "nothing")?;
     let lists = "{confirmed_properties = [\"scale\", \"visible\", \"count\", \"best\", \

@@ -7,6 +7,7 @@ use synced_harness::{
     code_blocks::CodeBlock,
     folder,
     game_session::{GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
     setup,
 };
@@ -19,6 +20,7 @@ const SWORDS: &str = "labelled(\"sword\")";
 
 #[test]
 fn coins_move_through_the_protected_vault_and_a_sword_changes_rooms() -> Outcome {
+    in_lockstep();
     let folder = folder::fresh("vault-guide-files")?;
     let source = CodeBlock::in_language(PAGE, "c", "PLAYER_VISITOR")?.code;
     let rules = mods::build(&setup::path("mods")?, &folder.join("vault.c"), &source)?;

@@ -5,6 +5,7 @@ use synced_harness::{
     Outcome,
     conditions::Conditions,
     game_session::{GameSession, game_server, wait_until_equal},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -28,6 +29,7 @@ fn catch_up(host: &mut Player, reader: &mut Player) -> Outcome {
 
 #[test]
 fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
+    in_lockstep();
     let session = begin("view-radius")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ann.run(&format!(
@@ -79,6 +81,7 @@ fn nodes_enter_and_leave_by_distance_with_hysteresis() -> Outcome {
 
 #[test]
 fn a_unit_that_returns_to_the_view_has_its_changes() -> Outcome {
+    in_lockstep();
     let session = begin("view-return")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     let spawn = SPAWN_RANGED.replace("\"cart\"", "str(index), value = \"old\".repeat(100)");
@@ -114,6 +117,7 @@ fn a_unit_that_returns_to_the_view_has_its_changes() -> Outcome {
 
 #[test]
 fn a_late_joiner_declares_a_distant_node_only_when_it_is_near() -> Outcome {
+    in_lockstep();
     let session = begin("view-late")?;
     let mut ann = session.join("ann", "views")?;
     ann.run(SPAWN_RANGED)?;
@@ -153,6 +157,7 @@ fn a_late_joiner_declares_a_distant_node_only_when_it_is_near() -> Outcome {
 #[test]
 fn without_host_rights_the_first_player_declares_distant_nodes_and_a_2d_camera_finds_them()
 -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("view-no-host")?;
     let mut ann = session.join("ann", "views")?;
     ann.until("misses(\"Post\") and misses(\"Post/Sign\") and is_settled()")?;
@@ -172,6 +177,7 @@ fn without_host_rights_the_first_player_declares_distant_nodes_and_a_2d_camera_f
 
 #[test]
 fn a_held_node_is_seen_by_those_who_see_the_hand() -> Outcome {
+    in_lockstep();
     let session = begin("view-held")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "cups")?;
     ann.run(
@@ -190,6 +196,7 @@ fn a_held_node_is_seen_by_those_who_see_the_hand() -> Outcome {
 
 #[test]
 fn a_body_stays_on_a_support_that_is_outside_the_view() -> Outcome {
+    in_lockstep();
     let session = begin("view-edge")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ann.until(
@@ -233,6 +240,7 @@ fn a_body_stays_on_a_support_that_is_outside_the_view() -> Outcome {
 
 #[test]
 fn lists_and_teams_decide_who_receives_a_private_node() -> Outcome {
+    in_lockstep();
     let session = begin("view-rules")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ben.run("synced(\"Key\").public_visibility = false; SyncedSession.set_player_team(me, 1)")?;
@@ -276,6 +284,7 @@ fn lists_and_teams_decide_who_receives_a_private_node() -> Outcome {
 
 #[test]
 fn secrets_of_a_spawned_scene_follow_its_owner() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("view-owner-only")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     let shown = |is_known: bool| {
@@ -310,6 +319,7 @@ fn secrets_of_a_spawned_scene_follow_its_owner() -> Outcome {
 
 #[test]
 fn a_player_who_takes_a_node_does_not_overwrite_its_secrets() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("view-take-secrets")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ann.run(
@@ -331,6 +341,7 @@ fn a_player_who_takes_a_node_does_not_overwrite_its_secrets() -> Outcome {
 
 #[test]
 fn a_missing_observer_and_hiding_a_public_node_from_one_player_are_reported() -> Outcome {
+    in_lockstep();
     let session = begin("view-mistakes")?;
     let [ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ben.run("thing(\"Camera\").free(); synced(\"Board\").set_visibility_for(1, false)")?;
@@ -341,6 +352,7 @@ fn a_missing_observer_and_hiding_a_public_node_from_one_player_are_reported() ->
 
 #[test]
 fn an_edit_keeps_the_references_to_nodes_outside_the_view() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("view-edits")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     ann.run(
@@ -368,6 +380,7 @@ thing('Board').value.list.append(thing('Key')); thing('Board').value.ages[thing(
 
 #[test]
 fn whoever_takes_the_node_of_a_crashed_owner_gets_the_scenes_value() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_with(
         "view-sealed",
         &game_server().set("resume_grace_ms", 300_000),
@@ -402,6 +415,7 @@ fn whoever_takes_the_node_of_a_crashed_owner_gets_the_scenes_value() -> Outcome 
 
 #[test]
 fn the_host_deals_a_private_node_again_with_the_scenes_values() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_with("view-seat", &game_server().set("host_rights", true))?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     let add_seat = "add_synced('Seat', Thing.new(), \
@@ -432,6 +446,7 @@ fn the_host_deals_a_private_node_again_with_the_scenes_values() -> Outcome {
 
 #[test]
 fn a_handler_of_ownership_changed_has_the_owner_only_values() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("view-handover")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "views")?;
     for player in [&mut ann, &mut ben] {

@@ -5,6 +5,7 @@ use synced_harness::{
     Outcome,
     code_blocks::CodeBlock,
     game_session::{GameSession, game_server},
+    lockstep::in_lockstep,
     player::Player,
 };
 
@@ -13,6 +14,7 @@ const TABLE: &str = "world.get_node(\"Table\")";
 
 #[test]
 fn players_see_only_their_own_cards_until_the_dealer_shows_them() -> Outcome {
+    in_lockstep();
     let session =
         GameSession::begin_with("visibility-guide", &game_server().set("host_rights", true))?;
     let mut ann = sit_down(&session, "ann")?;

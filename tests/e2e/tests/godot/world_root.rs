@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synced_harness::{Outcome, game_session::GameSession, player::Player};
+use synced_harness::{Outcome, game_session::GameSession, lockstep::in_lockstep, player::Player};
 
 const GRAB: &str = r#"grab("Lantern").grab(world.avatar().right_hand.get_node("SyncedNode"))"#;
 const SIGN: &str = r#"world.get_node("Sign")"#;
@@ -29,6 +29,7 @@ fn is_at(node: &str, place: &str) -> String {
 
 #[test]
 fn nobody_notices_where_a_world_root_is_or_that_it_moves() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("root-shifts")?;
     let mut ann = join(&session, "ann", 300.0, 1.0)?;
     ann.run("world.wear_headset()")?;
@@ -55,6 +56,8 @@ SyncedTransaction.new().set_property(synced("Sign"), "global_position", place).c
 world.watch(resting, [thing("Ball"), {SPAWNED}])"#
         ))?;
     }
+    // A flight shifts in time for a moment when a second player arrives.
+    both[0].run("await seconds(1)")?;
     let versions: Vec<u64> = both[1].get(VERSIONS)?;
     let speed: f64 = both[0].get("await world.shift_about()")?;
     assert!((speed - 2.0).abs() < 0.02, "the ball flew at {speed} m/s");
@@ -72,6 +75,7 @@ world.watch(resting, [thing("Ball"), {SPAWNED}])"#
 
 #[test]
 fn a_shift_adds_nothing_to_a_throw_whether_or_not_it_moves_the_rig() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("root-throws")?;
     let mut ann = join(&session, "ann", 0.0, 0.0)?;
     ann.run("world.wear_headset()")?;
@@ -96,6 +100,7 @@ grab("Lantern").release()"#
 
 #[test]
 fn a_2d_body_keeps_its_course_in_turned_world_roots() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("root-2d")?;
     let join = |name, angle: f64| -> Outcome<Player> {
         let mut player = session.open(name, "nothing")?;
@@ -130,6 +135,7 @@ add_synced("Puck", puck, {{live_properties = ["global_transform"]}})"#
 
 #[test]
 fn a_giant_in_a_viewport_is_where_its_headset_is() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("root-spectator")?;
     let (mut ann, mut ben) = (
         join(&session, "ann", 0.0, 0.0)?,

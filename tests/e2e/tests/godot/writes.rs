@@ -3,6 +3,7 @@
 use synced_harness::{
     Outcome,
     game_session::{GameSession, game_server, wait_for_same_tree, wait_until_equal},
+    lockstep::in_lockstep,
     player::{Player, all_run},
 };
 
@@ -80,6 +81,7 @@ fn add_scripted(players: &mut [Player], name: &str, script: &str, properties: &s
 
 #[test]
 fn changes_of_different_parts_are_merged_and_any_other_is_rejected() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-merge")?;
     set_board(&mut players, "{'lines': ['a'], 'left': 0, 'right': 0}")?;
     let [ann, ben] = [("ann", "left"), ("ben", "right")].map(|(line, key)| {
@@ -111,6 +113,7 @@ fn changes_of_different_parts_are_merged_and_any_other_is_rejected() -> Outcome 
 
 #[test]
 fn two_players_who_drag_one_slider_end_on_one_value() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-slider")?;
     set_board(&mut players, "0.0")?;
     let hand = "var steps := -1|func _process(_delta):|\tif steps > 0:|\t\tsteps -= 1|\
@@ -132,6 +135,7 @@ fn two_players_who_drag_one_slider_end_on_one_value() -> Outcome {
 
 #[test]
 fn two_hundred_numbers_in_each_frame_arrive_and_are_not_held_back() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-busy")?;
     add_bars(&mut players, 200)?;
     let [ann, ben] = &mut players;
@@ -151,6 +155,7 @@ for step in 100:
 
 #[test]
 fn a_script_above_the_rate_is_named_once_and_delays_no_other_node() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-excess")?;
     add_bars(&mut players, 1)?;
     let [mut ann, mut ben] = players;
@@ -173,6 +178,7 @@ thing('Bar0').value = 'last'"
 
 #[test]
 fn a_spawn_beyond_the_limit_fails_at_once_and_every_freed_scene_goes() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("writes-spawns")?;
     let [mut ann, mut ben] = session.join_all(["ann", "ben"], "things")?;
     ben.add_latency()?;
@@ -201,6 +207,7 @@ await seconds(0.2); {BOARD}.label = 'done'"
 
 #[test]
 fn a_call_that_meets_a_hand_over_is_answered_once() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-hand-over")?;
     let tomato = "var cuts := 0|@rpc('any_peer', 'call_local')|func cut() -> void:|\
                   \tif $SyncedNode.is_authority(): cuts += 1";
@@ -215,6 +222,7 @@ fn a_call_that_meets_a_hand_over_is_answered_once() -> Outcome {
 
 #[test]
 fn a_setter_sees_the_plain_variables_of_its_frame() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-setter")?;
     let script = "var winner := ''|var shown := ''|var is_over := false:|\
                   \tset(value): is_over = value; shown = winner";
@@ -228,6 +236,7 @@ fn a_setter_sees_the_plain_variables_of_its_frame() -> Outcome {
 
 #[test]
 fn the_changes_around_a_change_of_scene_arrive() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-scenes")?;
     let enter = |scene: &str| {
         format!(
@@ -259,6 +268,7 @@ await player.get_tree().scene_changed"
 
 #[test]
 fn nodes_that_every_game_has_built_and_freed_leave_the_world_unless_they_are_saved() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_hosted("writes-built")?;
     let mut players = session.join_all(["ann", "ben"], "nothing")?;
     let nodes = "SyncedSession.debug.get_stats().client.world.nodes";
@@ -292,6 +302,7 @@ level.add_child(world); await seconds(0.1)";
 
 #[test]
 fn a_cyclic_value_is_refused_on_each_lane_and_a_large_inventory_arrives() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-values")?;
     let add = "add_synced('Live', Thing.new(), {live_properties = ['value']}); await seconds(0.1)";
     all_run(&mut players, add)?;
@@ -318,6 +329,7 @@ thing('{node}').value = root; await seconds(0.1); root.clear()"
 
 #[test]
 fn two_players_who_edit_a_large_inventory_in_every_frame_keep_all_their_edits() -> Outcome {
+    in_lockstep();
     let (session, mut players) = begin("writes-inventory")?;
     let item = "{'id': id, 'name': 'Iron sword', 'count': 0, 'wear': 0.5, 'slot': id}";
     set_board(

@@ -3,7 +3,8 @@
 use std::time::Instant;
 
 use synced_harness::{
-    Outcome, code_blocks::CodeBlock, game_session::GameSession, player::Player, relay::Relay,
+    Outcome, code_blocks::CodeBlock, game_session::GameSession, lockstep::in_lockstep,
+    player::Player, relay::Relay,
 };
 use synced_transport::NetworkConditions;
 
@@ -47,6 +48,7 @@ fn assert_shown_alike(ann: &mut Player, ben: &mut Player) -> Outcome {
 
 #[test]
 fn godots_nodes_show_another_player_as_they_show_the_local_one() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("xr-trackers-nodes")?;
     let (mut ann, id) = join_tracked(&session)?;
     ann.run(&format!("{XR}.show_devices()"))?;
@@ -121,6 +123,7 @@ fn godots_nodes_show_another_player_as_they_show_the_local_one() -> Outcome {
 
 #[test]
 fn trackers_exist_only_while_their_player_is_present() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin_dedicated("xr-trackers-presence")?;
     let (mut ann, id) = join_tracked(&session)?;
     let mut ben = open(&session, "ben")?;
@@ -152,6 +155,7 @@ fn trackers_exist_only_while_their_player_is_present() -> Outcome {
 
 #[test]
 fn an_avatars_hands_are_shown_at_the_time_of_its_root_while_that_moves() -> Outcome {
+    in_lockstep();
     let session = GameSession::begin("xr-trackers-walking")?;
     let ((mut ann, id), mut ben) = (join_tracked(&session)?, open(&session, "ben")?);
     session.connect(&mut ben)?;

@@ -18,7 +18,7 @@ func _process(_delta: float) -> void:
 	if not is_ready():
 		return
 	if is_target:
-		var angle := Time.get_ticks_usec() / 1e6 * ORBIT_SPEED / ORBIT_RADIUS
+		var angle := SyncedSession._get_ticks_usec() / 1e6 * ORBIT_SPEED / ORBIT_RADIUS
 		own("heads").position = Vector3(cos(angle), 0, sin(angle)) * ORBIT_RADIUS
 	elif other().position != Vector3.ZERO:
 		own("hands").look_at(other().position + Vector3.UP * aim_above)

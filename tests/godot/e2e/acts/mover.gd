@@ -9,7 +9,7 @@ var positions := PackedVector3Array()
 
 var _things: Array[Node3D]
 var _seconds_left: float
-var _moved_usec := Time.get_ticks_usec()
+var _moved_usec := SyncedSession._get_ticks_usec()
 
 
 static func begin(player: Node, things: Array[Node3D], seconds: float) -> void:
@@ -22,7 +22,7 @@ static func begin(player: Node, things: Array[Node3D], seconds: float) -> void:
 
 ## Uses the system clock, because Godot's `delta` lags behind when frame times vary.
 func _process(_delta: float) -> void:
-	var now := Time.get_ticks_usec()
+	var now := SyncedSession._get_ticks_usec()
 	var delta := (now - _moved_usec) / 1e6
 	_moved_usec = now
 	_seconds_left -= delta

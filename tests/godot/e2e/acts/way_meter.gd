@@ -14,7 +14,7 @@ var jumps := 0
 
 var _standstill := 0.0
 @onready var _last := hand.position
-@onready var _last_usec := Time.get_ticks_usec()
+@onready var _last_usec := SyncedSession._get_ticks_usec()
 
 
 func _ready() -> void:
@@ -22,7 +22,7 @@ func _ready() -> void:
 
 
 func _process(_delta: float) -> void:
-	var now := Time.get_ticks_usec()
+	var now := SyncedSession._get_ticks_usec()
 	var elapsed := (now - _last_usec) / 1e6
 	var step := hand.position.distance_to(_last)
 	assert(hand.transform.is_finite())

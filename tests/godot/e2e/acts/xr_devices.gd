@@ -16,7 +16,7 @@ var bones: Dictionary[String, Transform3D] = {}
 
 
 func _process(_delta: float) -> void:
-	var phase := Time.get_ticks_usec() * 1e-6 * TAU
+	var phase := SyncedSession._get_ticks_usec() * 1e-6 * TAU
 	for side: String in ["left", "right"]:
 		var shift := Vector3(sin(phase), cos(phase), 0) * (0.1 if are_hands_moving else 0.0)
 		var grip := Transform3D(Basis(Vector3.RIGHT, 0.4), Vector3(0.2, 1.1, -0.3) + shift)

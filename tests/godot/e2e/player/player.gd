@@ -10,12 +10,16 @@ var _scripts: Dictionary[String, GDScript] = {}
 var _is_busy := false
 ## Null in a game without the addon, which a benchmark compares with.
 var _session := Engine.get_singleton(&"SyncedSession") if Engine.has_singleton(&"SyncedSession") else null
+## Null in real time.
+var lockstep: RefCounted = _session._get_lockstep() if _session else null
 
 
 func _ready() -> void:
 	var arguments := OS.get_cmdline_user_args()
 	if _session:
 		_session.player_name = arguments[arguments.find("--name") + 1]
+	if lockstep:
+		return
 	var control := arguments[arguments.find("--control") + 1]
 	var error := _test.connect_to_host(control.get_slice(":", 0), control.get_slice(":", 1).to_int())
 	if error != OK:
@@ -24,6 +28,11 @@ func _ready() -> void:
 
 
 func _process(_delta: float) -> void:
+	if lockstep:
+		var line: String = "" if _is_busy else lockstep.take_mail()
+		if line:
+			_serve(line)
+		return
 	_test.poll()
 	match _test.get_status():
 		StreamPeerTCP.STATUS_CONNECTED: _read()
@@ -39,13 +48,26 @@ func _read() -> void:
 	if end >= 0 and not _is_busy:
 		var line := _received.slice(0, end).get_string_from_utf8()
 		_received = _received.slice(end + 1)
-		_is_busy = true
-		_answer(await _done(JSON.parse_string(line)))
-		_is_busy = false
+		_serve(line)
 
 
-func _answer(answer: Dictionary) -> void:
-	_test.put_data((JSON.stringify(answer, "", false, true) + "\n").to_utf8_buffer())
+func _serve(line: String) -> void:
+	_is_busy = true
+	var answer := JSON.stringify(await _done(JSON.parse_string(line)), "", false, true)
+	if lockstep:
+		lockstep.send_mail(answer)
+	else:
+		_test.put_data((answer + "\n").to_utf8_buffer())
+	_is_busy = false
+
+
+## Blocks the current frame, on virtual time too.
+func delay_msec(msec: int) -> void:
+	(lockstep if lockstep else OS as Object).delay_msec(msec)
+
+
+func _ticks_msec() -> int:
+	return _session._get_ticks_usec() / 1000 if lockstep else Time.get_ticks_msec()
 
 
 func _done(request: Dictionary) -> Dictionary:
@@ -60,8 +82,8 @@ func _done(request: Dictionary) -> Dictionary:
 
 func _until(script: GDScript, msec: float) -> Dictionary:
 	var words := _words(script)
-	var deadline := Time.get_ticks_msec() + msec
-	while Time.get_ticks_msec() < deadline:
+	var deadline := _ticks_msec() + msec
+	while _ticks_msec() < deadline:
 		if words.call("run") == true:
 			return {"value": true}
 		await get_tree().process_frame

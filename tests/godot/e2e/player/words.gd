@@ -145,7 +145,7 @@ func is_below(label: String, parent: Node) -> bool:
 func stall_until(file: String, then: Callable) -> void:
 	var stall := func() -> void:
 		while not FileAccess.file_exists(file):
-			OS.delay_msec(5)
+			player.delay_msec(5)
 		then.call()
 	stall.call_deferred()
 

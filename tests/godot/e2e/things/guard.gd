@@ -13,6 +13,6 @@ func _process(delta: float) -> void:
 		position.x += delta
 	if position.x != _shown_x:
 		steps_back += int(position.x < _shown_x - 0.001)
-		longest_stop_msec = maxi(longest_stop_msec, Time.get_ticks_msec() - _moved_msec)
-		_moved_msec = Time.get_ticks_msec()
+		longest_stop_msec = maxi(longest_stop_msec, SyncedSession._get_ticks_usec() / 1000 - _moved_msec)
+		_moved_msec = SyncedSession._get_ticks_usec() / 1000
 		_shown_x = position.x

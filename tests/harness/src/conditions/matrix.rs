@@ -44,7 +44,7 @@ pub fn all_conditions() -> impl Iterator<Item = Conditions> {
         has_godot_physics: bits & 2 != 0,
         has_interpolation: bits & 4 != 0,
         is_hosted: bits & 8 != 0,
-        has_carrier: false,
+        ..Conditions::default()
     })
 }
 

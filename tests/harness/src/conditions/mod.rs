@@ -14,7 +14,7 @@ use synced_transport::NetworkConditions;
 use crate::{Failure, Outcome};
 
 /// The environment variable with the conditions, as words separated by commas: `lag`, `72fps` (or
-/// another rate), `godot-physics`, `interpolation`, `hosted` and `carrier`.
+/// another rate), `godot-physics`, `interpolation`, `hosted`, `carrier` and `hitches`.
 pub const CONDITIONS_VARIABLE: &str = "SYNCED_NODE_CONDITIONS";
 
 /// The round-trip time between a player and the server with `lag`.
@@ -41,6 +41,8 @@ pub struct Conditions {
     pub is_hosted: bool,
     /// Whether the guests of a hosted session join over ENet's peer.
     pub has_carrier: bool,
+    /// Whether the seed adds long frames and low frame rates. Only a test in lockstep has them.
+    pub has_hitches: bool,
 }
 
 impl Conditions {
@@ -101,12 +103,13 @@ impl FromStr for Conditions {
                 "interpolation" => conditions.has_interpolation = true,
                 "hosted" => conditions.is_hosted = true,
                 "carrier" => conditions.has_carrier = true,
+                "hitches" => conditions.has_hitches = true,
                 _ => {
                     let fps = word.strip_suffix("fps").and_then(|fps| fps.parse().ok());
                     conditions.fps = Some(fps.ok_or_else(|| {
                         Failure::new(format!(
                             "unknown condition \"{word}\": use lag, 72fps, godot-physics, \
-                             interpolation, hosted or carrier"
+                             interpolation, hosted, carrier or hitches"
                         ))
                     })?);
                 }
@@ -126,6 +129,7 @@ impl fmt::Display for Conditions {
             self.has_interpolation.then_some("interpolation"),
             self.is_hosted.then_some("hosted"),
             self.has_carrier.then_some("carrier"),
+            self.has_hitches.then_some("hitches"),
         ];
         f.write_str(&words.into_iter().flatten().collect::<Vec<_>>().join(","))
     }
