@@ -5,6 +5,11 @@ on:
     branches: ["**"] # release.yml calls this workflow for tags
   pull_request:
   workflow_call:
+    inputs:
+      command:
+        type: string
+      minutes:
+        type: number
 
 permissions:
   contents: read
@@ -12,7 +17,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.minutes || 90 }}
     container:
       image: debian:trixie # the scripts take Godot and an OpenXR runtime from Debian
       options: --privileged # tests create network namespaces and mount a small disk
@@ -35,4 +40,4 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny@0.20.2,cargo-nextest@0.9.143
-      - run: scripts/test --no-skips
+      - run: ${{ inputs.command || 'scripts/test --no-skips' }}

@@ -47,9 +47,6 @@ struct Options {
     /// Number of consecutive seeds
     #[arg(long, default_value_t = 1)]
     seeds: u64,
-    /// Do not start new runs after this many seconds
-    #[arg(long)]
-    budget_s: Option<u64>,
     /// Number of parallel runs [default: number of cores]
     #[arg(long)]
     threads: Option<usize>,
@@ -67,10 +64,10 @@ struct Options {
     layer: Layer,
     /// Write a trace of a single seed to this file: one JSON line per step of a replica, or one
     /// line per packet over QUIC
-    #[arg(long, conflicts_with_all = ["seeds", "budget_s"])]
+    #[arg(long, conflicts_with = "seeds")]
     trace: Option<PathBuf>,
     /// Write a trace of the transactions between rooms of a single seed to this file
-    #[arg(long, conflicts_with_all = ["seeds", "budget_s", "layer"])]
+    #[arg(long, conflicts_with_all = ["seeds", "layer"])]
     transaction_trace: Option<PathBuf>,
 }
 
@@ -187,12 +184,8 @@ fn run_traced(options: &Options, mut plan: FaultPlan) -> Result<u8, String> {
 /// Runs seeds over QUIC, one after another, since the virtual clock is shared by the whole process.
 fn run_over_quic(options: &Options) -> u8 {
     let (time, started) = (Duration::from_millis(options.ticks), Instant::now());
-    let budget = options.budget_s.map(Duration::from_secs);
     let (mut runs, mut virtual_s) = (0, 0.0);
     for seed in options.seed..options.seed + options.seeds {
-        if budget.is_some_and(|budget| started.elapsed() >= budget) {
-            break;
-        }
         let report = match quic::run(seed, time, options.bug) {
             Ok(report) => report,
             Err(error) => {
@@ -235,7 +228,6 @@ fn run_seeds(options: &Options, plan: &FaultPlan) -> u8 {
     let batch = SeedBatch {
         first_seed: options.seed,
         count: options.seeds,
-        budget: options.budget_s.map(Duration::from_secs),
         threads: options.threads.unwrap_or(cores),
         time: Micros(options.ticks * plan.cluster.tick_us),
         bug: options.bug,

@@ -6,7 +6,6 @@ use std::{
         atomic::{AtomicU64, Ordering},
     },
     thread,
-    time::{Duration, Instant},
 };
 
 use synced_protocol::time::Micros;
@@ -25,8 +24,6 @@ pub struct SeedBatch {
     pub first_seed: u64,
     /// Number of seeds.
     pub count: u64,
-    /// No run starts after this time.
-    pub budget: Option<Duration>,
     /// Number of parallel runs.
     pub threads: usize,
     /// How long faults are injected in each run.
@@ -43,16 +40,12 @@ pub fn run_batch(
     batch: &SeedBatch,
     on_report: impl Fn(&RunReport) + Sync,
 ) -> Summary {
-    let started = Instant::now();
     let next = AtomicU64::new(0);
     let summary = Mutex::new(Summary::default());
     let work = || {
         loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
-            let is_late = batch
-                .budget
-                .is_some_and(|budget| started.elapsed() >= budget);
-            if index >= batch.count || is_late {
+            if index >= batch.count {
                 return;
             }
             let (report, _) = run(batch.config(plan, index), None);
