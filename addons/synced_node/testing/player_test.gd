@@ -25,6 +25,8 @@ extends Node
 ## In lockstep, each run begins with an empty [code]user://[/code], and no other server can be reached.
 ## Session time repeats too. Threads, audio, Godot's own sockets and a [RandomNumberGenerator] without
 ## a seed do not. Call [method stall] instead of [method OS.delay_msec].
+## Jolt repeats a pile of bodies only on one thread. Set [code]threading/worker_pool/max_threads[/code]
+## to 1 in an [code]override.cfg[/code] for your tests.
 
 const _Errors := preload("res://addons/synced_node/testing/errors.gd")
 const _Verdict := preload("res://addons/synced_node/testing/verdict.gd")
