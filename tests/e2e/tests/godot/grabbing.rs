@@ -1,7 +1,9 @@
 //! `SyncedGrab`: hands grab, hold and throw.
 
 use synced_harness::{
-    Outcome, folder,
+    Outcome,
+    conditions::Conditions,
+    folder,
     game_session::{GameSession, open_players, wait_for_same_tree},
     godot::Godot,
     lockstep::in_lockstep,
@@ -129,8 +131,14 @@ player.set_meta(&\"let_go_usec\", SyncedSession.get_session_time_usec())",
     let (flown, seen) = (flown?, seen?);
     assert!(seen.is_sorted_by_key(|(usec, ..)| usec), "{seen:?}");
     let off = Vec::from_iter(seen.iter().filter_map(|shown| meters_off(shown, &flown)));
-    // In the first frames, the cup blends from the predicted hand into its flight.
-    let limit = |frame| SEEN_METERS * if frame < 3 { 2.0 } else { 1.0 };
+    // In the first frames, the cup blends from the predicted hand into its flight. With loss, any
+    // frame may have to correct an extrapolation.
+    let exact_from = if Conditions::current()?.has_lag {
+        usize::MAX
+    } else {
+        3
+    };
+    let limit = |frame| SEEN_METERS * if frame < exact_from { 2.0 } else { 1.0 };
     let is_on_course =
         off.len() >= POSITIONS_MIN && (0..).zip(&off).all(|(frame, off)| *off < limit(frame));
     assert!(is_on_course, "the cup is seen off its course by {off:?} m");

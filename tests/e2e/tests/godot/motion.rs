@@ -260,7 +260,9 @@ fn session_time_and_platforms_advance_by_even_steps_in_physics_ticks() -> Outcom
     let session = GameSession::begin("motion-ticks")?;
     let [mut ann, mut ben] = stage(
         &session,
-        r#"world.add("Lift", AnimatableBody3D.new(), ["position"])
+        // The delay must cover lost packets, which are uneven steps too.
+        r#"SyncedSession.playout_delay_min_msec = 200
+world.add("Lift", AnimatableBody3D.new(), ["position"])
 world.add("Raft", AnimatableBody2D.new(), ["position"])"#,
     )?;
     ann.run(
