@@ -6,6 +6,8 @@ use synced_harness::{
     lockstep::in_lockstep,
     player::Player,
 };
+use synced_protocol::time::Micros;
+use synced_transport::NetworkConditions;
 
 const FRAMES: u64 = 32;
 /// Nodes are read for a second after they were bound, so the first measurements are higher.
@@ -192,6 +194,23 @@ for it in world.get_children().slice(-12):
 \tit.count = 0",
     )?;
     ben.until("world.get_children().slice(-12).all(func(it): return it.counts == [1, 0])")?;
+    session.end([ann, ben])
+}
+
+#[test]
+fn a_write_back_to_the_scenes_value_counts_although_another_game_declared_the_node() -> Outcome {
+    in_lockstep();
+    let (session, [mut ann, mut ben]) = begin("resting-declared", "[], []")?;
+    ann.set_network(NetworkConditions::default().with_round_trip(Micros::from_secs(1)))?;
+    ben.run("Warehouse.fill(world, [0], ['Crate'])")?;
+    let crate_node = node("Crate0");
+    ann.run(&format!(
+        "Warehouse.fill(world, [0], ['Crate'])
+for count in [1, 0]: await seconds(0.1); {crate_node}.count = count"
+    ))?;
+    ben.until(&format!("{crate_node}.counts == [1, 0]"))?;
+    ann.until("is_settled()")?;
+    assert_eq!(ann.get::<Vec<u8>>(&format!("{crate_node}.counts"))?, [1, 0]);
     session.end([ann, ben])
 }
 

@@ -217,7 +217,9 @@ impl SyncedProperty {
         if let PropertyState::Confirmed(slot) = &mut self.state {
             slot.wrote(shown, seq);
             self.read_back = None;
-            if value.has_variable_size() || self.basis.is_some() {
+            // The leader may merge the next write, also with another game's declaration.
+            let is_undeclared = slot.version() == LogIndex::ZERO;
+            if value.has_variable_size() || is_undeclared || self.basis.is_some() {
                 self.basis.get_or_insert_default().value = Some(value);
             }
         }
