@@ -3,13 +3,25 @@
 use glam::{Quat, Vec3};
 use synced_protocol::{time::Micros, value::BodyState};
 
-use crate::thresholds::{CALM, RestThreshold, STILL};
+use crate::thresholds::{CALM, RATTLING, RestThreshold, STILL};
 
 /// Measures how long a body has not moved.
 #[derive(Debug, Default)]
 pub(crate) struct RestDetector {
     still: RestTimer,
     calm: RestTimer,
+    rattle: Rattle,
+}
+
+/// Recognizes a body that the engine rocks to and fro from one tick to the next.
+#[derive(Debug, Default)]
+struct Rattle {
+    timer: RestTimer,
+    rotation: Quat,
+    turn: Vec3,
+    /// By how much the squared changes of the turn exceed the squared turns, since the timer began.
+    /// It is negative for a swing that takes more than six ticks.
+    roughness: f32,
 }
 
 #[derive(Debug, Default)]
@@ -23,7 +35,8 @@ impl RestDetector {
     /// Returns whether the body is at rest.
     pub(crate) fn is_at_rest(&mut self, state: &BodyState, time: Micros) -> bool {
         let is_still = self.still.count(state, time, STILL);
-        self.calm.count(state, time, CALM) || is_still
+        let is_rattling = self.rattle.count(state, time);
+        self.calm.count(state, time, CALM) || is_still || is_rattling
     }
 
     /// Records that the body was put to rest in this state.
@@ -36,12 +49,30 @@ impl RestDetector {
             since: *state,
             time: CALM.time,
         };
+        self.rattle.timer.time = Micros::ZERO;
     }
 
     /// Restarts the timers.
     pub(crate) const fn restart(&mut self) {
         self.still.time = Micros::ZERO;
         self.calm.time = Micros::ZERO;
+        self.rattle.timer.time = Micros::ZERO;
+    }
+}
+
+impl Rattle {
+    fn count(&mut self, state: &BodyState, time: Micros) -> bool {
+        let rotation = Quat::from_array(state.rotation);
+        let turn = rotation * self.rotation.conjugate();
+        // An engine may report either of the two quaternions of a rotation.
+        let turn = 2.0 * turn.xyz() * turn.w.signum();
+        if self.timer.time == Micros::ZERO {
+            self.roughness = 0.0;
+        } else {
+            self.roughness += turn.distance_squared(self.turn) - turn.length_squared();
+        }
+        (self.rotation, self.turn) = (rotation, turn);
+        self.timer.count(state, time, RATTLING) && self.roughness > CALM.angle_rad.powi(2)
     }
 }
 
@@ -69,6 +100,8 @@ impl RestTimer {
 
 #[cfg(test)]
 mod tests {
+    use std::f32::consts::TAU;
+
     use super::*;
 
     fn at(y: f32) -> BodyState {
@@ -101,6 +134,23 @@ mod tests {
             rests_at(60.0, |tick| at(3.0 * sway(tick).position[1])),
             None
         );
+    }
+
+    #[test]
+    fn a_body_that_the_engine_rattles_comes_to_rest_but_not_one_that_swings() {
+        let rocking = |ticks: f32| {
+            move |tick: f32| {
+                let tilt = Quat::from_rotation_x(0.04 * (TAU * tick / ticks).cos());
+                let rotation = (Quat::from_rotation_y(1e-3 * tick) * tilt).to_array();
+                BodyState {
+                    rotation,
+                    ..at(0.0)
+                }
+            }
+        };
+        for (ticks, rests) in [(2.0, true), (4.0, true), (8.0, false), (40.0, false)] {
+            assert_eq!(rests_at(60.0, rocking(ticks)).is_some(), rests, "{ticks}");
+        }
     }
 
     #[test]

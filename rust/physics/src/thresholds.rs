@@ -176,6 +176,11 @@ pub(crate) const CALM: RestThreshold = RestThreshold {
     distance_m: 1e-2,
     angle_rad: 2e-2,
 };
+/// The same for a small box that Godot Physics rocks by three degrees in each tick, without end.
+pub(crate) const RATTLING: RestThreshold = RestThreshold {
+    angle_rad: 0.25,
+    ..CALM
+};
 /// The bodies per transaction of resting poses. If one has moved again, all are proposed again.
 pub const RESTS_PER_TRANSACTION: usize = 16;
 /// A body that misses its confirmed pose after this many corrections is blocked, and glides.

@@ -321,9 +321,11 @@ world.get_node("Balloon").apply_central_impulse(Vector3(0.3, 0, 0))
 world.get_node("Puck").apply_central_impulse(Vector2(30, 0))
 world.get_node("Target").apply_central_impulse(Vector3(0, 0, 1))
 var walker: CharacterBody3D = world.get_node("Walker")
+# On the floor, Godot Physics can jam a character beside a box, also without a session.
+walker.motion_mode = CharacterBody3D.MOTION_MODE_FLOATING
 for tick in 180:
 	await player.get_tree().physics_frame
-	walker.velocity = Vector3(1.5, -1, 0)
+	walker.velocity = Vector3(1.5, 0, 0)
 	walker.move_and_slide()
 	for index in walker.get_slide_collision_count():
 		var hit := walker.get_slide_collision(index)
