@@ -54,9 +54,15 @@ impl TransactionExecutor<'_> {
         let scene = top.taken_at(self.version);
         for id in self.tree.subtree(top)?.nodes {
             let node = self.tree.get(id)?;
+            // A game finds a part in the file of its scene, and not in that of another one that
+            // is taken with it.
+            let is_at_home = ids.get(&node.home()).is_some_and(|new| {
+                [scene, node.home().as_part_of(scene)].contains(new)
+                    || !self.tree.format().includes(24)
+            });
             let is_part = node.origin() == Origin::Authored
                 && !node.round().is_vacant()
-                && ids.contains_key(&node.home())
+                && is_at_home
                 && ids.contains_key(&node.parent().anchor);
             if id == top || is_part {
                 self.authorize_taking(node)?;

@@ -75,6 +75,19 @@ fn a_taken_node_keeps_its_state_its_parts_and_its_contents() {
 }
 
 #[test]
+fn a_part_of_one_taken_node_does_not_become_a_part_of_another() {
+    let mut session = yard_with(&[HOST, A], &[("Plate", THING), ("Cup", THING)]);
+    let (plate, cup) = (authored("Plate"), authored("Cup"));
+    let (node, parent) = (declare(&mut session, "Spoon", THING, plate), under(cup));
+    session.must(A, steps([grab(plate, A), grab(cup, A)]));
+    session.must(HOST, Mutation::Reparent { node, parent });
+    session.must(A, steps([depart(plate, "Yard"), depart(cup, "Yard")]));
+
+    let anchor = session.world.node(node).map(|spoon| spoon.parent().anchor);
+    assert!(anchor.is_some() && anchor == taken(&session, cup));
+}
+
+#[test]
 fn the_next_round_has_its_own_node_again_unless_that_is_saved() {
     let unique = Policy {
         saved: Policy::SAVED_NODE,
