@@ -112,7 +112,16 @@ fn has_new_round(node: NodeId, old: &World, new: &World) -> bool {
 fn diff_nodes(old: &World, new: &World, emit: &mut impl FnMut(SessionEvent)) {
     let mut effects = Vec::new();
     for_each_top_down(new, |node| match old.node(node.id()) {
-        None => emit(SessionEvent::Spawned(Box::new(node.into()))),
+        None => {
+            // The level may have a taken node again, whose instance must stay with the level.
+            let again = node.origin().taken_from().and_then(|id| new.node(id));
+            if let Some(again) = again.filter(|again| !again.round().is_vacant())
+                && old.node(again.id()).is_some()
+            {
+                emit(SessionEvent::RoundChanged(again.id(), again.round()));
+            }
+            emit(SessionEvent::Spawned(Box::new(node.into())));
+        }
         Some(before) => {
             push_differences(before, node, LiveData::KeptIfSameShape, &mut effects);
             effects

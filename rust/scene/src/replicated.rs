@@ -364,6 +364,11 @@ impl ReplicatedNodes {
         }
     }
 
+    /// Has [`Self::next_reattached`] return a node, as if its attachment had changed.
+    pub(crate) fn reattach(&mut self, id: NodeId) {
+        self.reattached.insert(id);
+    }
+
     /// Returns each node once after its attachment has changed.
     pub fn next_reattached(&mut self) -> Option<NodeId> {
         self.reattached.pop_first()

@@ -100,7 +100,9 @@ fn refused<G: Game>(game: &mut G, id: NodeId, reason: Rejection, work: &mut Work
         // The node stays under local control until it appears in the recording.
         _ if game.link().is_replaying || has_arrived || game.is_declaring(id) => {}
         // The declaration was that of an earlier instance.
-        _ if matches!(game.lives().life(id), Some(Life::Proposed)) => withdraw(game, id),
+        _ if matches!(game.lives().life(id), Some(Life::Proposed | Life::Opening)) => {
+            withdraw(game, id)
+        }
         // The node has gone with its anchor, has left the tree, or has an instance of another
         // round.
         _ if game.lives().is_gone(id)

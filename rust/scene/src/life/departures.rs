@@ -63,7 +63,11 @@ pub(super) fn left<G: Game>(game: &mut G, id: NodeId, departure: Option<Box<Depa
         }
         (_, None) => _ = lives.remove(id),
     }
-    lives.departures_mut().extend(departure.map(|left| *left));
+    // While the world arrives, no departure is classified, so the session keeps the node.
+    if !game.link().is_joined() {
+        instances::want(game, id);
+    }
+    (game.lives_mut().departures_mut()).extend(departure.map(|left| *left));
 }
 
 /// Whether an object is leaving the tree only because the machine parks it.

@@ -178,6 +178,8 @@ pub(super) fn take_over<G: Game>(game: &mut G, former: NodeId, id: NodeId, work:
         return;
     }
     game.rename(former, id);
+    // After a reconnection, the hold that is renamed may have ended long ago.
+    game.replicated_mut().reattach(id);
     let is_current = !game.lives().is_gone(former) && !game.lives().is_ending(former);
     if let Some(root) = tree::root_of(game, former).filter(|_| is_current) {
         let home = home_of(game, former).map(Box::new);

@@ -25,8 +25,9 @@ pub(super) fn reparented<G: Game>(
         game.lives_mut().set_rescued(id, false);
     }
     game.replicated_mut().set_parent(id, parent);
-    if game.replicated().level_around(id) != level {
-        // The cargo may come from a level that this game does not have open.
+    if game.replicated().level_around(id) != level || game.instance(id).is_none() {
+        // The cargo may come from a level that this game does not have open, or from a scene that
+        // this game has despawned.
         let cargo = game.replicated().subtree(id).into_iter().skip(1);
         cargo.for_each(|cargo| instances::want(game, cargo));
     }
