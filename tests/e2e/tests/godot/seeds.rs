@@ -112,3 +112,17 @@ fn a_raft_stays_where_it_is_when_one_player_leaves_its_level_as_another_enters()
     }
     Ok(())
 }
+
+/// The game shows a fault of catching that is still open. Expect a pass once that is mended.
+#[test]
+fn a_seed_finds_the_long_frame_in_which_a_caught_ball_is_seen_past_the_hand() -> Outcome {
+    let project = empty_project("seeds-catch")?;
+    copy_into(&project, SOURCE)?;
+    let arguments = [
+        "--seeds=20",
+        "--hitches",
+        "--round-trip=80",
+        "res://catch.gd",
+    ];
+    run(&project, &arguments, 1, "FAIL the ball is seen")
+}
