@@ -124,7 +124,9 @@ impl Cluster {
             return Ok(());
         }
         self.kill(env, host);
-        self.server_mut(host).boot(env)?;
+        let leads = self.servers.iter().map(|server| server.lead(env.now()));
+        let lead = leads.max().unwrap_or_default();
+        self.server_mut(host).boot(env, lead)?;
         self.record(env.now(), host, TraceAction::Start);
         self.settle(env, host)
     }

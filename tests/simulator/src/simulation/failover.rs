@@ -147,7 +147,9 @@ fn can_elect(env: &Environment, servers: &[SimulatedServer]) -> bool {
     }
     let healthy = || {
         servers.iter().filter(|server| {
-            server.is_awake() && !server.disk().is_full() && server.jumped() <= CLOCK_JUMP_MAX
+            server.is_awake()
+                && !server.disk().is_full()
+                && server.lead(env.now()) <= CLOCK_JUMP_MAX
         })
     };
     let last_entry = |server: &SimulatedServer| {

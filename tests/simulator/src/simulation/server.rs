@@ -53,6 +53,8 @@ pub(super) struct SimulatedServer {
     wall_fault_us: i64,
     /// The sum of the clock's jumps since the last start.
     jumped: Micros,
+    /// The timestamps that the process may have adopted at its start lie before this time.
+    stamped_until: Micros,
     disk: SimulatedDisk,
     /// The format that the disk has recorded. Like the real store, it syncs a change at once.
     format: Format,
@@ -99,6 +101,7 @@ impl SimulatedServer {
             wall_error_us: symmetric(random, plan.clocks.offset_ms_max * 1_000),
             wall_fault_us: 0,
             jumped: Micros::ZERO,
+            stamped_until: Micros::ZERO,
             disk: SimulatedDisk::new(vec![initial_group(plan.cluster.servers)]),
             format: program.newest_format(),
             program,
@@ -158,8 +161,9 @@ impl SimulatedServer {
         self.clock.read(now)
     }
 
-    pub(super) const fn jumped(&self) -> Micros {
-        self.jumped
+    /// How far the server's timestamps can be ahead, because a clock has jumped.
+    pub(super) fn lead(&self, now: Micros) -> Micros {
+        self.jumped + self.stamped_until.since(now)
     }
 
     pub(super) const fn disk(&self) -> &SimulatedDisk {
@@ -212,8 +216,9 @@ impl SimulatedServer {
         std::mem::replace(&mut self.began_term, false)
     }
 
-    /// Starts a process from the contents of the disk.
-    pub(super) fn boot(&mut self, env: &mut Environment) -> Result<(), Violation> {
+    /// Starts a process from the contents of the disk. Until it has session time, it accepts
+    /// timestamps that are ahead by the greatest [`Self::lead`] of all servers.
+    pub(super) fn boot(&mut self, env: &mut Environment, lead: Micros) -> Result<(), Violation> {
         let (plan, now) = (&env.config.plan, self.local(env.now()));
         let mut consensus = RaftConfig {
             tick: plan.tick(),
@@ -253,6 +258,7 @@ impl SimulatedServer {
             )
         })?);
         self.generation += 1;
+        self.stamped_until = env.now() + lead;
         self.jumped = Micros::ZERO;
         self.is_enabled = true;
         env.transport.restart(&mut env.scheduler, self.host);

@@ -2,7 +2,7 @@
 
 use simulator::report::Summary;
 
-use crate::run_with;
+use crate::{assert_seed_holds, run_with};
 
 fn assert_holds(plan: &str, seeds: u64, secs: u64, events: &[&str]) {
     let mut summary = Summary::default();
@@ -58,10 +58,19 @@ fn trees_converge_whatever_scripts_do() {
 #[test]
 fn trees_converge_with_the_seeds_that_have_failed() {
     for seed in [
-        440, 467, 629, 1097, 1131, 1320, 1467, 1651, 2094, 2219, 2684,
+        440, 467, 629, 1097, 1131, 1320, 1467, 1651, 2094, 2219, 2684, 11_640,
     ] {
-        let report = run_with("trees", seed, 6, None);
-        assert_eq!(report.violation, None, "seed {seed}");
+        assert_seed_holds("trees", seed, 6);
+    }
+}
+
+/// Each has once lost a node or a hold after a reconnection, or expected a leader too early.
+#[test]
+fn levels_converge_with_the_seeds_that_have_failed() {
+    for seed in [
+        10_058, 10_115, 10_134, 10_248, 10_276, 10_280, 10_326, 10_400, 10_767, 10_846,
+    ] {
+        assert_seed_holds("levels", seed, 10);
     }
 }
 

@@ -37,3 +37,8 @@ fn run_with(name: &str, seed: u64, secs: u64, bug: Option<InjectedBug>) -> RunRe
     )
     .0
 }
+
+fn assert_seed_holds(name: &str, seed: u64, secs: u64) {
+    let report = run_with(name, seed, secs, None);
+    assert_eq!(report.violation, None, "plan {name}, seed {seed}");
+}

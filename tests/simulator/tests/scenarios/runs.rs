@@ -7,7 +7,7 @@ use simulator::{
     report::{RECONCILED, RunReport},
 };
 
-use crate::run_with;
+use crate::{assert_seed_holds, run_with};
 
 fn run(name: &str, seed: u64, secs: u64) -> RunReport {
     run_with(name, seed, secs, None)
@@ -27,6 +27,13 @@ fn assert_no_violation(name: &str, seeds: u64, secs: u64) {
 #[test]
 fn no_invariant_is_violated_under_all_faults_together() {
     assert_no_violation("all", 2, 6);
+}
+
+#[test]
+fn all_faults_together_violate_nothing_with_the_seeds_that_have_failed() {
+    for seed in [405, 421] {
+        assert_seed_holds("all", seed, 60);
+    }
 }
 
 #[test]
