@@ -440,7 +440,10 @@ fn pool<'a, G: Game + 'a>(
         if game.presence(&root) != Presence::Outside {
             continue;
         }
-        if let Some((parent, pose)) = top.parent.clone().zip(left.carried_at) {
+        if left.carried_at.is_some() && game.instance(id).is_some() {
+            // The level's next instance has its own.
+            instances::discard(game, root, work);
+        } else if let Some((parent, pose)) = top.parent.clone().zip(left.carried_at) {
             work.command(TreeCommand::Rescue {
                 id,
                 root,

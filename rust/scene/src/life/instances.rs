@@ -243,8 +243,10 @@ pub(super) fn take_over_part<G: Game>(game: &mut G, id: NodeId) {
 /// Returns the parked instance of an authored node that was taken.
 fn give_up<G: Game>(game: &mut G, id: NodeId) -> Option<G::Object> {
     let lives = game.lives_mut();
+    let home = lives.take_home(id);
     let (root, life) = match lives.remove(id)? {
         Life::Parked { root, home } => (Some(root), Life::Gone(home)),
+        Life::Missing(_) if home.is_some() => (None, Life::Gone(home)),
         Life::Ending { successor, parked } => (
             parked,
             Life::Ending {

@@ -10,7 +10,12 @@ use super::{
     table::Life,
     work::{Step, Work},
 };
-use crate::{engine::Home, game::Game, queries::SessionQueries, tree};
+use crate::{
+    engine::{Home, Presence},
+    game::Game,
+    queries::SessionQueries,
+    tree,
+};
 
 /// The nodes of a player or a round are despawned over several frames, children first. The parts
 /// of a spawned scene are kept until its root goes, because the root's scripts may still use them.
@@ -131,8 +136,17 @@ pub(super) fn free_replaced<G: Game>(game: &mut G, work: &mut Work<G>) {
             && game.id_of(root).is_none()
             && tree::lineage(game, root).skip(1).any(lives_on)
     });
+    // An instance that is rescued with its parent in this frame would replace its successor.
+    let is_inside = |root: &&G::Object| game.presence(root) == Presence::Inside;
+    let inside = Vec::from_iter(roots.iter().filter(is_inside).cloned());
     roots.append(game.lives_mut().unwanted());
     dispose(game, roots, work);
+    work.then_all(
+        inside
+            .into_iter()
+            .map(TreeCommand::Remove)
+            .map(Step::Command),
+    );
 }
 
 fn dispose<G: Game>(game: &G, mut roots: Vec<G::Object>, work: &mut Work<G>) {

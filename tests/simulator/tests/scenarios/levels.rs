@@ -58,7 +58,8 @@ fn trees_converge_whatever_scripts_do() {
 #[test]
 fn trees_converge_with_the_seeds_that_have_failed() {
     for seed in [
-        440, 467, 629, 1097, 1131, 1320, 1467, 1651, 2094, 2219, 2684, 11_640,
+        440, 467, 629, 1097, 1131, 1320, 1467, 1651, 2094, 2219, 2684, 11_640, 20_369, 20_374,
+        21_659,
     ] {
         assert_seed_holds("trees", seed, 6);
     }
@@ -68,7 +69,7 @@ fn trees_converge_with_the_seeds_that_have_failed() {
 #[test]
 fn levels_converge_with_the_seeds_that_have_failed() {
     for seed in [
-        10_058, 10_115, 10_134, 10_248, 10_276, 10_280, 10_326, 10_400, 10_767, 10_846,
+        10_058, 10_115, 10_134, 10_248, 10_276, 10_280, 10_326, 10_400, 10_767, 10_846, 20_348,
     ] {
         assert_seed_holds("levels", seed, 10);
     }
