@@ -76,7 +76,7 @@ fn a_cluster_forms_on_empty_disks_and_survives_replacements_that_wait_for_readin
     (1..=3).try_for_each(|server| until_probes(&mut cluster, server, [200, 200]))?;
     assert_eq!(status(&mut cluster, 1, "/metrics")?, 401);
     cluster.run_command(&["rooms", "create", "--code", "KWDMXB", "--persistent"])?;
-    let format = format!(" {0}/{0} ", Format::NEWEST.number());
+    let format = format!(" {0}/{0}\n", Format::NEWEST.number());
     until("the new cluster has the newest format", || {
         Ok(cluster.run_command(&["status"])?.matches(&format).count() == 3)
     })?;
