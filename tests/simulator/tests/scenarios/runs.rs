@@ -34,6 +34,7 @@ fn all_faults_together_violate_nothing_with_the_seeds_that_have_failed() {
     for seed in [405, 421] {
         assert_seed_holds("all", seed, 60);
     }
+    assert_seed_holds("all", 20_739, 10);
 }
 
 #[test]

@@ -50,7 +50,8 @@ pub(super) struct ClusterClock {
     /// How far the local clock has jumped ahead since it was last synchronized.
     uncertainty: Micros,
     last_event_at: Option<Micros>,
-    /// No other server that stopped together with this one has stored a later time.
+    /// No other server that stopped together with this one has stored a later time. It is zero from
+    /// the first synchronization on.
     stopped_before: Micros,
     wall: WallClock,
     peers: BTreeMap<ServerId, PeerClock>,
@@ -387,7 +388,7 @@ impl ClusterClock {
     const fn set_synced(&mut self, offset_us: i64) {
         self.offset_us = offset_us;
         self.is_synced = true;
-        self.uncertainty = Micros::ZERO;
+        (self.uncertainty, self.stopped_before) = (Micros::ZERO, Micros::ZERO);
     }
 
     /// Logs an error if the wall clock keeps differing from the wall clocks of most peers. An
@@ -436,5 +437,25 @@ mod tests {
         assert!(!clock.is_near(250_001) && !clock.is_near(paused_us - 250_001));
         clock.set_synced(paused_us);
         assert!(!clock.is_near(0));
+    }
+
+    #[test]
+    fn a_stall_soon_after_a_restart_does_not_admit_the_timestamps_of_a_wrong_clock() {
+        let mut clock = ClusterClock::new(Micros::from_millis(250), Micros::ZERO);
+        let [start, woken, ahead] = [5, 6, 9].map(Micros::from_secs);
+        clock.resume(start, HlcTimestamp::from_physical(start));
+        clock.set_synced(0);
+        clock.record_time(start, true);
+        clock.record_time(woken, true);
+        assert!(
+            clock
+                .observe(woken, HlcTimestamp::from_physical(woken))
+                .is_ok()
+        );
+        assert!(
+            clock
+                .observe(woken, HlcTimestamp::from_physical(ahead))
+                .is_err()
+        );
     }
 }
