@@ -379,7 +379,9 @@ func _open_and_turn() -> void:
 	if player == 1:
 		await _pull(at("Drawer"), Vector3(0, 0, 0.2), Vector3(0, 0, 0.4))
 	elif player == 2:
-		await _pull(at("Door"), Vector3(0.8, 0, 0), Vector3(-0.24, 0, 0.57))
+		# Something may have pushed the door ajar.
+		var handle := Vector3(0.8, 0, 0)
+		await _pull(at("Door"), handle, at("Door").position + Vector3(0.56, 0, 0.57) - at("Door").to_global(handle))
 	await all_see("the door and the drawer are open", func() -> bool:
 		return absf(at("Door").rotation.y + PI / 4) < 0.05 and absf(at("Drawer").position.z + 7.7) < 0.02 \
 				and at("Door").angular_velocity.length() < 0.05)

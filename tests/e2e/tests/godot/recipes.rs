@@ -3,11 +3,12 @@
 
 use std::fs;
 
-use synced_harness::{
-    Failure, Outcome, game_session::GameSession, lockstep::in_lockstep, server::ServerOptions,
-};
+use synced_harness::{Failure, Outcome, lockstep::in_lockstep, server};
 
-use crate::{attachments::play_in, testing::avatar_project};
+use crate::{
+    attachments::{play_in, play_with},
+    testing::avatar_project,
+};
 
 const SOURCE: &str = "tests/godot/recipes";
 
@@ -39,14 +40,16 @@ fn every_recipe_outlasts_a_restart_in_a_room() -> Outcome {
 }
 
 fn play_in_a_room(script: &str) -> Outcome {
-    let options = ServerOptions::new("Recipes", "1").set("host_rights", true);
-    let session = GameSession::begin_with(&format!("recipes-server-{script}"), &options)?;
+    in_lockstep();
     let project = avatar_project(&format!("recipes-room-{script}"))?;
-    let url = session.server().url();
-    let settings = format!(
-        "[synced_node]\nrooms/server_url={url:?}\n[physics]\n3d/physics_engine=\"DEFAULT\"\n"
-    );
+    let settings = "[physics]\n3d/physics_engine=\"DEFAULT\"\n";
     fs::write(project.join("override.cfg"), settings).map_err(Failure::of("override.cfg"))?;
-    play_in(&project, SOURCE, script)?;
-    session.end([])
+    // The first player builds the game's scenes only when the server is already running.
+    let server = format!("--server={}", server::program()?.display());
+    play_with(
+        &project,
+        SOURCE,
+        script,
+        &[server, "--no-scene-rules".into()],
+    )
 }
