@@ -340,7 +340,10 @@ impl Cluster {
                 && has_quorum(members, &intact)
                 && known.all(|members| has_quorum(members, &intact))
         };
+        // The directory's log may have placed a new room on a disk that is lost by now.
+        let is_first_loss = (self.servers.iter()).all(|server| server.replica().incarnation() == 0);
         has_quorum(env.log.members(), &intact)
+            && (is_first_loss || !env.rooms.is_creating())
             && env.rooms.groups().all(room_survives)
             && directories.all(|members| has_quorum(members, &intact))
             && statuses.all(|status| has_quorum(&status.members, &intact))

@@ -131,6 +131,11 @@ impl Rooms {
         room.map(|room| room.code)
     }
 
+    /// Returns whether a room has been requested, but has no group yet.
+    pub(super) fn is_creating(&self) -> bool {
+        self.rooms.iter().any(|room| room.group.is_none())
+    }
+
     /// Returns the group and the members of each room that exists.
     pub(super) fn groups(&self) -> impl Iterator<Item = (GroupId, &Members)> {
         let existing = self

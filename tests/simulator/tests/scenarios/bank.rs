@@ -8,12 +8,20 @@ use simulator::{
     simulation::TRANSACTION_CRASH_POINTS,
 };
 
-use crate::run_with;
+use crate::{assert_seed_holds, run_with};
 
 fn run(name: &str, seed: u64, secs: u64) -> RunReport {
     let report = run_with(name, seed, secs, None);
     assert_eq!(report.violation, None, "plan {name}, seed {seed}");
     report
+}
+
+/// In each, the faults once destroyed two disks of a room that was being created.
+#[test]
+fn the_bank_stays_intact_with_the_seeds_that_have_failed() {
+    for seed in [20_689, 21_282] {
+        assert_seed_holds("bank-all", seed, 10);
+    }
 }
 
 #[test]
