@@ -269,7 +269,13 @@ impl Body {
                 self.motion = Motion::PLACING;
             }
             BodyEvent::OwnPoseConfirmed if self.motion.is_moving() => {}
-            BodyEvent::OwnPoseConfirmed => self.motion = Motion::SETTLING,
+            BodyEvent::OwnPoseConfirmed => {
+                self.motion = Motion::SETTLING;
+                if self.is_governed {
+                    // A script may have moved the body since the last tick.
+                    self.note_displacement(self.mover_changed_at);
+                }
+            }
             BodyEvent::RestRefused => {
                 self.leave_rest();
                 self.rest.restart();

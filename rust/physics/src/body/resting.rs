@@ -264,6 +264,15 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_move_by_the_authority_is_kept_if_its_former_pose_is_confirmed_before_the_next_tick() {
+        let mut body = sleeping_body();
+        (body.is_governed, body.sensed.mode, body.motion) = (true, Mode::Pinned, Motion::Stopping);
+        body.handle(BodyEvent::OwnPoseConfirmed);
+        let placement = body.place(&pose(0.1, 0.0), &pose(0.0, 0.0), TICK);
+        assert_eq!(placement, Placement::Kept);
+    }
+
     /// Whether a script is blamed for a body that has moved in its sleep, in meters and radians.
     fn is_blamed(distance: f32, angle: f32) -> bool {
         let mut body = sleeping_body();
