@@ -126,3 +126,25 @@ fn a_seed_finds_the_long_frame_in_which_a_caught_ball_is_seen_past_the_hand() ->
     ];
     run(&project, &arguments, 1, "FAIL the ball is seen")
 }
+
+#[test]
+fn a_long_frame_has_as_many_physics_ticks_as_in_real_time() -> Outcome {
+    let project = empty_project("seeds-ticks")?;
+    let script = "func _test():
+	for attempt in 5:
+		await get_tree().create_timer(0.3).timeout
+		await get_tree().process_frame
+		var before := Engine.get_physics_frames()
+		stall(0.3)
+		await get_tree().process_frame
+		var ticks := Engine.get_physics_frames() - before
+		check('%d ticks' % ticks, ticks == Engine.max_physics_steps_per_frame)
+	check('the end', false)";
+    must_fail(
+        &project,
+        script,
+        &["--players=1", "--seed=7"],
+        "FAIL the end",
+    )
+    .map(drop)
+}
