@@ -106,7 +106,8 @@ impl State {
             frames: self.frames,
         };
         let answer = self.wire.send(&report).and_then(|()| self.wire.receive());
-        answer.unwrap_or_else(|_| process::exit(1))
+        // An exit in the middle of a frame would hang in the engine's destructors.
+        answer.unwrap_or_else(|_| process::abort())
     }
 }
 
