@@ -19,8 +19,10 @@ extends Node
 ## [code]--hitches[/code] adds frames of 50 to 300 ms and periods at half the frame rate.
 ## [code]--sleeps[/code] suspends each game that does not host for up to 4 s, about every 20 s. The
 ## frame rate is [member Engine.max_fps], or else 72. A long frame has the right number of physics
-## ticks, but its [code]delta[/code] can be up to half too short. The timeout counts virtual time,
-## and also limits the real time of each frame.
+## ticks, but its [code]delta[/code] can be up to half too short, and a timer that ignores the time
+## scale counts it as a usual frame. The timeout counts virtual time, and also limits the real time
+## of each frame. Without a seed, these options use 1. The printed trace is a hash of the run's
+## network traffic.
 ##
 ## In lockstep, each run begins with an empty [code]user://[/code], and no other server can be reached.
 ## Session time repeats too. Threads, audio, Godot's own sockets and a [RandomNumberGenerator] without
@@ -67,7 +69,7 @@ func _ready() -> void:
 	await meet()
 	await _leave()
 	for text in _Errors.missing():
-		check("an error has contained \"%s\"" % text, false)
+		check("the expected error \"%s\" was not printed" % text, false)
 	_Verdict.record_completion()
 	get_tree().quit()
 
@@ -153,7 +155,8 @@ func crash(restarts := false) -> void:
 
 
 ## Kills the server of [code]--server[/code] once all players have reached this line, and returns
-## when it runs again with the rooms that it has saved. The games then reconnect by themselves.
+## when it runs again with the rooms that it has saved. The games then reconnect by themselves, and
+## emit [signal SyncedSession.session_resumed].
 func restart_server() -> void:
 	if server_url.is_empty():
 		check("restart_server() needs the runner's option --server=PATH", false)

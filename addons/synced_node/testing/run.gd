@@ -56,13 +56,20 @@ func _initialize() -> void:
 
 func _run() -> bool:
 	var tests := PackedStringArray()
+	for argument in OS.get_cmdline_args():
+		if argument.get_slice("=", 0).trim_prefix("--") in _known_options():
+			printerr("Move %s behind the separator --, because Godot ignores it here." % argument)
+			return false
 	for argument in OS.get_cmdline_user_args():
 		if argument.begins_with("--"):
 			var option := argument.get_slice("=", 0).trim_prefix("--")
 			if not _set_option(option, argument.substr(option.length() + 3)):
 				return false
-		else:
+		elif FileAccess.file_exists(argument):
 			tests.append(argument)
+		else:
+			printerr("The test %s does not exist. Name a script, such as res://tests/my_test.gd, or an option, such as --seed=7." % argument)
+			return false
 	var is_fresh := not FileAccess.file_exists(Project.EXTENSION_LIST)
 	if tests.is_empty() or not Project.import():
 		printerr("No tests were run." if not tests.is_empty() else "Specify a test, such as res://tests/my_test.gd")
@@ -99,11 +106,18 @@ func _command(arguments: Array) -> Array:
 	return ["--headless", "--path", _project, "--script", get_script().resource_path, "--"] + arguments
 
 
+func _known_options() -> Array:
+	return INTEGER_OPTIONS.keys() + NETWORK_OPTIONS.keys() + ["server"] + FLAGS
+
+
 ## Returns false after printing why the option or its value is invalid.
 func _set_option(option: String, value: String) -> bool:
 	if option in NETWORK_OPTIONS:
-		if not value.is_valid_float():
-			printerr("--%s needs a number without a unit, as in --%s=5." % [option, option])
+		if not value.is_valid_float() or float(value) < 0.0:
+			printerr("--%s needs a number without a unit or a sign, as in --%s=5." % [option, option])
+			return false
+		if option == "loss" and float(value) > 100.0:
+			printerr("--loss needs a percentage from 0 to 100, as in --loss=2.")
 			return false
 		_network[NETWORK_OPTIONS[option]] = float(value)
 	elif option in INTEGER_OPTIONS:
@@ -115,10 +129,13 @@ func _set_option(option: String, value: String) -> bool:
 	elif option in FLAGS and value:
 		printerr("--%s takes no value. Leave the option out to turn it off." % option)
 		return false
+	elif option == "server" and not FileAccess.file_exists(value):
+		printerr("--server=%s names no file. Pass the path of the program synced, in full or from the project's folder." % value)
+		return false
 	elif option in FLAGS or option == "server":
 		_options[option] = value
 	else:
-		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(INTEGER_OPTIONS.keys() + NETWORK_OPTIONS.keys() + ["server"] + FLAGS)])
+		printerr("Unknown option --%s. The options are --%s." % [option, ", --".join(_known_options())])
 		return false
 	return true
 
@@ -206,7 +223,7 @@ func _wait(processes: Array[int], server: Server) -> String:
 			# Read before the verdict, so that a failure just before the exit is not missed.
 			var is_running := OS.is_process_running(process)
 			if Verdict.has_failed(player):
-				return "player %d failed a check or printed an error" % player
+				return "player %d failed a check or printed an error" % player + _time.locate(process)
 			if is_running:
 				continue
 			if Verdict.take_restart(player):

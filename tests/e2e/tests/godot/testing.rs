@@ -152,7 +152,14 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
         "has no _test() method",
     )?;
     let passes = "func _test(): pass";
-    must_fail(&project, passes, &["--players=0"], "from 1 to")?;
+    for (option, reason) in [
+        ("--players=0", "from 1 to"),
+        ("--loss=200", "from 0 to 100"),
+        ("--server", "names no file"),
+        ("-seed=5", "does not exist"),
+    ] {
+        must_fail(&project, passes, &[option], reason)?;
+    }
     must_fail(&project, passes, &["--player=3"], "Unknown option --player").map(drop)
 }
 
@@ -208,7 +215,7 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
 fn an_expected_error_is_allowed_and_required() -> Outcome {
     let project = empty_project("expected")?;
     let expects = "func _test():\n\texpect_error('no fuel')";
-    must_fail(&project, expects, &[ONE], "FAIL an error has contained")?;
+    must_fail(&project, expects, &[ONE], "FAIL the expected error")?;
     let prints = format!("{expects}\n\tpush_error('there is no fuel left')");
     let test = ["res://tests/failing_test.gd"];
     must_fail(
