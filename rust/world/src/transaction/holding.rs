@@ -23,6 +23,10 @@ impl TransactionExecutor<'_> {
             return Err(Rejection::ForeignId(node));
         }
         let target = self.get_current(node)?;
+        // The node's next declaration would end the hold.
+        if target.round().is_vacant() && self.tree.format().includes(24) {
+            return Err(Rejection::RoundEnded(node));
+        }
         let policy = target.policy();
         if !proposer.has_access(policy.write, policy, proposer.player) {
             proposer.may_write(target)?;
