@@ -140,16 +140,25 @@ pub(super) fn declare<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
     if game.instance(id).is_none() || game.is_declaring(id) {
         return;
     }
-    let anchor = tree::synced_ancestors(game, id).next();
-    if let Some(anchor) = anchor.filter(|anchor| anchor.is_derived() && !anchor.is_part()) {
-        match game.lives().life(anchor) {
-            Some(Life::Ended) => return game.lives_mut().set_turn(id, Turn::Polled),
-            Some(Life::Opening) if game.replicated().contains(anchor) => {}
-            Some(Life::Opening | Life::Ending { .. }) => work.then(Step::Declare(anchor)),
-            _ => {}
+    match undeclared_anchor(game, id) {
+        Some(anchor) if matches!(game.lives().life(anchor), Some(Life::Ended)) => {
+            return game.lives_mut().set_turn(id, Turn::Polled);
         }
+        anchor => work.then_all(anchor.map(Step::Declare)),
     }
     work.command(TreeCommand::Read(id));
+}
+
+/// The authored node above a node, if the session lacks it for this game's round.
+fn undeclared_anchor<G: Game>(game: &G, id: NodeId) -> Option<NodeId> {
+    let anchor = tree::synced_ancestors(game, id).next();
+    let anchor = anchor.filter(|anchor| anchor.is_derived() && !anchor.is_part())?;
+    match game.lives().life(anchor)? {
+        Life::Ended => Some(anchor),
+        Life::Opening if game.replicated().contains(anchor) => None,
+        Life::Opening | Life::Ending { .. } if !game.is_declaring(anchor) => Some(anchor),
+        _ => None,
+    }
 }
 
 /// Proposes an authored node. If another player declares it first, that declaration wins.
@@ -159,6 +168,10 @@ pub(super) fn propose<G: Game>(
     properties: Vec<PropertySpec>,
     work: &mut Work<G>,
 ) {
+    // A getter has reloaded the level. The new instance has its turn after that of its parent.
+    if game.lives().is_waiting(id) && undeclared_anchor(game, id).is_some() {
+        return;
+    }
     levels::report(game);
     let Some(spawn) = tree::declaration(game, id, properties) else {
         return;
