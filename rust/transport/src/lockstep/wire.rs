@@ -1,19 +1,17 @@
-//! The messages between the coordinator and a participant, each in bincode behind its length. Times
-//! are local to the participant.
+//! The messages between the coordinator and a participant, as lines of JSON. Times are local to the
+//! participant.
 
 use std::{
-    io::{self, BufReader, ErrorKind, Read, Write},
+    io::{self, BufRead, BufReader, Read, Write},
     net::{IpAddr, TcpStream},
     time::Duration,
 };
 
-use bincode::config::{self, Config};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use synced_protocol::time::Micros;
 
 /// Far above any turn's packets. It keeps a stray connection from exhausting the memory.
-const MESSAGE_BYTES_MAX: usize = 1 << 28;
-const LENGTH_BYTES: usize = size_of::<u32>();
+const MESSAGE_BYTES_MAX: u64 = 1 << 28;
 
 /// A UDP packet. All processes are on one machine, so a port alone decides who gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,27 +69,16 @@ impl Wire {
     }
 
     pub(super) fn send(&mut self, message: &impl Serialize) -> io::Result<()> {
-        let mut frame = vec![0; LENGTH_BYTES];
-        let length = bincode::serde::encode_into_std_write(message, &mut frame, encoding());
-        let length = u32::try_from(length.map_err(io::Error::other)?).map_err(io::Error::other)?;
-        frame[..LENGTH_BYTES].copy_from_slice(&length.to_le_bytes());
-        self.0.get_ref().write_all(&frame)
+        let mut line = serde_json::to_vec(message)?;
+        line.push(b'\n');
+        self.0.get_ref().write_all(&line)
     }
 
     pub(super) fn receive<T: DeserializeOwned>(&mut self) -> io::Result<T> {
-        let mut length = [0; LENGTH_BYTES];
-        self.0.read_exact(&mut length)?;
-        let length = u32::from_le_bytes(length) as usize;
-        if length > MESSAGE_BYTES_MAX {
-            return Err(ErrorKind::InvalidData.into());
-        }
-        let mut frame = vec![0; length];
-        self.0.read_exact(&mut frame)?;
-        let decoded = bincode::serde::decode_from_slice(&frame, encoding());
-        Ok(decoded.map_err(io::Error::other)?.0)
+        let mut line = Vec::new();
+        (&mut self.0)
+            .take(MESSAGE_BYTES_MAX)
+            .read_until(b'\n', &mut line)?;
+        Ok(serde_json::from_slice(&line)?)
     }
-}
-
-fn encoding() -> impl Config {
-    config::standard().with_limit::<MESSAGE_BYTES_MAX>()
 }
