@@ -11,6 +11,8 @@ func _init() -> void:
 	var lockstep: RefCounted = SyncedSession._get_lockstep()
 	if lockstep:
 		seed(lockstep.get_seed())
+		# Virtual time has no jitter, and this smoothing would change the ticks of a long frame.
+		Engine.physics_jitter_fix = 0.0
 
 
 func _initialize() -> void:

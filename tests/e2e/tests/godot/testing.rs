@@ -155,6 +155,7 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
     for (option, reason) in [
         ("--players=0", "from 1 to"),
         ("--loss=200", "from 0 to 100"),
+        ("--round-trip=-1", "or a sign"),
         ("--server", "names no file"),
         ("-seed=5", "does not exist"),
     ] {
@@ -205,7 +206,7 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
     must_fail(
         &project,
         passes,
-        &[ONE, "--round-trip=-1"],
+        &[ONE, "--round-trip=2001"],
         "from 0 to 2000",
     )
     .map(drop)

@@ -11,8 +11,6 @@ pub(super) struct Stretch {
     fixed_fps: f64,
     /// The game's own tick rate and time scale, while they are replaced.
     own: Option<(i32, f64)>,
-    /// The game's own smoothing of ticks, which would take back a part of a late frame's.
-    own_jitter_fix: Option<f64>,
     /// The tick rate with which the engine has computed the current frame.
     rate: f64,
 }
@@ -22,7 +20,6 @@ impl Stretch {
         Self {
             fixed_fps: fixed_fps.into(),
             own: None,
-            own_jitter_fix: None,
             rate: Engine::singleton().get_physics_ticks_per_second().into(),
         }
     }
@@ -37,8 +34,6 @@ impl Stretch {
         );
         let ticks = seconds * f64::from(own_rate);
         let rate = if is_late {
-            self.own_jitter_fix = Some(engine.get_physics_jitter_fix());
-            engine.set_physics_jitter_fix(0.0);
             // The engine keeps the rest of a tick in seconds, so a higher rate multiplies it too.
             // With `--fixed-fps`, it also ignores its limit on the ticks of a frame.
             let rest = engine.get_physics_interpolation_fraction();
@@ -59,9 +54,6 @@ impl Stretch {
         if let Some((rate, scale)) = self.own.take() {
             Engine::singleton().set_physics_ticks_per_second(rate);
             Engine::singleton().set_time_scale(scale);
-        }
-        if let Some(fix) = self.own_jitter_fix.take() {
-            Engine::singleton().set_physics_jitter_fix(fix);
         }
     }
 }
