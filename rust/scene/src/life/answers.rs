@@ -7,7 +7,7 @@ use super::{
     command::{Fault, TreeCommand},
     event::Answer,
     parents, removal, rounds,
-    table::Life,
+    table::{Life, Turn},
     updates, view,
     work::Work,
 };
@@ -148,6 +148,7 @@ pub fn is_of_ended_round<G: Game>(game: &G, reason: Rejection) -> bool {
             matches!(game.lives().life(anchor), Some(Life::Ended))
                 || game.lives().is_waiting(anchor)
                 || game.is_declaring(anchor)
+                || game.lives().turn(anchor) == Turn::Polled && !game.replicated().contains(anchor)
         }
         _ => false,
     }

@@ -168,9 +168,14 @@ pub(super) fn propose<G: Game>(
     properties: Vec<PropertySpec>,
     work: &mut Work<G>,
 ) {
-    // A getter has reloaded the level. The new instance has its turn after that of its parent.
-    if game.lives().is_waiting(id) && undeclared_anchor(game, id).is_some() {
-        return;
+    match undeclared_anchor(game, id) {
+        // A getter has reloaded the level. The new instance has its turn after that of its parent.
+        Some(_) if game.lives().is_waiting(id) => return,
+        // The parent waits for an ancestor of its own.
+        Some(anchor) if game.lives().turn(anchor) == Turn::Polled => {
+            return game.lives_mut().set_turn(id, Turn::Polled);
+        }
+        _ => {}
     }
     levels::report(game);
     let Some(spawn) = tree::declaration(game, id, properties) else {

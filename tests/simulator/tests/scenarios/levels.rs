@@ -59,7 +59,7 @@ fn trees_converge_whatever_scripts_do() {
 fn trees_converge_with_the_seeds_that_have_failed() {
     for seed in [
         440, 467, 629, 1097, 1131, 1320, 1467, 1651, 2094, 2219, 2684, 11_640, 20_369, 20_374,
-        21_659, 30_642, 31_059,
+        21_659, 30_642, 31_059, 41_324,
     ] {
         assert_seed_holds("trees", seed, 6);
     }
@@ -70,7 +70,7 @@ fn trees_converge_with_the_seeds_that_have_failed() {
 fn levels_converge_with_the_seeds_that_have_failed() {
     for seed in [
         10_058, 10_115, 10_134, 10_248, 10_276, 10_280, 10_326, 10_400, 10_767, 10_846, 20_348,
-        30_205,
+        30_205, 40_408,
     ] {
         assert_seed_holds("levels", seed, 10);
     }
