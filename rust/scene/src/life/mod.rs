@@ -107,7 +107,7 @@ pub fn poll<G: Game>(game: &mut G, work: &mut Work<G>) -> Option<TreeCommand<G>>
             Step::EndScene(id) => rounds::end_scene(game, id, work),
             Step::EndNodes { top, nodes } => rounds::end_nodes(game, top, &nodes, work),
             Step::FreeReplaced => removal::free_replaced(game, work),
-            Step::Recover(homes) => removal::recover(game, homes),
+            Step::Recover(attempts) => removal::recover(game, attempts),
             Step::CheckParts { former, id } => instances::check_parts(game, former, id, work),
             Step::ForgetHomes => game.lives_mut().forget_homes(),
             Step::Started(round) => game.levels_mut().started(round),

@@ -215,6 +215,14 @@ pub(super) fn restore<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
     }
 }
 
+/// An attempt to restore a node at its original place.
+#[derive(Debug)]
+pub(super) struct Attempt {
+    id: NodeId,
+    home: Home,
+    was_crowded_out: bool,
+}
+
 pub(super) fn restore_returning<G: Game>(game: &mut G, all: bool, work: &mut Work<G>) {
     retry_crowded(game, work);
     if all {
@@ -249,7 +257,13 @@ pub(super) fn restore_returning<G: Game>(game: &mut G, all: bool, work: &mut Wor
             .iter()
             .filter(|(_, home)| !is_below_traveler(game, home));
         work.command(TreeCommand::Restore(at_home.cloned().collect()));
-        work.then(Step::Recover(homes));
+        // The scripts of restored nodes may clear a place after its turn.
+        let homes = homes.into_iter().map(|(id, home)| Attempt {
+            was_crowded_out: is_crowded_out(game, &home),
+            id,
+            home,
+        });
+        work.then(Step::Recover(homes.collect()));
     }
 }
 
@@ -265,13 +279,15 @@ fn is_below_traveler<G: Game>(game: &G, home: &Home) -> bool {
 
 /// Handles the nodes that could not be restored, because their original parents are elsewhere,
 /// their levels are closed, or travelers have taken their names.
-pub(super) fn recover<G: Game>(game: &mut G, homes: Vec<(NodeId, Home)>) {
-    for (id, home) in homes {
+pub(super) fn recover<G: Game>(game: &mut G, attempts: Vec<Attempt>) {
+    for attempt in attempts {
+        let (id, home) = (attempt.id, attempt.home);
         instances::want(game, id);
         let is_lost = game.lives().life(id).is_none()
             && home.level.is_some()
             && game.locate_home(&home.path).level == home.level
-            && is_crowded_out(game, &home);
+            && (is_crowded_out(game, &home)
+                || attempt.was_crowded_out && occupant(game, &home).is_none());
         if is_lost && game.replicated().contains(id) {
             game.lives_mut().lose(id, Some(Box::new(home)));
         } else if is_lost {
@@ -288,11 +304,15 @@ fn is_crowded_out<G: Game>(game: &G, home: &Home) -> bool {
         || is_below_traveler(game, home)
 }
 
-/// The synced or doomed object that has a node's original path.
-fn namesake<G: Game>(game: &G, home: &Home) -> Option<G::Object> {
+/// The object that has a node's original path.
+fn occupant<G: Game>(game: &G, home: &Home) -> Option<G::Object> {
     let name = home.path.rsplit('/').next()?;
-    let other = game.child(&tree::home_parent(game, &home.path)?, name)?;
-    (game.id_of(&other).is_some() || game.is_queued(&other)).then_some(other)
+    game.child(&tree::home_parent(game, &home.path)?, name)
+}
+
+/// The occupant, if it is synced or doomed.
+fn namesake<G: Game>(game: &G, home: &Home) -> Option<G::Object> {
+    occupant(game, home).filter(|other| game.id_of(other).is_some() || game.is_queued(other))
 }
 
 /// Brings back the nodes that had no place. No other player may be there to declare them, so a

@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 use synced_protocol::{id::NodeId, time::Micros, whereabouts::Round};
 
-use super::command::TreeCommand;
+use super::{command::TreeCommand, removal::Attempt};
 use crate::engine::{Home, Tree};
 
 /// Up to this many nodes are bound in the frame in which they enter the tree. The limit is a count,
@@ -63,7 +63,7 @@ pub(super) enum Step<T: Tree> {
         id: NodeId,
     },
     FreeReplaced,
-    Recover(Vec<(NodeId, Home)>),
+    Recover(Vec<Attempt>),
     ForgetHomes,
     Started(Round),
     Stage(Stage),

@@ -70,7 +70,7 @@ fn trees_converge_with_the_seeds_that_have_failed() {
 fn levels_converge_with_the_seeds_that_have_failed() {
     for seed in [
         10_058, 10_115, 10_134, 10_248, 10_276, 10_280, 10_326, 10_400, 10_767, 10_846, 20_348,
-        30_205, 40_408,
+        30_205, 40_408, 50_815,
     ] {
         assert_seed_holds("levels", seed, 10);
     }
