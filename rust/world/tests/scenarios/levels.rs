@@ -11,7 +11,7 @@ use synced_protocol::{
 use synced_testbed::builders::{self, below};
 use synced_world::{PatchReader, SnapshotWriter, World};
 
-use crate::common::*;
+use crate::{attachments::grab, common::*};
 
 pub(crate) fn report(paths: &[&str], number: u64) -> Mutation {
     let scene = |path: &&str| OpenScene {
@@ -179,6 +179,19 @@ fn a_guest_who_is_the_authority_gains_nothing_that_is_reserved() {
         assert!(session.propose(A, step.clone()).is_err(), "{step:?}");
     }
     assert_eq!(session.world.sight(A, secret), Sight::Hidden);
+}
+
+#[test]
+fn a_node_cannot_be_grabbed_between_two_rounds() {
+    let policy = Policy { saved: 1, ..OPEN };
+    let (board, mut session) = (authored("Board"), yard_with(&[HOST], &[("Board", policy)]));
+    session.must(HOST, restart("Yard"));
+    assert_eq!(
+        session.propose(HOST, grab(board, HOST)),
+        Err(Rejection::RoundEnded(board))
+    );
+    session.must(HOST, Mutation::Spawn(in_yard("Board", policy)));
+    session.must(HOST, grab(board, HOST));
 }
 
 #[test]
