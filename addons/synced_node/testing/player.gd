@@ -3,11 +3,15 @@ extends SceneTree
 
 const PLAYER_TEST := "res://addons/synced_node/testing/player_test.gd"
 const Errors := preload("res://addons/synced_node/testing/errors.gd")
+const Watchdog := preload("res://addons/synced_node/testing/watchdog.gd")
+
+var _watchdog := Watchdog.new()
 
 
 # Runs before the autoloads are created, so that their errors count too.
 func _init() -> void:
 	OS.add_logger(Errors.new())
+	_watchdog.start()
 	var lockstep: RefCounted = SyncedSession._get_lockstep()
 	if lockstep:
 		seed(lockstep.get_seed())
@@ -30,3 +34,7 @@ func _initialize() -> void:
 		quit(1)
 		return
 	root.add_child.call_deferred(test)
+
+
+func _finalize() -> void:
+	_watchdog.stop()

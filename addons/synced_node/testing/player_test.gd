@@ -59,8 +59,7 @@ var _pending: Array[String] = []
 
 func _ready() -> void:
 	if OS.get_environment("SYNCED_TEST_RESTARTED"):
-		while FileAccess.file_exists(_path("meeting %d" % (_meetings + 1), player)):
-			_meetings += 1
+		_meetings = _Verdict.count_meetings(player)
 		await _test_after_restart()
 	else:
 		await _test()

@@ -20,6 +20,7 @@ const RealTime := preload("res://addons/synced_node/testing/real_time.gd")
 const SceneRules := preload("res://addons/synced_node/editor/export_scene_rules.gd")
 const Server := preload("res://addons/synced_node/testing/server.gd")
 const Verdict := preload("res://addons/synced_node/testing/verdict.gd")
+const Watchdog := preload("res://addons/synced_node/testing/watchdog.gd")
 ## The largest value of each option that takes a whole number, and an example.
 const INTEGER_OPTIONS := {players = [1024, 3], timeout = [1_000_000, 90], fps = [1000, 90], seed = [1 << 53, 7], seeds = [1_000_000, 100]}
 const FLAGS := ["no-scene-rules", "hitches", "sleeps"]
@@ -43,6 +44,7 @@ var _network := {}
 var _rules := ""
 ## Runs the processes of the current test.
 var _time: RealTime
+var _watchdog := Watchdog.new()
 
 
 func _init() -> void:
@@ -78,6 +80,11 @@ func _run() -> bool:
 		if not is_fresh:
 			printerr("No tests were run, because SyncedNode is not loaded. See the first error above for the cause.")
 		return is_fresh and _run_again()
+	# Without the extension, which a fresh checkout lacks, the players report a value that is too large.
+	if _network and Engine.has_singleton("SyncedSession") and Engine.get_singleton("SyncedSession").debug.set_network_conditions(_network) != OK:
+		printerr("No tests were run, because a network option is too large. See the error above.")
+		return false
+	_watchdog.hold()
 	var folder := DirAccess.create_temp("synced_rules")
 	if _options.has("server") and not (_options.has("no-scene-rules") or OS.has_environment("SYNCED_SCENE_RULES_FILE")):
 		_rules = folder.get_current_dir().path_join("scene_rules.json")
@@ -115,9 +122,6 @@ func _set_option(option: String, value: String) -> bool:
 	if option in NETWORK_OPTIONS:
 		if not value.is_valid_float() or float(value) < 0.0:
 			printerr("--%s needs a number without a unit or a sign, as in --%s=5." % [option, option])
-			return false
-		if option == "loss" and float(value) > 100.0:
-			printerr("--loss needs a percentage from 0 to 100, as in --loss=2.")
 			return false
 		_network[NETWORK_OPTIONS[option]] = float(value)
 	elif option in INTEGER_OPTIONS:
@@ -239,8 +243,17 @@ func _wait(processes: Array[int], server: Server) -> String:
 			ended += 1
 		if ended == processes.size():
 			return ""
-	var unfinished := range(1, processes.size() + 1).filter(func(player: int) -> bool: return not Verdict.has_completed(player))
-	return "timed out after %s s; players %s have not finished. Check that all of them reach each meet()" % [_options["timeout"], unfinished]
+	var unfinished := range(1, processes.size() + 1).filter(func(player: int) -> bool: return not Verdict.has_completed(player) and not Verdict.has_crashed(player))
+	return "timed out after %s s. %s" % [_options["timeout"], _name_laggards(unfinished)]
+
+
+## Names the players whom the others wait for.
+func _name_laggards(players: Array) -> String:
+	if players.is_empty():
+		return "A player hangs while it exits"
+	var fewest: int = players.map(Verdict.count_meetings).min()
+	var laggards := players.filter(func(player: int) -> bool: return Verdict.count_meetings(player) == fewest)
+	return "Players %s are furthest behind, after %d calls of meet(). Check that all players reach each meet()" % [laggards, fewest]
 
 
 func _free_port() -> int:

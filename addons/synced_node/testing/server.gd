@@ -2,6 +2,7 @@ extends RefCounted
 ## The dedicated server of one test.
 
 const RealTime := preload("res://addons/synced_node/testing/real_time.gd")
+const Watchdog := preload("res://addons/synced_node/testing/watchdog.gd")
 const _START_MSEC_MAX := 30_000
 ## A public server would need tokens for persistent rooms, which a test does not have.
 const _SETTINGS := {SYNCED_TRUST_LOCALHOST = "false", SYNCED_ROOMS_ANONYMOUS_PERSISTENT = "true"}
@@ -39,7 +40,7 @@ func start(path: String, folder: String, port: int, rules: String) -> String:
 func restart() -> String:
 	stop()
 	_output = ""
-	_time.launch(0, _execute)
+	Watchdog.set_server(_time.launch(0, _execute))
 	var pattern := RegEx.create_from_string("(synced://\\S+)\\s")
 	var deadline := _time.get_ticks_msec() + _START_MSEC_MAX
 	while _time.advance().is_empty() and is_running() and _time.get_ticks_msec() < deadline:

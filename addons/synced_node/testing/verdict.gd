@@ -42,10 +42,12 @@ static func record_server_restart() -> void:
 
 
 static func count_server_restarts() -> int:
-	var count := 0
-	while FileAccess.file_exists(_path("server restarted", count + 1)):
-		count += 1
-	return count
+	return _count(func(number: int) -> String: return _path("server restarted", number))
+
+
+## Returns how often a player has called meet(), also before a restart.
+static func count_meetings(player: int) -> int:
+	return _count(func(number: int) -> String: return _path("meeting %d" % number, player))
 
 
 static func has_failed(player: int) -> bool:
@@ -54,6 +56,14 @@ static func has_failed(player: int) -> bool:
 
 static func has_completed(player: int) -> bool:
 	return FileAccess.file_exists(_path("completed", player))
+
+
+## Counts the files whose paths [param path_of] returns for 1, 2 and so on.
+static func _count(path_of: Callable) -> int:
+	var count := 0
+	while FileAccess.file_exists(path_of.call(count + 1)):
+		count += 1
+	return count
 
 
 static func _record(result: String) -> void:

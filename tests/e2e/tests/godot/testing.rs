@@ -136,10 +136,53 @@ fn a_crash_or_an_early_exit_fails_the_run() -> Outcome {
 }
 
 #[test]
-fn a_timeout_fails_the_run() -> Outcome {
+fn a_timeout_fails_the_run_and_names_the_player_whom_the_others_wait_for() -> Outcome {
+    let project = empty_project("timeout")?;
     let hangs = "func _test(): await renamed";
-    let options = [ONE, "--timeout=1"];
-    must_fail(&empty_project("timeout")?, hangs, &options, "timed out").map(drop)
+    must_fail(&project, hangs, &[ONE, "--timeout=1"], "timed out")?;
+    let second_hangs = "func _test():\n\tawait meet()\n\tif player == 2: await renamed";
+    let reason = "Players [2] are furthest behind, after 1 calls";
+    let options = ["--seed=1", "--timeout=30", "--fps=5"];
+    must_fail(&project, second_hangs, &options, reason).map(drop)
+}
+
+#[test]
+fn a_killed_runner_leaves_no_game_and_no_server_behind() -> Outcome {
+    let project = empty_project("killed")?;
+    let script = "func _test():
+	await meet()
+	if player == 1:
+		for process in DirAccess.get_directories_at('/proc'):
+			var stat := FileAccess.open('/proc/%s/stat' % process, FileAccess.READ)
+			if process.is_valid_int() and stat and stat.get_line().get_slice(') ', 1).get_slice(' ', 1) == runner():
+				printerr('child ', process)
+		OS.kill(runner().to_int())
+	while true: OS.delay_msec(10)
+func runner() -> String:
+	return FileAccess.open('/proc/self/stat', FileAccess.READ).get_line().get_slice(') ', 1).get_slice(' ', 1)";
+    write(
+        &project,
+        "tests/killer_test.gd",
+        &format!("extends '{BASE}'\n{script}\n"),
+    )?;
+    let server = format!("--server={}", server::program()?.display());
+    let arguments = [&server, "--no-scene-rules", "res://tests/killer_test.gd"];
+    let mut runner = start(&project, &[], &arguments, "killed")?;
+    assert_eq!(runner.wait(TIME_MAX)?.code(), None);
+    let output = runner.output();
+    let children = Vec::from_iter(
+        output
+            .lines()
+            .filter_map(|line| line.strip_prefix("child ")),
+    );
+    assert_eq!(children.len(), 3, "{output}");
+    // A process that nobody has reaped has no program.
+    let waits = "for id; do while [ -e /proc/$id/exe ]; do sleep 0.1; done; done";
+    let mut shell = Command::new("sh");
+    shell.args(["-c", waits, "sh"]).args(children);
+    let log = project.join("../ends.log");
+    let mut wait = Process::spawn("the wait for the games and the server", &mut shell, &log)?;
+    wait.wait(TIME_MAX).map(drop)
 }
 
 #[test]
@@ -161,7 +204,10 @@ fn a_run_that_checks_nothing_fails() -> Outcome {
     ] {
         must_fail(&project, passes, &[option], reason)?;
     }
-    must_fail(&project, passes, &["--player=3"], "Unknown option --player").map(drop)
+    must_fail(&project, passes, &["--player=3"], "Unknown option --player")?;
+    let mut runner = start(&project, &["--seed=5"], &[], "misplaced")?;
+    assert_eq!(runner.wait(TIME_MAX)?.code(), Some(1));
+    containing(runner.output(), "Move --seed=5 behind the separator").map(drop)
 }
 
 /// A test that checks the network conditions: the 300 ms setting applies only to the guest, and the
@@ -203,13 +249,8 @@ fn options_set_the_frame_rate_and_override_the_network_settings() -> Outcome {
     run(&project, &arguments, 0, "1 of 1 tests passed")?;
     let passes = "func _test(): pass";
     must_fail(&project, passes, &["--round-trip=80ms"], "without a unit")?;
-    must_fail(
-        &project,
-        passes,
-        &[ONE, "--round-trip=2001"],
-        "from 0 to 2000",
-    )
-    .map(drop)
+    let output = must_fail(&project, passes, &["--round-trip=2001"], "from 0 to 2000")?;
+    containing(output, "No tests were run").map(drop)
 }
 
 #[test]
@@ -361,18 +402,29 @@ fn containing(output: String, expected: &str) -> Outcome<String> {
     )
 }
 
-/// Runs the runner, with the seed of a test in lockstep. The players start through the project's
-/// file `launcher`, if there is one.
+/// Runs the runner, and requires the exit code `code`.
 pub(crate) fn output_of(project: &Path, arguments: &[&str], code: i32) -> Outcome<String> {
-    let launcher = std::env::var_os(LAUNCHER_VARIABLE)
-        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
-    let own_launcher = Some(project.join("launcher")).filter(|path| path.exists());
     let timeout_s = arguments
         .iter()
         .filter_map(|argument| argument.strip_prefix("--timeout=")?.parse().ok());
     let time_max = TIME_MAX + Duration::from_secs(timeout_s.max().unwrap_or(0));
+    let mut runner = start(project, &[], arguments, &format!("exit-{code}"))?;
+    let status = runner.wait(time_max)?;
+    if status.code() == Some(code) {
+        return Ok(runner.output());
+    }
+    Err(runner.failure(&format!("exited with {status}, but expected code {code}")))
+}
+
+/// Starts the runner, with the seed of a test in lockstep. The players start through the project's
+/// file `launcher`, if there is one.
+fn start(project: &Path, for_godot: &[&str], arguments: &[&str], log: &str) -> Outcome<Process> {
+    let launcher = std::env::var_os(LAUNCHER_VARIABLE)
+        .ok_or_else(|| Failure::new(format!("{LAUNCHER_VARIABLE} is not set")))?;
+    let own_launcher = Some(project.join("launcher")).filter(|path| path.exists());
     let mut command = Command::new(launcher);
     command
+        .args(for_godot)
         .args([
             "--headless",
             "--script",
@@ -386,11 +438,6 @@ pub(crate) fn output_of(project: &Path, arguments: &[&str], code: i32) -> Outcom
         .current_dir(project)
         .envs(own_launcher.map(|path| ("GODOT", path)))
         .env("XDG_DATA_HOME", project.join("../data"));
-    let log = project.join(format!("../exit-{code}.log"));
-    let mut runner = Process::spawn("the runner", &mut command, &log)?;
-    let status = runner.wait(time_max)?;
-    if status.code() == Some(code) {
-        return Ok(runner.output());
-    }
-    Err(runner.failure(&format!("exited with {status}, but expected code {code}")))
+    let log = project.join(format!("../{log}.log"));
+    Process::spawn("the runner", &mut command, &log)
 }

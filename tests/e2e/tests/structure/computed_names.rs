@@ -24,7 +24,7 @@ const BY_SECOND_ARGUMENT: &str = "\
     Callable Signal create rpc_id call_group set_group tween_property class_call_static \
     class_get_property class_set_property";
 /// The files that never handle data from the network: tools for the project's author.
-const LOCAL_TOOLS: [&str; 18] = [
+const LOCAL_TOOLS: [&str; 19] = [
     "editor/android_permissions.gd",
     "editor/debugger/unshared/finding.gd",
     "editor/debugger/unshared/late_joiner.gd",
@@ -43,6 +43,7 @@ const LOCAL_TOOLS: [&str; 18] = [
     "testing/run.gd",
     "testing/server.gd",
     "testing/verdict.gd",
+    "testing/watchdog.gd",
 ];
 /// The reviewed calls, each of which may occur once in its file.
 const REVIEWED: &[(&str, &str)] = &[
