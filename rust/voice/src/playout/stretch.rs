@@ -20,6 +20,9 @@ const WINDOW_FRAMES: usize = 12;
 /// The surplus that is tolerated in quiet frames, and in loud ones, where a change is audible.
 const QUIET_TOLERANCE_US: RangeInclusive<i64> = 0..=4_000;
 const LOUD_TOLERANCE_US: RangeInclusive<i64> = -6_000..=30_000;
+/// The surplus that shortening leaves. Devices pull whole blocks, so the next frame can be due
+/// earlier than by the removed time, which would use up the margin for its arrival.
+const KEPT_SURPLUS_US: i64 = 1_000;
 /// A frame is quiet if it is this many decibels below the recent peak.
 const QUIET_DB: f32 = 20.0;
 const PEAK_DECAY_DB: f32 = 0.1;
@@ -66,7 +69,8 @@ impl Stretcher {
         if tolerance.contains(&surplus_us) {
             return;
         }
-        let wanted = samples_in(surplus_us.saturating_abs()).clamp(MIN_PERIOD, MAX_PERIOD);
+        let error_us = surplus_us - surplus_us.clamp(0, KEPT_SURPLUS_US);
+        let wanted = samples_in(error_us.saturating_abs()).clamp(MIN_PERIOD, MAX_PERIOD);
         let period = if is_quiet { wanted } else { find_period(frame) };
         if surplus_us > 0 {
             shorten(frame, period);
