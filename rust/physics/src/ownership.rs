@@ -188,6 +188,11 @@ impl NodeOwnership {
         self.requested.is_some()
     }
 
+    /// Whether this player's claim to simulate the body is pending.
+    pub const fn is_claiming(&self) -> bool {
+        self.claimed.is_some()
+    }
+
     /// Records this player's request for the ownership.
     pub const fn request(&mut self, seq: ClientSeq) {
         self.requested = Some(seq);

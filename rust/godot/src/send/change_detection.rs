@@ -132,6 +132,8 @@ struct WriteRights {
     needs_role: bool,
     is_held: bool,
     is_owner: bool,
+    /// Whether the server is known to relay this player's stream of the body.
+    is_relayed: bool,
     /// Who moves the node's body, if it is unowned and this player is its authority.
     governed: Option<Mover>,
     /// Whether this player simulates the node's body, which is streamed separately, or all do.
@@ -360,6 +362,8 @@ impl WriteRights {
             } else {
                 rest_time
             },
+            is_relayed: ownership.is_owned_by(me.player)
+                || ownership.stands_in() && !(is_carried && ownership.is_claiming()),
             polls_changes: node.config().polls_changes,
         })
     }
@@ -594,8 +598,9 @@ impl Comparison<'_> {
             ..
         } = self.rights;
         let rest_time = (is_owner && may_write).then_some(rest_time);
-        // The thrower waits to see a catch. The server relays it from the moment of the commit.
-        if is_body && !is_owner {
+        // The server relays a pose from the moment of the commit. The thrower waits to see a catch,
+        // and a player who takes a silent body over must have its authority's last move.
+        if is_body && !self.rights.is_relayed {
             live.resend();
         }
         match live.read(value, self.frame, rest_time) {

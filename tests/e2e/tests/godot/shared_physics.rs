@@ -472,6 +472,15 @@ for frame in 40:
 	await player.get_tree().process_frame",
     )?;
     moves_to(-5.1, "ball.position.x = -5.1")?;
+    // The confirmation is lost, so the other player takes the body over.
+    moves_to(
+        -5.3,
+        "SyncedSession.debug.set_network_conditions({round_trip_msec = 80})
+ball.position.x = -5.3
+for frame in 2: await player.get_tree().process_frame
+while synced(\"Ball\").is_pending(): await player.get_tree().process_frame
+SyncedSession.debug.simulate_outage(1000)",
+    )?;
     moves_to(-7.0, "ball.position.x = -7; synced(\"Ball\").teleport()")?;
     moves_to(-8.0, "ball.position = Vector3(-8, 1, ball.position.z)")?;
     both[0].run(&format!("{BALL}.freeze = false; {BALL}.sleeping = false"))?;
