@@ -153,9 +153,12 @@ fn a_cluster_recovers_after_all_its_machines_lost_power_at_once() -> Outcome {
     });
     witnesses[0].write(1_000);
     until_all(&mut witnesses, "more", |number| number == Some(1_000));
-    let status = cluster.status()?;
-    assert_eq!(status.view_of(ABSENT).unwrap().incarnation, 0);
-    assert!(status.view_of(ABSENT).unwrap().committed < 1 << 32);
+    let (incarnation, committed) = cluster.until("the absent server responds", |status| {
+        let view = status.view_of(ABSENT)?;
+        Some((view.incarnation, view.committed))
+    })?;
+    assert_eq!(incarnation, 0);
+    assert!(committed < 1 << 32);
 
     cluster.stop(ABSENT)?;
     cluster.lose_disk(ABSENT)?;
