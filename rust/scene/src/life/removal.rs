@@ -8,7 +8,7 @@ use super::{
     command::{NodeSignal, TreeCommand},
     instances,
     table::Life,
-    work::{Step, Work},
+    work::{Attempt, Step, Work},
 };
 use crate::{
     engine::{Home, Presence},
@@ -213,14 +213,6 @@ pub(super) fn restore<G: Game>(game: &mut G, id: NodeId, work: &mut Work<G>) {
         instances::want(game, id);
         work.then_all([Step::Supply(id), Step::Advance(id)]);
     }
-}
-
-/// An attempt to restore a node at its original place.
-#[derive(Debug)]
-pub(super) struct Attempt {
-    id: NodeId,
-    home: Home,
-    was_crowded_out: bool,
 }
 
 pub(super) fn restore_returning<G: Game>(game: &mut G, all: bool, work: &mut Work<G>) {

@@ -3,12 +3,20 @@
 use smallvec::SmallVec;
 use synced_protocol::{id::NodeId, time::Micros, whereabouts::Round};
 
-use super::{command::TreeCommand, removal::Attempt};
+use super::command::TreeCommand;
 use crate::engine::{Home, Tree};
 
 /// Up to this many nodes are bound in the frame in which they enter the tree. The limit is a count,
 /// so that a small scene behaves the same on a headset as on its author's computer.
 pub const SMALL_SCENE_NODES: usize = 128;
+
+/// An attempt to restore a node at its original place.
+#[derive(Debug)]
+pub(super) struct Attempt {
+    pub id: NodeId,
+    pub home: Home,
+    pub was_crowded_out: bool,
+}
 
 /// The parts of a frame, in their order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -153,13 +153,13 @@ fn a_killed_runner_leaves_no_game_and_no_server_behind() -> Outcome {
 	await meet()
 	if player == 1:
 		for process in DirAccess.get_directories_at('/proc'):
-			var stat := FileAccess.open('/proc/%s/stat' % process, FileAccess.READ)
-			if process.is_valid_int() and stat and stat.get_line().get_slice(') ', 1).get_slice(' ', 1) == runner():
+			if process.is_valid_int() and parent(process) == parent('self'):
 				printerr('child ', process)
-		OS.kill(runner().to_int())
+		OS.kill(parent('self'))
 	while true: OS.delay_msec(10)
-func runner() -> String:
-	return FileAccess.open('/proc/self/stat', FileAccess.READ).get_line().get_slice(') ', 1).get_slice(' ', 1)";
+func parent(process: String) -> int:
+	var stat := FileAccess.open('/proc/%s/stat' % process, FileAccess.READ)
+	return stat.get_line().get_slice(') ', 1).get_slice(' ', 1).to_int() if stat else 0";
     write(
         &project,
         "tests/killer_test.gd",
