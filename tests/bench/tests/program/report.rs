@@ -23,7 +23,7 @@ fn every_section_runs_its_measurement_and_writes_its_chapter() {
     let only = "--only=crowd,single,synchronizer,headless,apply";
     let report = write_report(&["--smoke", only, "--soak", out.to_str().unwrap()]);
     for text in [
-        "one server on loopback, latency of own confirmation, p50 |",
+        "| servers 1, players 2 | own confirmation |",
         "| players 3 | confirmed |",
         "| players 3 | confirmed, added by the disk |",
         "| objects 3, clients 1, loss percent 0 | SyncedNode / MultiplayerSynchronizer |",
