@@ -344,12 +344,13 @@ impl WriteRights {
     fn of(node: &SceneNode, me: Proposer<'_>) -> Option<Self> {
         let (ownership, rest_time) = (node.ownership()?, node.config().rest_time);
         let is_carried = ownership.carries(me.player);
+        let is_owner = ownership.is_owned_by(me.player) || ownership.stands_in();
         Some(Self {
             may_write: node.is_writable_by(me),
             needs_role: matches!(node.config().policy.write, Access::Role(_)),
             is_held: node.is_streamed_by(me.player) && (!is_carried || node.is_body_frozen()),
             governed: ownership.stands_in().then(|| ownership.mover(me.player)),
-            is_owner: ownership.is_owned_by(me.player) || ownership.stands_in(),
+            is_owner,
             is_simulated: node
                 .body()
                 .is_some_and(|body| body.logic().is_simulated_by_me() || body.logic().is_pulled())
@@ -362,8 +363,7 @@ impl WriteRights {
             } else {
                 rest_time
             },
-            is_relayed: ownership.is_owned_by(me.player)
-                || ownership.stands_in() && !(is_carried && ownership.is_claiming()),
+            is_relayed: is_owner && !(is_carried && ownership.is_claiming()),
             polls_changes: node.config().polls_changes,
         })
     }
