@@ -49,7 +49,6 @@ var server_url := OS.get_environment("SYNCED_TEST_SERVER")
 var scene: Node:
 	get: return get_tree().current_scene
 
-var _folder := OS.get_environment("SYNCED_TEST_FOLDER")
 ## Null in real time.
 var _lockstep: RefCounted = SyncedSession._get_lockstep()
 var _meetings := 0
@@ -100,22 +99,22 @@ func open(path: String, in_session := true) -> void:
 		else:
 			SyncedSession.quick_start({"port": port})
 	await until("joined", SyncedSession.is_joined)
-	_come_to("opened")
+	_Verdict.record("opened")
 	await until("all players have joined", func() -> bool: return SyncedSession.get_players().size() == players)
 
 
 ## Waits until all players have reached this line, except those who have crashed for good.
 func meet() -> void:
 	_meetings += 1
-	_come_to("meeting %d" % _meetings)
+	_Verdict.record(_Verdict.MEETING % _meetings)
 	for other in range(1, players + 1):
-		await _until_here("meeting %d" % _meetings, other)
+		await _until_here(_Verdict.MEETING % _meetings, other)
 
 
 ## Like [method meet], and returns the [param value] that player [param who] has passed. It travels
 ## outside the session, and cannot contain objects.
 func value_of(who: int, value: Variant) -> Variant:
-	var path := _path("value %d" % _meetings, who)
+	var path := _Verdict.get_file("value %d" % _meetings, who)
 	if player == who:
 		var file := FileAccess.open(path, FileAccess.WRITE)
 		file.store_var(value)
@@ -211,17 +210,9 @@ func _leave() -> void:
 	if SyncedSession.get_state() != SyncedSession.STATE_OFFLINE:
 		SyncedSession.leave()
 		await SyncedSession.session_left
-	_come_to("left")
-
-
-func _come_to(place: String) -> void:
-	FileAccess.open(_path(place, player), FileAccess.WRITE).close()
+	_Verdict.record("left")
 
 
 func _until_here(place: String, who: int) -> void:
-	while who > 0 and not FileAccess.file_exists(_path(place, who)) and not _Verdict.has_crashed(who):
+	while who > 0 and not _Verdict.has_recorded(place, who) and not _Verdict.has_crashed(who):
 		await get_tree().process_frame
-
-
-func _path(place: String, who: int) -> String:
-	return _folder.path_join("%s %d" % [place, who])

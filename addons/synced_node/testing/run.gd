@@ -52,8 +52,11 @@ func _init() -> void:
 
 
 func _initialize() -> void:
+	_watchdog.start()
+	_watchdog.hold()
 	# A script error in _run() makes it return false.
 	quit(0 if _run() else 1)
+	_watchdog.stop()
 
 
 func _run() -> bool:
@@ -84,7 +87,6 @@ func _run() -> bool:
 	if _network and Engine.has_singleton("SyncedSession") and Engine.get_singleton("SyncedSession").debug.set_network_conditions(_network) != OK:
 		printerr("No tests were run, because a network option is too large. See the error above.")
 		return false
-	_watchdog.hold()
 	var folder := DirAccess.create_temp("synced_rules")
 	if _options.has("server") and not (_options.has("no-scene-rules") or OS.has_environment("SYNCED_SCENE_RULES_FILE")):
 		_rules = folder.get_current_dir().path_join("scene_rules.json")

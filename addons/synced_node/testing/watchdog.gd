@@ -25,18 +25,22 @@ static func set_server(process: int) -> void:
 	FileAccess.open(_server_path(), FileAccess.WRITE).store_string(str(process))
 
 
-## Called by a game, which must call [method stop] before it exits.
+## Called by a game or by a runner's successor, which must call [method stop] before it exits. Does
+## nothing if no runner has started this process.
 func start() -> void:
-	_thread.start(_watch.bind(OS.get_environment(_PORT_VARIABLE).to_int(), _server_path()))
+	if OS.has_environment(_PORT_VARIABLE):
+		_thread.start(_watch.bind(OS.get_environment(_PORT_VARIABLE).to_int(), _server_path()))
 
 
 func stop() -> void:
 	_is_stopped = true
-	_thread.wait_to_finish()
+	if _thread.is_started():
+		_thread.wait_to_finish()
 
 
 func _watch(port: int, server_path: String) -> void:
-	while _socket.bind(port, _ADDRESS) != OK:
+	var probe := PacketPeerUDP.new()
+	while probe.bind(port, _ADDRESS) != OK:
 		if _is_stopped:
 			return
 		OS.delay_msec(_POLL_MSEC)

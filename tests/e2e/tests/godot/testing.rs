@@ -148,26 +148,42 @@ fn a_timeout_fails_the_run_and_names_the_player_whom_the_others_wait_for() -> Ou
 
 #[test]
 fn a_killed_runner_leaves_no_game_and_no_server_behind() -> Outcome {
-    let project = empty_project("killed")?;
-    let script = "func _test():
+    kill_the_runner(&empty_project("killed")?, "--fps=60", "parent('self')")
+}
+
+#[test]
+fn the_second_runner_of_a_fresh_checkout_ends_with_the_first() -> Outcome {
+    let project = folder::fresh("testing-killed-fresh")?.join("project");
+    write_project(&project, &[("project.godot", PROJECT)])?;
+    kill_the_runner(&project, "--seed=1", "parent(str(parent('self')))")
+}
+
+/// Lets a game kill the process that the expression `runner` names, and then hang.
+fn kill_the_runner(project: &Path, option: &str, runner: &str) -> Outcome {
+    let script = format!(
+        "func _test():
 	await meet()
 	if player == 1:
 		for process in DirAccess.get_directories_at('/proc'):
 			if process.is_valid_int() and parent(process) == parent('self'):
 				printerr('child ', process)
-		OS.kill(parent('self'))
-	while true: OS.delay_msec(10)
+		OS.kill({runner})
+		while true: OS.delay_msec(10)
+	await meet()
 func parent(process: String) -> int:
 	var stat := FileAccess.open('/proc/%s/stat' % process, FileAccess.READ)
-	return stat.get_line().get_slice(') ', 1).get_slice(' ', 1).to_int() if stat else 0";
+	return stat.get_line().get_slice(') ', 1).get_slice(' ', 1).to_int() if stat else 0"
+    );
     write(
-        &project,
+        project,
         "tests/killer_test.gd",
         &format!("extends '{BASE}'\n{script}\n"),
     )?;
     let server = format!("--server={}", server::program()?.display());
-    let arguments = [&server, "--no-scene-rules", "res://tests/killer_test.gd"];
-    let mut runner = start(&project, &[], &arguments, "killed")?;
+    // The runner's own timeout must not be what ends the games.
+    let options = ["--no-scene-rules", "--timeout=1000", option];
+    let arguments = [&options[..], &[&server, "res://tests/killer_test.gd"]].concat();
+    let mut runner = start(project, &[], &arguments, "killed")?;
     assert_eq!(runner.wait(TIME_MAX)?.code(), None);
     let output = runner.output();
     let children = Vec::from_iter(
