@@ -76,9 +76,14 @@ impl World {
                 }
                 change
             }
-            Effect::PropertySet { node, property } => match stated.take() {
-                Some(change) => change,
-                None => ViewChange::Set {
+            // A transfer can seal a value between two steps, and must not use up the next one.
+            Effect::PropertySet { node, property } => match stated.peek() {
+                Some(&ViewChange::Set {
+                    node: written,
+                    property: slot,
+                    ..
+                }) if (written, slot) == (node, property) => stated.take()?,
+                _ => ViewChange::Set {
                     node,
                     property,
                     value: self.node(node)?.property(property)?.value().clone(),

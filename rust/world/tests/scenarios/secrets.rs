@@ -10,7 +10,7 @@ use synced_protocol::{
     value::Value,
     view::{Sight, Visibility},
 };
-use synced_testbed::builders::{despawn, give};
+use synced_testbed::builders::{despawn, give, steps};
 
 use crate::common::*;
 
@@ -73,6 +73,22 @@ fn a_secret_that_is_taken_from_an_absent_owner_returns_only_to_that_owner() {
     session.must(host, give(diary, wolf));
     assert_eq!(session.value(diary, 0), &ROLE);
     assert!(session.world.node(diary).unwrap().dormant().is_empty());
+}
+
+#[test]
+fn a_client_learns_of_a_seal_that_other_steps_follow() {
+    let (mut session, host, wolf, diary) = with_secret(SECRETIVE);
+    let pen = instance(host, 1, OPEN);
+    let (player, presence, id) = (wolf, Presence::Absent, pen.node);
+    _ = session
+        .commit(Change::PresenceChanged { player, presence })
+        .unwrap();
+    let mut client = session.world.clone();
+    let theft = steps([give(diary, host), Mutation::Spawn(pen), set(id, 0, ROLE)]);
+    session.must(host, theft);
+    let (world, entry) = (&session.world, session.log.last().unwrap().1.clone());
+    follow(&mut client, &world.results(entry, &session.effects));
+    assert_eq!(client.digest(), world.digest());
 }
 
 #[test]
