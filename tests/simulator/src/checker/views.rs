@@ -1,6 +1,7 @@
 //! Checks that each player receives exactly what it may see.
 
 use synced_protocol::{
+    dormant::SEALED,
     id::{LogIndex, NodeId, PlayerId},
     identity::PlayerIdentity,
     view::{Location, Sight},
@@ -94,8 +95,16 @@ fn may_receive(history: &History, player: PlayerId, marker: Marker) -> bool {
             .calls_after(marker.since)
             .any(|(_, call, world)| call.op == marker.op && world.node(marker.node).is_none())
     };
+    // Nor does any state have one that its writer has sealed by the same transaction.
+    let is_sealed_by_writer = || {
+        history.calls_after(marker.since).any(|(_, call, world)| {
+            let property = world.node(marker.node).and_then(|node| node.property(id));
+            (call.op, call.caller) == (marker.op, player)
+                && property.is_some_and(|property| *property.value() == SEALED)
+        })
+    };
     let mut custody = Custody::default();
-    history.worlds_since(marker.since).any(|(world, author)| {
+    let is_shown = history.worlds_since(marker.since).any(|(world, author)| {
         let Some((node, property)) = world
             .node(marker.node)
             .and_then(|node| Some((node, node.property(id)?)))
@@ -113,7 +122,8 @@ fn may_receive(history: &History, player: PlayerId, marker: Marker) -> bool {
         let is_secret = has_marker && node.visibility().is_owner_only(id);
         let is_sealed = custody.follow(world, node.owner(), author, is_secret);
         has_marker && !is_sealed && world.sight(player, marker.node) >= needed
-    })
+    });
+    is_shown || is_sealed_by_writer()
 }
 
 /// Follows a secret from owner to owner, without asking the world whether it is sealed.
