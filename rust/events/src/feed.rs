@@ -142,7 +142,7 @@ impl Follower {
         if let Change::BetweenRooms(record) = &entry.change {
             let part = self
                 .world
-                .apply_record(index, entry.hlc, record, &mut self.effects)
+                .apply_record(index, entry.hlc, entry.format, record, &mut self.effects)
                 .ok()??;
             entry.change = Change::Transaction {
                 player: part.rights.player,

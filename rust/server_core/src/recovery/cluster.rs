@@ -489,7 +489,8 @@ fn recover_room(
     if !world.intents().is_idle() {
         let forget = Record::Forget(world.intents().committed().map(|(id, _)| id).collect());
         // This record runs no steps, and cannot fail.
-        let _ = world.apply_record(world.log_index().next(), stamp, &forget, &mut Vec::new());
+        let index = world.log_index().next();
+        let _ = world.apply_record(index, stamp, world.format(), &forget, &mut Vec::new());
     }
     log.index = world.log_index();
     let is_unloaded =

@@ -106,7 +106,7 @@ pub(super) fn continue_at(
     for (id, outcome) in outcomes {
         let (index, record) = (world.log_index().next(), Record::Resolve { id, outcome });
         world
-            .apply_record(index, stamp, &record, &mut Vec::new())
+            .apply_record(index, stamp, world.format(), &record, &mut Vec::new())
             .map_err(|reason| RecoveryError::Part(id, Box::new(reason)))?;
     }
     Ok(())

@@ -9,6 +9,7 @@ use synced_protocol::{
     mutation::Rejection,
     room_part::RoomFault,
     time::Micros,
+    versions::Format,
 };
 
 use super::{Room, io::RoomIo, publish::edits::CommitEdits, tally};
@@ -39,6 +40,7 @@ impl Room {
         &mut self,
         log_index: LogIndex,
         hlc: HlcTimestamp,
+        format: Format,
         record: &Record,
         io: &mut RoomIo<'_>,
     ) {
@@ -53,7 +55,7 @@ impl Room {
         };
         match self
             .world
-            .apply_record(log_index, hlc, record, &mut self.effects)
+            .apply_record(log_index, hlc, format, record, &mut self.effects)
         {
             Ok(Some(LocalPart {
                 rights,

@@ -214,7 +214,7 @@ impl Room {
         metered(io, payer.map(Task::Request), |io| {
             match commit.entry.change {
                 Change::BetweenRooms(record) => {
-                    self.apply_record(commit.log_index, hlc, &record, io)
+                    self.apply_record(commit.log_index, hlc, commit.entry.format, &record, io)
                 }
                 _ => self.apply(commit, proposal, io),
             }

@@ -20,6 +20,7 @@ use synced_protocol::{
     room::RoomRefusal,
     room_part::RoomFault,
     time::Micros,
+    versions::Format,
     view::{Team, VisibilityChange},
 };
 
@@ -248,14 +249,13 @@ impl World {
         &mut self,
         log_index: LogIndex,
         hlc: HlcTimestamp,
+        format: Format,
         record: &Record,
         effects: &mut Vec<Effect>,
     ) -> Result<Option<LocalPart>, Rejection> {
-        if log_index <= self.log_index {
-            return Ok(None);
-        }
-        self.log_index = log_index;
-        self.run_record(hlc.physical(), record, effects)
+        let run =
+            |world: &mut Self, effects: &mut _| world.run_record(hlc.physical(), record, effects);
+        Ok(self.advance(log_index, format, effects, run)?.flatten())
     }
 
     pub(super) fn run_record(

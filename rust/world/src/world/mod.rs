@@ -31,6 +31,7 @@ use synced_protocol::{
     simulation::Simulator,
     time::Micros,
     value::Value,
+    versions::Format,
     view::{Location, Sight, VisibilityChange},
 };
 
@@ -345,14 +346,34 @@ impl World {
         entry: &LogEntry,
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {
+        let run = |world: &mut Self, effects: &mut _| world.apply_entry(entry, effects);
+        let outcome = self.advance(log_index, entry.format, effects, run)?;
+        Ok(outcome.unwrap_or(ApplyOutcome::Duplicate))
+    }
+
+    /// The format whose rules the last entry has followed.
+    #[must_use]
+    pub const fn format(&self) -> Format {
+        self.tree.format()
+    }
+
+    /// Runs an entry's change, with all that precedes and follows any change. Returns `None` for an
+    /// index that has been applied.
+    fn advance<T>(
+        &mut self,
+        log_index: LogIndex,
+        format: Format,
+        effects: &mut Vec<Effect>,
+        run: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<T, Rejection>,
+    ) -> Result<Option<T>, Rejection> {
         self.tree.limit_touched(None);
         if log_index <= self.log_index {
-            return Ok(ApplyOutcome::Duplicate);
+            return Ok(None);
         }
         self.log_index = log_index;
-        self.tree.follow_rules_of(entry.format);
+        self.tree.follow_rules_of(format);
         let first = effects.len();
-        let outcome = self.apply_entry(entry, effects)?;
+        let outcome = run(self, effects)?;
         for index in first..effects.len() {
             if let Effect::OwnerChanged { node, .. } = effects[index] {
                 let (players, version) = (&self.players, log_index);
@@ -360,7 +381,7 @@ impl World {
                 self.tree.commit();
             }
         }
-        Ok(outcome)
+        Ok(Some(outcome))
     }
 
     fn apply_entry(
@@ -369,7 +390,10 @@ impl World {
         effects: &mut Vec<Effect>,
     ) -> Result<ApplyOutcome, Rejection> {
         let now = entry.hlc.physical();
-        self.moderation.expire(now);
+        // A record must have the same result here as in `apply_record`, in every release.
+        if !matches!(entry.change, Change::BetweenRooms(_)) {
+            self.moderation.expire(now);
+        }
         match &entry.change {
             Change::Transaction {
                 player,

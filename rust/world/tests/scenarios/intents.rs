@@ -12,6 +12,7 @@ use synced_protocol::{
     message::{Change, LogEntry, NetworkHash},
     mutation::{Guard, Mutation, Rejection, Transaction},
     time::Micros,
+    versions::Format,
 };
 use synced_world::Effect;
 use synced_world::World;
@@ -40,9 +41,13 @@ impl Replicas {
 
     fn record(&mut self, record: &Record) {
         let mut effects = Vec::new();
-        let part =
-            self.server
-                .apply_record(self.next_index(), HlcTimestamp::ZERO, record, &mut effects);
+        let part = self.server.apply_record(
+            self.next_index(),
+            HlcTimestamp::ZERO,
+            Format::NEWEST,
+            record,
+            &mut effects,
+        );
         if let Some(part) = part.expect("a committed part never fails") {
             self.publish(
                 Change::Transaction {

@@ -5,8 +5,10 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     identity::PlayerIdentity,
     message::{Change, NetworkHash},
+    moderation::DEPARTURE_TIME,
     mutation::{Mutation, Policy},
     presence::Presence,
+    time::Micros,
     value::Value,
     view::{Sight, Visibility},
 };
@@ -89,6 +91,26 @@ fn a_client_learns_of_a_seal_that_other_steps_follow() {
     let (world, entry) = (&session.world, session.log.last().unwrap().1.clone());
     follow(&mut client, &world.results(entry, &session.effects));
     assert_eq!(client.digest(), world.digest());
+}
+
+#[test]
+fn a_record_unseals_and_keeps_departures_on_a_server_as_in_a_replay() {
+    let (mut session, _, wolf, diary) = with_secret(SECRETIVE);
+    _ = session.leave(wolf).unwrap();
+    let wolf = join(&mut session, 3, 2);
+    let (mut server, known) = (session.world.clone(), session.log.len());
+    let id = session.promise(wolf, give(diary, wolf));
+    session.now = session.now + DEPARTURE_TIME + Micros(1);
+    session.fulfill(id);
+    for (index, entry) in &session.log[known..] {
+        let Change::BetweenRooms(record) = &entry.change else {
+            panic!("{entry:?}");
+        };
+        let result = server.apply_record(*index, entry.hlc, entry.format, record, &mut Vec::new());
+        assert!(result.is_ok());
+    }
+    assert_eq!(session.value(diary, 0), &ROLE);
+    assert_eq!(server.replica_digest(), session.world.replica_digest());
 }
 
 #[test]
