@@ -109,7 +109,7 @@ func around(center: Vector3, axis: Vector3, angle: float) -> Callable:
 
 ## Waits until the first players have the bodies asleep, in exactly the same pose.
 func expect_same_rest(paths: Array[String], count := players) -> void:
-	var file := _folder.path_join("rest %d" % _meetings)
+	var file_of := func(who: int) -> String: return _Verdict.get_file("rest %d" % _meetings, who)
 	var is_asleep := func() -> bool:
 		return paths.all(func(path: String) -> bool:
 			return at(path).sleeping and not at(path + "/SyncedGrab").is_held() and not at(path + "/SyncedNode").is_pending())
@@ -117,10 +117,10 @@ func expect_same_rest(paths: Array[String], count := players) -> void:
 		return var_to_str(paths.map(func(path: String) -> Transform3D: return at(path).transform))
 	if player <= count:
 		await until("%s rest in the same pose" % [paths], func() -> bool:
-			FileAccess.open("%s %d.new" % [file, player], FileAccess.WRITE).store_string(poses.call() if is_asleep.call() else "")
-			DirAccess.rename_absolute("%s %d.new" % [file, player], "%s %d" % [file, player])
+			FileAccess.open(file_of.call(player) + ".new", FileAccess.WRITE).store_string(poses.call() if is_asleep.call() else "")
+			DirAccess.rename_absolute(file_of.call(player) + ".new", file_of.call(player))
 			return range(1, count + 1).all(func(other: int) -> bool:
-				return FileAccess.file_exists("%s %d" % [file, other]) and FileAccess.get_file_as_string("%s %d" % [file, other]) == poses.call()), 30.0)
+				return FileAccess.file_exists(file_of.call(other)) and FileAccess.get_file_as_string(file_of.call(other)) == poses.call()), 30.0)
 	await meet()
 
 

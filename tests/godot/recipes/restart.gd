@@ -46,7 +46,7 @@ func _resume(index: int) -> void:
 
 
 func _note_path() -> String:
-	return _path("act", player)
+	return _Verdict.get_file("act", player)
 
 
 func _play_a_round() -> void:
