@@ -1,8 +1,6 @@
 //! The micro-benchmarks, timed by criterion: `cargo bench -p synced-bench --features criterion
 //! --bench micro -- [PART OF A NAME]`.
 
-#![expect(clippy::unwrap_used, reason = "so a benchmark fails")]
-
 #[path = "../work/mod.rs"]
 mod work;
 
