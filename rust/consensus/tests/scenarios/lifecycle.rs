@@ -70,13 +70,7 @@ fn an_unloaded_group_survives_a_restart_and_is_loaded_when_a_candidate_calls() {
 fn a_group_moves_to_servers_that_did_not_have_it() {
     let mut cluster = with_room(2);
     cluster.shared().creates_wanted_groups = true;
-    let target = TargetMembers {
-        voters: (3..=5).map(server).collect(),
-        ..TargetMembers::default()
-    };
-    cluster
-        .act(server(3), |c, _| c.change_members(ROOM, target))
-        .unwrap();
+    begin_move(&mut cluster, [3, 4, 5]);
     cluster.run_until(Micros::from_secs(1), |c| {
         !c.server(server(3)).consensus().is_changing_members(ROOM)
     });
@@ -91,6 +85,47 @@ fn a_group_moves_to_servers_that_did_not_have_it() {
     assert_eq!(presence(&cluster, 1), GroupPresence::Absent);
     assert_eq!(cluster.status_of(server(5), ROOM).role, RaftRole::Follower);
     assert_eq!(cluster.server(server(5)).state(ROOM).entries.len(), 1);
+}
+
+fn begin_move(cluster: &mut TestCluster, voters: [u16; 3]) {
+    let target = TargetMembers {
+        voters: voters.map(server).to_vec(),
+        ..TargetMembers::default()
+    };
+    cluster
+        .act(server(3), |c, _| c.change_members(ROOM, target))
+        .unwrap();
+}
+
+#[test]
+fn returning_replicas_elect_no_leader_among_the_members_of_the_past() {
+    let mut cluster = with_room(2);
+    cluster.shared().creates_wanted_groups = true;
+    begin_move(&mut cluster, [3, 4, 5]);
+    cluster.run_ms(500);
+    let returning = [1, 2].map(server);
+    for id in returning {
+        cluster.act(id, |c, _| c.remove_group(ROOM));
+    }
+    cluster.propose(server(3), ROOM, "second").unwrap();
+    cluster.run_ms(100);
+
+    // The leader fails after both have a snapshot, and before they have the entries after it.
+    begin_move(&mut cluster, [1, 2, 3]);
+    let has_members = |c: &TestCluster, id| {
+        let members = c.server(id).consensus().members(ROOM);
+        members.is_some_and(|members| !members.voters.is_empty())
+    };
+    for id in returning {
+        cluster.run_until(Micros::from_secs(1), |c| has_members(c, id));
+        assert_eq!(cluster.server(server(4)).state(ROOM).entries.len(), 2);
+        assert_eq!(cluster.server(id).state(ROOM).entries.len(), 2);
+    }
+    cluster.kill(server(3));
+    cluster.set_pace(ROOM, Pace::Fast);
+    cluster.run_ms(1_000);
+    let leader = cluster.leader_of(ROOM).unwrap();
+    assert_eq!(cluster.server(leader).state(ROOM).entries.len(), 2);
 }
 
 #[test]

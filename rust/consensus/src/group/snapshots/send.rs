@@ -12,6 +12,7 @@ use super::outgoing::OutgoingSnapshot;
 use crate::{
     codec::{GroupMessage, Message, SnapshotResponse},
     group::{Group, GroupIo, Trust},
+    members,
     output::PeerLane,
 };
 
@@ -24,7 +25,17 @@ impl Group {
     ) {
         self.wake(io);
         let snapshot = Arc::clone(self.engine.store().snapshot());
-        if snapshot.index.0 != message.get_snapshot().get_metadata().index
+        // A replica that was removed has deleted its log and its votes. From an earlier snapshot,
+        // it would pass through a time when it was a voter, and could elect a second leader.
+        let was_removed = !self
+            .history
+            .iter()
+            .all(|(_, then)| members::contains(then, to));
+        if was_removed {
+            self.want_snapshot(io);
+        }
+        if was_removed
+            || snapshot.index.0 != message.get_snapshot().get_metadata().index
             || !io.peers.is_connected(to.server())
             || self.trust != Trust::Trusted
         {
