@@ -189,12 +189,18 @@ async fn move_room(
     if moved.is_ok() {
         // Servers that only change their order would keep their leader until a player joins.
         let to = body.to.first().copied();
-        _ = transfer_room(
-            State(state.clone()),
-            Path(room.clone()),
-            JsonBody(Transfer { to }),
-        )
-        .await?;
+        let transfer = || {
+            let body = JsonBody(Transfer { to });
+            transfer_room(State(state.clone()), Path(room.clone()), body)
+        };
+        // A server that has just arrived can be silent for a moment, while it loads the room.
+        let deadline = Instant::now() + limits::LEADER_TIMEOUT;
+        while let Err(error) = transfer().await {
+            if Instant::now() > deadline {
+                return Err(error);
+            }
+            time::sleep(TRANSFER_INTERVAL).await;
+        }
     }
     let room = find(&state, room).await?;
     match moved {
