@@ -60,20 +60,15 @@ func _listen(thing: RigidBody3D) -> void:
 		_confirmed.append(str(contact.other_collider.name)))
 
 
-## Repeats an attack until all players get the wanted contacts, because a stall can spoil one.
 func _expect(what: String, attack: Callable, wanted: Array) -> void:
-	for attempt in 6:
-		if attack == _swing:
-			await _place(2, ATTACKING_HAND, Basis(Vector3.RIGHT, RAISED))
-		await _settle()
-		_confirmed.clear()
-		await meet()
-		if player == 2:
-			await attack.call()
-		await _settle()
-		if _confirmed == wanted:
-			break
-		print("%s: %s" % [what, _confirmed])
+	if attack == _swing:
+		await _place(2, ATTACKING_HAND, Basis(Vector3.RIGHT, RAISED))
+	await _settle()
+	_confirmed.clear()
+	await meet()
+	if player == 2:
+		await attack.call()
+	await _settle()
 	check("%s: %s" % [what, _confirmed], _confirmed == wanted)
 
 

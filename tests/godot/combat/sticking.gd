@@ -59,20 +59,14 @@ func _add(body: PhysicsBody3D, title: String, place: Vector3) -> PhysicsBody3D:
 	return body
 
 
-## Repeats a shot until it sticks, because a stall can spoil one.
 func _shoot(target: Node3D, holder: Node3D, is_owned: bool, removes := true) -> void:
 	var what := "%s, owned: %s" % [target.name, is_owned]
-	for attempt in 4:
-		_hits = 0
-		await meet()
-		if player == 2:
-			var from := target.global_position + Vector3(0.1, 0.1, 8)
-			scene.get_node("Spawner").spawn("res://arrow.tscn", {position = from, linear_velocity = Vector3(0, 0, -30)}, is_owned)
-		await _settle()
-		if await value_of(1, _arrow.get_node("SyncedNode").get_holder() != null):
-			break
-		print("no holder: ", what)
-		await _remove()
+	_hits = 0
+	await meet()
+	if player == 2:
+		var from := target.global_position + Vector3(0.1, 0.1, 8)
+		scene.get_node("Spawner").spawn("res://arrow.tscn", {position = from, linear_velocity = Vector3(0, 0, -30)}, is_owned)
+	await _settle()
 	await until("the arrow sticks: " + what, func() -> bool: return _arrow.get_node("SyncedNode").get_holder() == holder)
 	var tip := target.to_local(_arrow.global_transform * TIP)
 	check("it is at the surface: %s, %s" % [what, tip], tip.distance_to(Vector3(0.1, 0.1, 0.17 if target is SyncedAvatar.HitShape else 0.01)) < 0.03)

@@ -166,17 +166,6 @@ func _watch() -> void:
 	await all_see("the guest has paused", func() -> bool: return video.paused and absf(video.stream_position - moment) < 0.2)
 
 
-## Repeats an attack until it has counted, because a stall can spoil one.
-func _attack(attack: Callable, has_counted: Callable) -> void:
-	for attempt in 10:
-		await attack.call()
-		var patience := get_tree().create_timer(1.5)
-		while patience.time_left > 0.0:
-			await frames(1)
-			if has_counted.call():
-				return
-
-
 func _shoot(who: int) -> void:
 	var before: String = await value_of(1, at("Target/Label3D").text)
 	var is_hit := func() -> bool: return int(at("Target/Label3D").text) < int(before)
@@ -184,7 +173,7 @@ func _shoot(who: int) -> void:
 		await take(at("Gun"), PI)
 		await reach(Vector3(-4, 0, 2.4), PI)
 		await get_tree().create_timer(0.2).timeout
-		await _attack(tap.bind(KEY_X) if who == 1 else _pull_trigger, is_hit)
+		await (tap.bind(KEY_X) if who == 1 else _pull_trigger).call()
 	await all_see("the target is hit", is_hit)
 	await picture("gun")
 	if player == who:
@@ -218,7 +207,7 @@ func _fence() -> void:
 		var before: int = await value_of(1, at("Duel").hits.get(who, 0))
 		var has_hit := func() -> bool: return at("Duel").hits.get(who, 0) > before
 		if player == who:
-			await _attack(lunge, has_hit)
+			await lunge.call()
 		await all_see("player %d has hit" % who, has_hit)
 	at("SyncedAvatar").animate_hands = false
 	me.right_hand.rotate_x(0.7)
@@ -236,7 +225,7 @@ func _shoot_arrow(who: int) -> void:
 		await take(at("Bow"), PI)
 		await reach(Vector3(-4.2 + 0.14 * who, 0, 1.5), PI)
 		await get_tree().create_timer(0.2).timeout
-		await _attack(tap.bind(KEY_X), has_stuck)
+		await tap(KEY_X)
 	await all_see("the arrow sticks in the target", has_stuck)
 	await picture("bow")
 	if player == who:
@@ -265,7 +254,7 @@ func _box() -> void:
 		var before: int = await value_of(1, at("Bout").punches.get(who, 0))
 		var has_hit := func() -> bool: return at("Bout").punches.get(who, 0) > before
 		if player == who:
-			await _attack(punch, has_hit)
+			await punch.call()
 		await all_see("player %d has punched" % who, has_hit)
 	if player == 2:
 		me.right_hand.position = Vector3(0.1, 1.5, -0.6)

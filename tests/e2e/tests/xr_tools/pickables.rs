@@ -117,14 +117,16 @@ fn a_late_joiner_gets_a_held_object_only_when_its_holder_lets_go() -> Outcome {
     ann.until("synced(\"Ball\").is_owner() and not synced(\"Ball\").is_pending()")?;
     ann.run("await seconds(0.5)")?;
     let mut ben = room.join("ben")?;
+    let is_in_hand =
+        "world.pickable(\"Ball\").global_position.distance_to(Vector3(0.3, 1.75, 0.6)) < 0.001";
+    // A hand keeps the offset at which its own screen shows the ball.
+    ben.until(is_in_hand)?;
     // Ben's hand touches the ball, and must not push it away.
     ben.run(
         "await world.move_to(Vector3(0.3, 1.8, 0.6)); await world.press_grip(); await seconds(0.5)",
     )?;
     assert!(ben.get::<bool>("world.holds(\"Ball\") and world.denied.is_empty()")?);
     assert!(ann.get::<bool>("world.holds(\"Ball\") and synced(\"Ball\").is_owner()")?);
-    let is_in_hand =
-        "world.pickable(\"Ball\").global_position.distance_to(Vector3(0.3, 1.75, 0.6)) < 0.001";
     for player in [&mut ann, &mut ben] {
         player.until(is_in_hand)?;
     }

@@ -37,13 +37,15 @@ func other() -> Node3D:
 	return _find("heads", false)
 
 
-## Fires until so many more hits are confirmed. On a busy machine, an honest shot can be too late.
+## Fires so many shots, and waits until each is confirmed as a hit.
 func hit(times: int) -> void:
 	var wanted := hits + times
 	_count_hits()
-	while hits < wanted:
+	for shot in times:
 		get_parent().fire()
 		await get_tree().create_timer(0.7).timeout
+	while hits < wanted:
+		await get_tree().process_frame
 
 
 ## Fires until so many shots have hit on this screen.
