@@ -8,7 +8,9 @@ use synced_protocol::{id::PlayerId, time::Micros, value::BodyState};
 use crate::{
     correction::extrapolated,
     engine::speed,
-    thresholds::{EXTRAPOLATION_MAX, RECEIVED_STATES_MAX, RECENT_MOTION, SLOW_M_S, TICK_ERROR_MAX},
+    thresholds::{
+        EXTRAPOLATION_MAX, JUMP_OVERLAP_MAX, RECEIVED_STATES_MAX, RECENT_MOTION, SLOW_M_S,
+    },
 };
 
 /// How another player moves a body.
@@ -70,7 +72,8 @@ impl ReceivedMotion {
         self.moved_at = matches!(motion, BodyMotion::Simulated(state) if speed(&state) >= SLOW_M_S)
             .then_some(stamp);
         let is_stale = self.before_jump.is_some_and(|before| {
-            stamp <= before + TICK_ERROR_MAX && TeleportMark::of(stamp) == TeleportMark::of(before)
+            stamp <= before + JUMP_OVERLAP_MAX
+                && TeleportMark::of(stamp) == TeleportMark::of(before)
         });
         match motion {
             BodyMotion::Simulated(_) if is_stale => return,
@@ -87,6 +90,11 @@ impl ReceivedMotion {
             self.motions.pop_front();
         }
         self.motions.push_back((stamp, motion));
+    }
+
+    /// Adds a hold of the log, which follows all states whatever their timestamps.
+    pub(crate) fn push_hold(&mut self, stamp: Micros) {
+        self.push(stamp.max(self.simulated_at), BodyMotion::Held);
     }
 
     /// Returns the first motion with its session time, and keeps it.
@@ -146,8 +154,8 @@ impl ReceivedMotion {
         self.motions.is_empty()
     }
 
-    /// Handles a confirmed teleport of the body. A tick's timestamp can be a frame ahead of the
-    /// commit's time, so states from before the teleport may still arrive. They are ignored.
+    /// Handles a confirmed teleport of the body. The commit may overtake the last states from
+    /// before it, which are then ignored.
     pub(crate) fn jump_confirmed(&mut self) {
         self.clear();
         self.before_jump = Some(self.simulated_at);
@@ -258,6 +266,14 @@ mod tests {
         received.push(ms(1_050), BodyMotion::Held);
         received.skip_until(ms(2_000));
         assert_eq!(received.take_until(ms(2_000), 1.0), Some(BodyMotion::Held));
+    }
+
+    #[test]
+    fn a_hold_of_the_log_ends_a_stream_that_is_dated_later() {
+        let mut received = ReceivedMotion::default();
+        received.push(ms(40), moving(1.0));
+        received.push_hold(ms(20));
+        assert_eq!(received.take_until(ms(40), 1.0), Some(BodyMotion::Held));
     }
 
     #[test]

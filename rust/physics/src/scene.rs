@@ -99,6 +99,8 @@ pub trait Scene: Jurisdiction {
     /// The session time that a node shows at a local time, while `player` moves it. A hand and
     /// what it holds or has just thrown may be ahead of that player's other nodes.
     fn shown_at(&self, id: NodeId, player: PlayerId, local: Micros) -> Micros;
+    /// The most ticks that the engine runs in one frame.
+    fn burst_max(&self) -> u64;
     /// Whether a [`Request::CatchUp`] is unanswered.
     fn is_behind(&self) -> bool;
 

@@ -123,10 +123,10 @@ pub(crate) const IMPACT_PRIORITY_TICKS: f32 = 8.0;
 pub(crate) const IMPACT_PRIORITY_TICKS_MAX: f32 = 60.0;
 /// The states that wait for their playout: half a second at 240 ticks per second.
 pub(crate) const RECEIVED_STATES_MAX: usize = 120;
-/// A tick's timestamp is off by at most this much, because ticks run in bursts within frames.
-pub(crate) const TICK_ERROR_MAX: Micros = Micros::from_millis(50);
-/// Each tick removes one part in this many of that error, which averages over several frames.
-pub(crate) const TICK_ERROR_PARTS: i64 = 16;
+/// The states from before a teleport that may still arrive after its commit are at most this new.
+pub(crate) const JUMP_OVERLAP_MAX: Micros = Micros::from_millis(50);
+/// Each tick removes one part in this many of its timestamp's lag, which averages over frames.
+pub(crate) const TICK_ERROR_PARTS: u64 = 16;
 /// Extrapolation ignores obstacles, so a longer one would put a falling body below the floor.
 pub(crate) const EXTRAPOLATION_MAX: Micros = Micros::from_millis(100);
 /// A body that was streamed in motion this recently cannot have come to rest yet.
@@ -340,7 +340,7 @@ pub(crate) const ARM_ACCELERATION_MAX_M_S2: f32 = 120.0;
 pub(crate) const WRIST_LEVER_M: f32 = 0.04;
 /// The largest torque of a wrist per kilogram of the arm, on an anchored and on a loose mechanism.
 pub(crate) const WRIST_TORQUE_NM_KG: [f32; 2] = [0.3, 4.0];
-/// The time by which the stamp of a physics tick can be ahead of a grab in the same frame.
+/// The time by which the former mover's clock can date its last state after a grab.
 pub(crate) const GRAB_STAMP_ERROR: Micros = Micros::from_millis(30);
 /// An older state is not taken for a throw. Games and servers repeat the last state from before a
 /// grab, such as after a reconnection, and raise its stamp to the oldest that a datagram can carry.
@@ -389,6 +389,17 @@ pub(crate) const CASES_PER_PLAYER_MAX: usize = 48;
 /// A predicted contact has failed if it is not confirmed within this time. It covers a defender's
 /// longest delay and the way of the verdict.
 pub(crate) const PREDICTION_LIFETIME: Micros = Micros::from_secs(1);
+/// A contact waits this long for a silent referee to be replaced, which takes about half as long.
+pub(crate) const REFEREE_SILENCE_MAX: Micros = Micros::from_secs(8);
+/// A game has stalled if its ticks are this far apart. Messages have waited meanwhile.
+pub(crate) const STALL_MIN: Micros = Micros::from_millis(60);
+/// A player runs if it has moved for this long, with this share of its way in each half.
+pub(crate) const RUN_TIME: Micros = Micros::from_millis(300);
+pub(crate) const RUN_HALF_SHARE: f32 = 0.3;
+/// A runner has left its course at this distance plus its way in this time. Ticks and frames make
+/// a run uneven. The distance is at most half of the way that the attacker has not seen.
+pub(crate) const SWERVE_M: f32 = 0.06;
+pub(crate) const SWERVE_S: f32 = 0.035;
 /// A body that has stuck on this screen falls off unless the log attaches it within this time.
 pub const STICKING_TIME_MAX: Micros = PREDICTION_LIFETIME;
 /// The most contacts that wait for their outcome. Further ones are not predicted.

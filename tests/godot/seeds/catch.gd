@@ -19,7 +19,8 @@ func _test() -> void:
 		var past := 0.0
 		var timer := get_tree().create_timer(2.0)
 		while timer.time_left > 0.0:
-			await get_tree().process_frame
+			# Tweens run last in a frame, so this is what the frame draws.
+			await create_tween().tween_interval(0.0).finished
 			past = maxf(past, HAND.x - ball.position.x)
 		check("the ball is seen %.2f m past the hand" % past, past < 0.5)
 

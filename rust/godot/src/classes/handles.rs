@@ -17,7 +17,7 @@ use super::{grab::SyncedGrab, node::SyncedNode, spawner::SyncedSpawner, xr_tools
 use crate::{
     engine::spawnable_scene::SceneFault,
     features::{
-        grab::{GrabClass, GrabHandle},
+        holding::grab::{GrabClass, GrabHandle},
         xr_tools::{XrToolsClass, XrToolsHandle},
     },
     state::{

@@ -8,7 +8,7 @@ use synced_protocol::id::NodeId;
 use super::{context, driver, session::SyncedSession};
 use crate::{
     engine::hierarchy::self_and_ancestors,
-    features::sockets::{self, Occasion, SocketClass, SocketHandle},
+    features::holding::sockets::{self, Occasion, SocketClass, SocketHandle},
     scene::{
         advice::{self, Goal},
         attachments::holders,

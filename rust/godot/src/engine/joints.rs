@@ -3,6 +3,7 @@
 use std::{cell::Cell, rc::Rc};
 
 use godot::{
+    builtin::math::ApproxEq,
     classes::{
         PhysicsServer3D, ProjectSettings, RigidBody3D,
         physics_server_3d::{BodyDampMode, BodyMode, BodyParameter, BodyState},
@@ -10,7 +11,7 @@ use godot::{
     prelude::*,
 };
 
-use super::shapes;
+use super::{physics_interpolation, shapes};
 
 /// A larger mechanism counts as fixed beyond this many bodies, which bounds the search.
 const PARTS_MAX: usize = 64;
@@ -121,6 +122,20 @@ pub(crate) fn jump(bodies: &[Gd<RigidBody3D>], by: Transform3D) {
     }
 }
 
+/// Moves the node of a body until the next step, and leaves the simulation alone. May run scripts.
+pub(crate) fn draw_at(body: &mut Gd<RigidBody3D>, transform: Transform3D) {
+    if !body.is_instance_valid() || body.get_global_transform().approx_eq(&transform) {
+        return;
+    }
+    let notifies = body.is_transform_notification_enabled();
+    body.set_notify_transform(false);
+    body.set_global_transform(transform);
+    if body.is_instance_valid() {
+        body.set_notify_transform(notifies);
+        physics_interpolation::skip(body);
+    }
+}
+
 /// A frozen body that is moved, and the loose bodies on its joints, such as a pistol and its slide.
 #[derive(Debug, Default)]
 pub(crate) struct Dragged {
@@ -151,6 +166,28 @@ impl Dragged {
     /// The loose bodies, which may have been freed.
     pub(crate) fn parts(&self) -> &[Gd<RigidBody3D>] {
         self.bodies.get(1..).unwrap_or_default()
+    }
+
+    /// Returns the global transforms at which the loose bodies fit the frozen one, as that is or
+    /// when it has been moved `to` a place. The engine has all of them two steps behind.
+    pub(crate) fn drawn(&self, to: Option<Transform3D>) -> Vec<(Gd<RigidBody3D>, Transform3D)> {
+        let is_there = |body: &&Gd<RigidBody3D>| body.is_instance_valid() && body.is_inside_tree();
+        let Some(frozen) = self.bodies.first().filter(is_there) else {
+            return Vec::new();
+        };
+        let to = to.unwrap_or_else(|| frozen.get_global_transform());
+        let lead = to.orthonormalized()
+            * simulated_transform(frozen)
+                .orthonormalized()
+                .affine_inverse();
+        let is_loose = |body: &&Gd<RigidBody3D>| {
+            let mode = PhysicsServer3D::singleton().body_get_mode(body.get_rid());
+            [BodyMode::RIGID, BodyMode::RIGID_LINEAR].contains(&mode)
+        };
+        let parts = self.parts().iter().filter(is_there).filter(is_loose);
+        parts
+            .map(|part| (part.clone(), lead * simulated_transform(part)))
+            .collect()
     }
 
     /// Must precede each move of the frozen body to the global transform `to`.

@@ -38,6 +38,7 @@ pub(crate) mod roots;
 pub(crate) mod rpc;
 pub(crate) mod scene_file;
 pub(crate) mod shapes;
+pub(crate) mod sleepers;
 pub(crate) mod space;
 pub(crate) mod spawnable_scene;
 pub(crate) mod tick_stamp;

@@ -28,6 +28,15 @@ pub(crate) fn next_moved() -> Option<NodeId> {
     MOVED.with_borrow_mut(Vec::pop)
 }
 
+/// Calls `then` in this frame, once the engine has reported what `_process()` has moved. It runs
+/// timers after those reports, and still draws what they move.
+pub(crate) fn after_reports(then: &Callable) {
+    let timer = hierarchy::scene_tree().map(|mut tree| tree.call("create_timer", vslice![0.0]));
+    if let Some(Ok(mut timer)) = timer.map(|timer| timer.try_to::<Gd<RefCounted>>()) {
+        timer.connect("timeout", then);
+    }
+}
+
 #[derive(GodotClass)]
 #[class(init, internal, base = Node3D)]
 pub(crate) struct SyncedListener3D {
@@ -39,7 +48,10 @@ pub(crate) struct SyncedListener3D {
 impl INode3D for SyncedListener3D {
     fn on_notification(&mut self, what: Node3DNotification) {
         // A listener that the game removes is replaced when the node rests again.
-        if let Node3DNotification::TRANSFORM_CHANGED | Node3DNotification::UNPARENTED = what {
+        if let Node3DNotification::TRANSFORM_CHANGED
+        | Node3DNotification::UNPARENTED
+        | Node3DNotification::EXIT_TREE = what
+        {
             self.base_mut().set_notify_transform(false);
             MOVED.with_borrow_mut(|moved| moved.push(self.id));
         }

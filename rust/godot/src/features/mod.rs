@@ -4,26 +4,25 @@ pub(crate) mod blocking;
 pub(crate) mod carrier;
 pub(crate) mod contacts;
 pub(crate) mod debugger;
-pub(crate) mod grab;
-pub(crate) mod grip_detection;
-pub(crate) mod hidden_holders;
+pub(crate) mod holding;
 pub(crate) mod humanoid;
 pub(crate) mod inherited;
 pub(crate) mod jumps;
 pub(crate) mod lan;
 pub(crate) mod levels;
-pub(crate) mod mechanisms;
 pub(crate) mod physics;
-pub(crate) mod sockets;
 pub(crate) mod tracking;
-pub(crate) mod travel;
 pub(crate) mod view;
 pub(crate) mod voice;
 pub(crate) mod wifi_lock;
 pub(crate) mod xr_tools;
 pub(crate) mod xr_trackers;
 
-use self::{grab::Grabs, lan::LanDiscovery, xr_tools::XrTools};
+use self::{
+    holding::{grab::Grabs, mechanisms, sockets, travel},
+    lan::LanDiscovery,
+    xr_tools::XrTools,
+};
 use crate::{state::Shared, tracker::DeviceEvents};
 
 /// The state of the features that outlasts a frame. Clones share the state.

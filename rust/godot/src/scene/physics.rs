@@ -2,7 +2,7 @@
 
 use glam::Vec3;
 use godot::{
-    classes::{CharacterBody2D, CharacterBody3D, Node, XrOrigin3D},
+    classes::{CharacterBody2D, CharacterBody3D, Engine, Node, XrOrigin3D},
     prelude::*,
 };
 use synced_physics::{
@@ -148,6 +148,11 @@ impl Scene for PhysicsScene<'_> {
     fn shown_at(&self, id: NodeId, player: PlayerId, local: Micros) -> Micros {
         let times = self.state.clock.shown_at_time(player, local);
         self.state.playout_time(id, times)
+    }
+
+    fn burst_max(&self) -> u64 {
+        let ticks = Engine::singleton().get_max_physics_steps_per_frame();
+        ticks.unsigned_abs().into()
     }
 
     fn is_behind(&self) -> bool {

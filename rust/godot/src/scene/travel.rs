@@ -1,5 +1,5 @@
 //! Saves held nodes from a level that is unloaded, and takes them into transit before its round
-//! can end. `features::travel` brings them into the next level.
+//! can end. `holding::travel` brings them into the next level.
 
 use godot::{classes::ClassDb, prelude::*};
 use synced_protocol::{
@@ -174,7 +174,7 @@ pub(crate) fn await_next_hands(state: &mut SessionState) {
     for id in Vec::from_iter(
         state
             .attachments
-            .all_shown()
+            .active_shown()
             .filter(is_kept)
             .map(|(id, _)| id),
     ) {
@@ -189,8 +189,7 @@ pub(crate) fn await_next_hands(state: &mut SessionState) {
             );
             state
                 .attachments
-                .entry(id)
-                .advance(me, me, false, |_, _| true);
+                .show(id, |machine| machine.advance(me, me, false, |_, _| true));
         }
     }
 }

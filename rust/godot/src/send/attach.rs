@@ -16,7 +16,7 @@ use super::{propose, written};
 use crate::{
     scene::{
         advice::{self, Goal},
-        attachments::{self, Moment, holders},
+        attachments::{self, holders},
         physics::PhysicsScene,
         report, tree, view,
     },
@@ -157,7 +157,7 @@ pub(crate) fn to_node(
         Ok(Vec::from_iter(replaced.into_iter().chain([id])))
     })?;
     let seq = submit(session, &nodes, caller);
-    attachments::place(session, Moment::Frame);
+    attachments::place_node(session, id);
     Ok(seq)
 }
 

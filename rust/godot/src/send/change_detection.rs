@@ -159,7 +159,7 @@ impl ChangeDetector {
         };
         let now = clock::now();
         let is_scan = session.with(|state| {
-            state.scene.wake_moved();
+            state.scene.take_moved();
             list.update(&mut state.scene);
             state.span().is_some()
         });
@@ -200,7 +200,7 @@ impl ChangeDetector {
     /// frame's scripts only after [`Self::run`]. Returns whether there was any.
     pub(crate) fn run_for_moved(session: &SessionHandle) -> bool {
         let woken = session.with(|state| {
-            if !state.scene.wake_moved() || !state.connection.is_joined() {
+            if !state.scene.take_moved() || !state.connection.is_joined() {
                 return None;
             }
             let mut list = state.take_watch_list()?;

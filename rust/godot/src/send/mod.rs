@@ -8,7 +8,6 @@ mod jumps;
 pub(crate) mod limits;
 pub(crate) mod message;
 pub(crate) mod moderation;
-pub(crate) mod offsets;
 pub(crate) mod positions;
 pub(crate) mod propose;
 pub(crate) mod room_parts;

@@ -6,42 +6,31 @@ use synced_protocol::time::Micros;
 use synced_scene::{LevelSignal, LifeEvent, ReparentLimit};
 use synced_transport::clock;
 
-use super::{commands, holds, room_change, saved_world, server_log};
+use super::{commands, room_change, saved_world, server_log};
 use crate::{
     engine::{game_server::Heartbeats, heap::allocations},
     features::{
         Features, blocking, contacts,
-        grab::{self, GrabPass},
-        grip_detection::GripDetector,
-        hidden_holders::HiddenHolders,
+        holding::{
+            phases::{self as holding, HoldingPass},
+            travel::LevelSearch,
+        },
         inherited::InheritedPass,
         lan,
         levels::LevelPass,
-        mechanisms,
         physics::BodyPass,
-        sockets,
         tracking::TrackingPass,
-        travel::{self, LevelSearch},
         view::ViewPass,
         voice::VoicePass,
         wifi_lock::WifiLock,
-        xr_tools::{self, XrToolsPass},
         xr_trackers::XrTrackerPass,
     },
     receive::{answers, apply, messages, playout::PlayoutPass, reports, room_lists},
     scene::{
-        arrival,
-        attachments::dropping,
-        attachments::{self, Moment},
-        authored, binding, built, hosting,
-        physics::PhysicsScene,
-        player_data, shift,
-        stray_writes::StreamProbe,
+        arrival, attachments::dropping, authored, binding, built, hosting, physics::PhysicsScene,
+        player_data, shift, stray_writes::StreamProbe,
     },
-    send::{
-        attach, change_detection::ChangeDetector, hand_over, offsets, positions::PositionPass,
-        spawn, written,
-    },
+    send::{change_detection::ChangeDetector, hand_over, positions::PositionPass, spawn, written},
     state::{AwayReason, FrameCost, FramePart, SessionHandle, SessionState, Stopwatch},
     tracker::openxr,
 };
@@ -62,12 +51,9 @@ pub(crate) struct EarlyFrame {
 pub(crate) struct LateFrame {
     tracking: TrackingPass,
     xr_trackers: XrTrackerPass,
-    grabs: GrabPass,
-    xr_tools: XrToolsPass,
+    holding: HoldingPass,
     inherited: InheritedPass,
     changes: ChangeDetector,
-    grips: GripDetector,
-    hidden_holders: HiddenHolders,
     positions: PositionPass,
     levels: LevelPass,
     search: LevelSearch,
@@ -112,8 +98,7 @@ impl EarlyFrame {
         self.playout.run(session);
         watch.lap(FramePart::Receive);
         self.xr_trackers.show_others(session, &features.blocks);
-        change_holders(session, features);
-        attachments::place(session, Moment::Frame);
+        holding::before_scripts(session, features);
         watch.lap(FramePart::Hands);
         self.probe.before_scripts(session);
         session.with(|state| state.frame_stats.early_done(meter.cost(updates)));
@@ -134,12 +119,11 @@ impl EarlyFrame {
         session.with(arrival::run);
         self.playout.run_physics(session);
         watch.lap(FramePart::Receive);
-        change_holders(session, features);
-        mechanisms::update(session, &features.mechanisms);
+        holding::before_bodies(session, features, self.physics.is_behind(session));
         watch.lap(FramePart::Hands);
         self.physics.run(session, delta);
         watch.lap(FramePart::Bodies);
-        attachments::place(session, Moment::Tick);
+        holding::before_tick_scripts(session);
         watch.lap(FramePart::Hands);
         session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
     }
@@ -151,7 +135,7 @@ impl EarlyFrame {
         session.with(|state| PhysicsPass::after_steps(&mut PhysicsScene::new(state)));
         watch.lap(FramePart::Bodies);
         self.playout.after_physics(session);
-        attachments::place(session, Moment::Frame);
+        holding::after_ticks(session);
         watch.lap(FramePart::Hands);
     }
 }
@@ -161,16 +145,13 @@ impl LateFrame {
     pub(crate) fn run_physics(&mut self, session: &SessionHandle, features: &Features) {
         let (meter, mut watch) = (CostMeter::start(), Stopwatch::start());
         follow_world_root(session, features);
-        attachments::place(session, Moment::Tick);
+        holding::after_tick_scripts(session);
         watch.lap(FramePart::Hands);
         contacts::run(session, &features.colliders);
-        session.with(|state| {
-            PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now());
-            features
-                .mechanisms
-                .with(|mechanisms| mechanisms.pull(state));
-            state.frame_stats.tick_done(meter.cost(0));
-        });
+        session
+            .with(|state| PhysicsPass::after_scripts(&mut PhysicsScene::new(state), clock::now()));
+        holding::before_step(session, features);
+        session.with(|state| state.frame_stats.tick_done(meter.cost(0)));
         watch.lap(FramePart::Bodies);
     }
 
@@ -204,8 +185,8 @@ impl LateFrame {
         watch.lap(FramePart::Hands);
         self.changes.run(session);
         watch.lap(FramePart::Send);
-        self.grips.run(session, self.changes.streamed());
-        session.with(offsets::run);
+        self.holding
+            .after_detection(session, self.changes.streamed());
         watch.lap(FramePart::Hands);
         self.inherited.run(session);
         self.view.run(session);
@@ -249,28 +230,7 @@ impl LateFrame {
         self.xr_trackers.show_own(session, &features.blocks);
         room_change::run(session, features);
         lan::run(session, &features.lan);
-        travel::advance(session);
-        change_holders(session, features);
-        sockets::run(session, &features.sockets);
-        self.grabs
-            .run(session, &features.grabs, &features.sockets, &features.jumps);
-        holds::announce(session, features);
-        self.xr_tools.run(
-            session,
-            &features.xr_tools,
-            &features.jumps,
-            &features.sockets,
-        );
-        holds::announce(session, features);
-        session.with(|state| state.attachments.end_frame());
-        announce_holders(session, features);
-        attachments::place(session, Moment::Frame);
-        session.with(|state| {
-            features
-                .mechanisms
-                .with(|mechanisms| mechanisms.record(state))
-        });
-        self.hidden_holders.run(session, &features.blocks);
+        self.holding.after_scripts(session, features);
     }
 }
 
@@ -303,34 +263,6 @@ fn announce_offline(session: &SessionHandle) {
     if let Some(file) = file {
         commands::announce(session, &file, LevelSignal::RoundStarted);
         commands::announce(session, &file, LevelSignal::Ready);
-    }
-}
-
-fn change_holders(session: &SessionHandle, features: &Features) {
-    attachments::update(session);
-    announce_holders(session, features);
-}
-
-/// Emits the signals of changed holders. A socket loses its old content before it gets a new one.
-fn announce_holders(session: &SessionHandle, features: &Features) {
-    let changes = session.with(|state| state.attachments.take_changes());
-    if changes.is_empty() {
-        return;
-    }
-    attachments::place(session, Moment::Frame);
-    for change in &changes {
-        sockets::announce_removal(&features.sockets, change);
-    }
-    for change in &changes {
-        mechanisms::check_joints(session, change);
-        grab::announce(session, &features.grabs, change);
-        xr_tools::announce(session, &features.xr_tools, change);
-        sockets::announce_insertion(&features.sockets, change);
-        if let Some(node) = session.with(|state| state.synced_node(change.id)) {
-            node.emit("holder_changed", &[]);
-        }
-        attach::drop_if_unsupported(session, change);
-        session.with(|state| attach::stream_if_put_down(state, change));
     }
 }
 

@@ -4,7 +4,6 @@
 pub(crate) mod commands;
 pub(crate) mod device_key;
 pub(crate) mod frame;
-mod holds;
 pub(crate) mod mods;
 pub(crate) mod monitors;
 pub(crate) mod network;

@@ -18,7 +18,10 @@ use crate::{
     engine::{error_log, room},
     features::{
         Features,
-        travel::{self, Luggage},
+        holding::{
+            self,
+            travel::{self, Luggage},
+        },
     },
     receive::{fault, lifecycle},
     send::{hand_over, propose::request_grab, room_parts::RoomParts, spawn, written},
@@ -273,7 +276,7 @@ fn arrive(session: &SessionHandle, features: &Features) {
             .with(|luggage| luggage.unpack(state, change.arrived()))
     });
     travel::advance(session);
-    super::holds::announce(session, features);
+    holding::phases::announce_holds(session, features);
     let mut result = VarDictionary::new();
     session.with(|state| {
         let nodes = change.arrived().iter().map(|id| state.synced_node(*id));

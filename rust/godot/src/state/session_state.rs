@@ -312,6 +312,15 @@ impl SessionState {
         );
     }
 
+    /// Returns the resting attachments that were disturbed to the passes, if there are any.
+    pub(crate) fn wake_attachments(&mut self) -> bool {
+        if self.attachments.has_resting() {
+            self.scene.wake_moved();
+        }
+        let disturbed = std::iter::from_fn(|| self.scene.next_disturbed());
+        disturbed.map(|id| self.attachments.activate(id)).count() > 0
+    }
+
     /// Takes the grabbable nodes that this player owns without having asked for them in this game,
     /// and neither holds nor wears.
     pub(crate) fn take_inherited(&mut self) -> Vec<NodeId> {

@@ -540,6 +540,12 @@ impl AttachmentState {
         !matches!(self.due, Due::Never)
     }
 
+    /// Whether only a further event can change what is shown.
+    #[must_use]
+    pub fn is_settled(&self) -> bool {
+        !(self.is_pending() || self.is_due() || self.has_events() || self.foreseen.is_some())
+    }
+
     /// Whether the state can be forgotten.
     #[must_use]
     pub fn is_idle(&self) -> bool {

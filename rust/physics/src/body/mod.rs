@@ -380,17 +380,21 @@ impl Body {
             self.thaw(engine);
             self.handle(BodyEvent::Seated);
             self.handle(BodyEvent::Jointed);
+            self.leave_rest();
         }
     }
 
-    /// Ends [`Self::begin_pull`]. The body keeps its motion until its mover's stream begins.
-    pub fn end_pull(&mut self, mover: Mover) {
+    /// Ends [`Self::begin_pull`]. The body keeps its motion until its mover's stream begins, unless
+    /// the log has a resting pose since and no simulation `is_interrupted`.
+    pub fn end_pull(&mut self, mover: Mover, is_interrupted: bool) {
         if self
             .restraint
             .take_if(|restraint| *restraint == Restraint::Seat)
             .is_some()
         {
-            self.motion = Motion::moved_by(mover, None);
+            if mover != Mover::Nobody || is_interrupted || !self.motion.is_misplaced() {
+                self.motion = Motion::moved_by(mover, None);
+            }
             self.arrival = Arrival::Complete;
             self.rest.restart();
             self.correction.moved();
@@ -402,11 +406,8 @@ impl Body {
     pub fn approach(&mut self, player: PlayerId, at: Micros, position: Vec3) -> bool {
         let is_flying = self.motion.flight().is_some();
         if is_flying && !self.is_caught() {
-            self.handle(BodyEvent::Received {
-                sender: player,
-                stamp: at,
-                motion: BodyMotion::Held,
-            });
+            self.received.set_sender(player);
+            self.received.push_hold(at);
         }
         self.handle(BodyEvent::CaughtAt(position));
         is_flying
@@ -565,6 +566,12 @@ impl Body {
         matches!(self.restraint, Some(Restraint::Hand | Restraint::Seat))
     }
 
+    /// Whether [`BodyEvent::Seated`] is in effect.
+    #[must_use]
+    pub const fn is_seated(&self) -> bool {
+        matches!(self.restraint, Some(Restraint::Seat))
+    }
+
     /// Whether local physics could move the body in the last tick.
     #[must_use]
     pub const fn is_dynamic(&self) -> bool {
@@ -582,6 +589,12 @@ impl Body {
     #[must_use]
     pub fn is_pulled(&self) -> bool {
         self.restraint == Some(Restraint::Seat) && self.correction.is_jointed()
+    }
+
+    /// Whether another player moves a pulled body, or has confirmed its pose since the pull began.
+    #[must_use]
+    pub fn is_superseded(&self, mover: Mover) -> bool {
+        mover != Mover::Me && (mover != Mover::Nobody || self.motion.is_misplaced())
     }
 
     /// Whether the copy has missed a motion, and is still on its way to the confirmed pose.

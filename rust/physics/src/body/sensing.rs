@@ -162,7 +162,9 @@ impl Body {
 
     /// Records that this game is behind the session. Returns whether that affects the body.
     pub(crate) fn mark_stale(&mut self, engine: &dyn EngineBody) -> bool {
-        let is_affected = engine.mode() == Mode::Awake || self.restraint == Some(Restraint::Stream);
+        let is_affected = engine.mode() == Mode::Awake
+            || self.restraint == Some(Restraint::Stream)
+            || self.is_pulled();
         self.is_stale |= is_affected;
         is_affected
     }

@@ -152,6 +152,15 @@ impl PhysicsPass {
     /// Records a tick without a session, so that the pause does not count as a stall.
     pub fn skip(&mut self, now: Micros, length: Micros) {
         self.due_at = Some(now + length);
+        self.clock.tick(now, length, 1);
+    }
+
+    /// Whether a tick at the local time `now` ends a pause after which other players take this
+    /// player's bodies over.
+    #[must_use]
+    pub fn is_late(&self, now: Micros) -> bool {
+        self.due_at
+            .is_some_and(|due_at| now.since(due_at) >= SILENCE_MAX)
     }
 
     /// Runs a tick of the given `length` at the local time `now`. The engine has `simulated` less
@@ -165,17 +174,13 @@ impl PhysicsPass {
         areas: &[AreaEntry],
         deferred: &mut Deferred,
     ) {
-        // After such a pause, other players take this player's bodies over.
-        let is_late = self
-            .due_at
-            .replace(now + length)
-            .is_some_and(|due_at| now.since(due_at) >= SILENCE_MAX);
-        let ran_at = scene.session_time(now);
-        let now = self.clock.tick(now, length);
+        let (is_late, ran_at) = (self.is_late(now), now);
+        self.due_at = Some(now + length);
+        let now = self.clock.tick(now, length, scene.burst_max());
         let tick = Tick {
             now,
             session_time: scene.session_time(now),
-            ran_at,
+            ran_at: scene.session_time(ran_at),
             length,
             simulated,
             puts_to_sleep: now >= self.sleep_at,
@@ -187,7 +192,7 @@ impl PhysicsPass {
         }
         self.list_bodies(scene, &tick, areas);
         let has_stalled = is_late && scene.players().nth(1).is_some();
-        let is_any_stale = (has_stalled || scene.is_behind()) && Self::mark_stale(scene, now);
+        let is_any_stale = (has_stalled || scene.is_behind()) && Self::mark_stale(scene, ran_at);
         if has_stalled && is_any_stale {
             // An empty event queue proves nothing, because the network thread may have stalled too.
             // The answer to this empty claim follows all earlier commits.

@@ -78,23 +78,42 @@ fn a_thing_that_is_put_down_does_not_follow_the_hand() -> Outcome {
     play("put_down")
 }
 
-fn play_mechanisms(name: &str, engine: &str) -> Outcome {
-    let project = empty_project(name)?;
+#[test]
+fn things_at_rest_in_sockets_are_not_visited_and_follow_their_sockets() -> Outcome {
+    in_lockstep();
+    play("shelves")
+}
+
+#[test]
+fn a_player_who_returns_does_not_turn_a_wheel_back() -> Outcome {
+    in_lockstep();
+    play("returning")
+}
+
+#[test]
+fn a_stone_falls_off_a_taken_board_and_a_slide_stays_on_its_pistol() -> Outcome {
+    in_lockstep();
+    play_on("supports", "Jolt Physics")?;
+    play_on("supports", "GodotPhysics3D")
+}
+
+fn play_on(script: &str, engine: &str) -> Outcome {
+    let project = empty_project(&format!("{script}-{}", engine.replace(' ', "")))?;
     let settings = format!("[physics]\n3d/physics_engine={engine:?}\n");
     fs::write(project.join("override.cfg"), settings).map_err(Failure::of("override.cfg"))?;
-    play_in(&project, "tests/godot/attachments", "mechanisms")
+    play_in(&project, "tests/godot/attachments", script)
 }
 
 #[test]
 fn hands_pull_bodies_on_their_joints_with_jolt() -> Outcome {
     in_lockstep();
-    play_mechanisms("mechanisms-jolt", "Jolt Physics")
+    play_on("mechanisms", "Jolt Physics")
 }
 
 #[test]
 fn hands_pull_bodies_on_their_joints_with_godot_physics() -> Outcome {
     in_lockstep();
-    play_mechanisms("mechanisms-godot", "GodotPhysics3D")
+    play_on("mechanisms", "GodotPhysics3D")
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::SyncedGrab;
 use crate::{
     classes::{context, driver, handles, node::SyncedNode, session::SyncedSession},
     engine::error_log,
-    features::grab,
+    features::holding::grab,
     scene::report,
     send::attach,
     state::Trigger,

@@ -9,7 +9,7 @@ use synced_protocol::{
 use super::SyncedNode;
 use crate::{
     classes::context,
-    features::sockets,
+    features::holding::sockets,
     scene::{attachments::holders, report},
     send::attach::{self, Caller, Target},
 };

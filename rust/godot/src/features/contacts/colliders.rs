@@ -25,6 +25,8 @@ use crate::{
 const HIT_SHAPES: &str = "synced_hit_shapes";
 /// A new or resized shape is noticed within this time.
 const SCAN_INTERVAL: Micros = Micros::from_millis(500);
+/// A frame at 36 per second is shorter.
+const USUAL_FRAME_MAX: Micros = Micros::from_millis(30);
 /// These bound the work of a tick, however much a player spawns.
 const NODES_PER_PLAYER_MAX: usize = 48;
 const COLLIDERS_PER_NODE_MAX: usize = 16;
@@ -79,6 +81,8 @@ impl Colliders {
         self.list_candidates(state, now);
         self.counts.values_mut().for_each(|count| *count = 0);
         let (me, session_time) = (state.connection.me(), state.clock.session_time(now));
+        // The ticks after a long frame still show other players as that frame has.
+        let played_at = now.since(session_time.since(state.clock.now() + USUAL_FRAME_MAX));
         for &id in &self.candidates {
             let Some((kind, player)) = classify(state, id) else {
                 continue;
@@ -101,7 +105,12 @@ impl Colliders {
             let at = if sender == me {
                 session_time
             } else {
-                state.playout_time(id, state.clock.shown_at_time(sender, now))
+                let read_at = if kind == ColliderKind::Free {
+                    now
+                } else {
+                    played_at
+                };
+                state.playout_time(id, state.clock.shown_at_time(sender, read_at))
             };
             let cause = if kind == ColliderKind::Free {
                 state.cause(id, player)
@@ -162,7 +171,7 @@ impl Colliders {
         self.candidates
             .extend(state.scene.trackers().map(|(id, ..)| id));
         self.candidates
-            .extend(state.attachments.all_shown().map(|(id, _)| id));
+            .extend(state.attachments.active_shown().map(|(id, _)| id));
         // The newest projectiles are the likeliest to be flying.
         self.candidates.extend(
             self.characters

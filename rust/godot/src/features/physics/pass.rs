@@ -1,6 +1,6 @@
 //! Runs the bodies' state machines, and then executes the commands that may run scripts.
 
-use synced_physics::{AreaEntry, Deferred, ObjectId, PhysicsPass};
+use synced_physics::{AreaEntry, Deferred, ObjectId, PhysicsPass, Scene};
 use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros, value::BodyState};
 use synced_transport::clock;
 
@@ -83,6 +83,12 @@ impl BodyPass {
             listeners::arm(session, id);
         }
         session.with(|state| PhysicsPass::before_scripts(&mut PhysicsScene::new(state)));
+    }
+
+    /// Whether this game may have missed commits, because it has stalled.
+    pub(crate) fn is_behind(&self, session: &SessionHandle) -> bool {
+        self.logic.is_late(clock::now())
+            || session.with(|state| PhysicsScene::new(state).is_behind())
     }
 
     /// Moves the bodies whose collisions the engine has missed or misjudged. Runs scripts.

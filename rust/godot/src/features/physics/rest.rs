@@ -14,7 +14,7 @@ use crate::{
         rigid_body::RigidBody,
         variant,
     },
-    features::mechanisms,
+    features::holding::mechanisms,
     scene::confirm,
     send::teleport,
     state::{

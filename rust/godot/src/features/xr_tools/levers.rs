@@ -8,7 +8,7 @@ use super::{
     registry::XrTools,
 };
 use crate::{
-    features::grab::{OwnershipStatus, can_be_taken},
+    features::holding::grab::{OwnershipStatus, can_be_taken},
     send::propose,
     state::{SessionHandle, Shared},
 };

@@ -14,7 +14,7 @@ use super::{
     script, snap_zones,
 };
 use crate::{
-    features::sockets,
+    features::holding::sockets,
     scene::attachments,
     send::attach::{self, Caller},
     state::{Holder, HolderChange, SessionHandle, Shared},

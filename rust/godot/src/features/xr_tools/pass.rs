@@ -7,7 +7,7 @@ use synced_scene::SessionQueries;
 
 use super::{levers, local_holder, mirror, pickables, registry::XrTools, script, traveling};
 use crate::{
-    features::{jumps::Jumps, sockets::Sockets},
+    features::{holding::sockets::Sockets, jumps::Jumps},
     scene::report,
     send::spawn,
     state::{SessionHandle, Shared},

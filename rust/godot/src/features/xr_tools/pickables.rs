@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     engine::math,
-    features::sockets::{self, Occasion, Sockets},
+    features::holding::sockets::{self, Occasion, Sockets},
     scene::attachments::holders,
     send::attach::{self, Caller},
     state::{
@@ -371,7 +371,7 @@ pub(super) fn reach_over(
     let is_any_held = session.with(|state| {
         state
             .attachments
-            .all_shown()
+            .active_shown()
             .any(|(_, held)| held.mount.is_hand())
     });
     if !is_any_held {
@@ -395,7 +395,7 @@ pub(super) fn reach_over(
             .distance_to(hand.get_global_position())
     };
     let nearest = session.with(|state| {
-        let open = state.attachments.all_shown().filter(|(id, held)| {
+        let open = state.attachments.active_shown().filter(|(id, held)| {
             held.mount.is_hand()
                 && held.hand_of(state.connection.me()).is_none()
                 && attach::keeper(state, *id).is_none()

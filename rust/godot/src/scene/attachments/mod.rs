@@ -6,8 +6,9 @@ mod mounting;
 mod placement;
 mod requests;
 pub(crate) mod rescue;
+pub(crate) mod resting;
 pub(crate) mod sticking;
 
 pub(crate) use mounting::{drop_from_hand, update, update_node};
-pub(crate) use placement::{Moment, grip, grips, place, receive};
+pub(crate) use placement::{Moment, grip, grips, place, place_node, receive};
 pub(crate) use requests::send;

@@ -11,9 +11,9 @@ use synced_transport::clock;
 
 use super::{holders, placement};
 use crate::{
-    engine::{joints::Dragged, math, rigid_body::RigidBody, space},
+    engine::{joints::Dragged, math, rigid_body::RigidBody, sleepers::Sleepers, space},
     scene::{confirm, report, tree},
-    state::{Holder, HolderChange, Mounted, PropertyKey, SessionHandle, SessionState},
+    state::{Holder, HolderChange, Mounted, PropertyKey, SceneNode, SessionHandle, SessionState},
 };
 
 /// An older change has happened before this player joined or arrived, and is not animated.
@@ -34,7 +34,10 @@ enum Sequel {
 
 /// Applies the changes that are due. Runs setters, but emits no signal.
 pub(crate) fn update(session: &SessionHandle) {
-    session.with(SessionState::pull_attachments);
+    session.with(|state| {
+        state.wake_attachments();
+        state.pull_attachments();
+    });
     // A blend must begin from holders that are in their places.
     if session.with(|state| state.attachments.has_due()) {
         placement::place(session, placement::Moment::Change);
@@ -90,7 +93,9 @@ fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
     if flies_to_hit(state, id) == Some(true) {
         return Some(false);
     }
-    let (me, is_flying) = (state.connection.me(), approach(state, id) == Some(true));
+    // The ticks of a long frame have run without the news, and may have carried it past the hand.
+    let is_flying = approach(state, id) == Some(true) && !state.clock.follows_long_frame();
+    let me = state.connection.me();
     let is_live = state
         .replicated
         .get(id)
@@ -100,10 +105,11 @@ fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
         .replicated
         .get(id)
         .map_or(PlayerId::SERVER, |node| node.owner());
-    let machine = state.attachments.get_mut(id)?;
-    machine.rename(me);
-    Some(machine.advance(me, owner, is_flying, |player, at| {
-        !is_live || state.clock.shown_at_time(player, clock::now()).trackers >= at
+    state.attachments.get_mut(id)?.rename(me);
+    let is_shown =
+        |player, at| !is_live || state.clock.shown_at_time(player, clock::now()).trackers >= at;
+    Some(state.attachments.show(id, |machine| {
+        machine.advance(me, owner, is_flying, is_shown)
     }))
 }
 
@@ -130,6 +136,7 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
             root: gone.root,
             before: gone.holders,
             now: Vec::new(),
+            is_requested: was_pending,
         });
     }
     match (root, shown) {
@@ -305,6 +312,9 @@ fn mount(
             .as_mut()
             .map(|old| std::mem::take(&mut old.dragged))
             .unwrap_or_default(),
+        sleepers: Sleepers::default(),
+        still_frames: 0,
+        listener: None,
         has_final_pose: old.as_ref().map_or(is_own, |old| old.has_final_pose),
         key: (shown.mount.player == me && (shown.travels || is_in_own_hand))
             .then(|| holders::key(state, shown.mount.holder.anchor))
@@ -319,6 +329,7 @@ fn mount(
         .as_ref()
         .is_some_and(|old| old.holders.len() > 1 || has_two_hands(&old.holders));
     if (had_company || has_two_hands(&now) || !is_own && (is_recent || old.is_some()))
+        && !state.clock.follows_long_frame()
         && let Some(to) = placement::shown_pose(&mounted, me)
     {
         mounted.blend = Blend::new(from, to, clock::now());
@@ -330,6 +341,7 @@ fn mount(
         root,
         before,
         now,
+        is_requested: is_own,
     });
     state.attachments.put_mounted(id, mounted);
     maintain(state, id);
@@ -363,6 +375,7 @@ fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool)
         root: old.root.clone(),
         before,
         now: Vec::new(),
+        is_requested: is_own,
     });
     set_role(state, Some(id), &mut old, Role::default());
     suspend(state, id, false);
@@ -432,6 +445,11 @@ fn maintain(state: &mut SessionState, id: NodeId) {
     {
         body.set_frozen(true);
         mounted.dragged = Dragged::new(&mounted.root);
+    }
+    let lies_still = is_seated && !mounted.holders.iter().any(|held| held.mount.needs_owner());
+    // Any mutable access would keep the node from resting.
+    if lies_still && state.scene.get(id).is_some_and(SceneNode::is_seated) {
+        return;
     }
     if is_seated && let Some(node) = state.scene.get_mut(id) {
         node.tell_body(BodyEvent::Seated);

@@ -9,7 +9,7 @@ use godot::{
 use synced_client::playout::{Meaning, ValueStream};
 use synced_physics::{AttachmentState, Grip, Role};
 use synced_protocol::{
-    attachment::{HolderKind, Offset},
+    attachment::{HolderKind, MAX_ATTACHMENT_DEPTH, Offset},
     id::{NodeId, PlayerId},
     input::Pose,
     time::Micros,
@@ -19,7 +19,7 @@ use synced_transport::clock;
 
 use super::holders;
 use crate::{
-    engine::{hierarchy::self_and_ancestors, math, physics_interpolation, pose, variant},
+    engine::{hierarchy::self_and_ancestors, joints, math, physics_interpolation, pose, variant},
     state::{Holder, Mounted, PropertyKey, SessionHandle, SessionState},
 };
 
@@ -43,31 +43,63 @@ pub(crate) enum Moment {
     Change,
 }
 
-/// Moves all attached nodes, holders first. May run scripts.
+/// Moves all attached nodes that do not rest, holders first. May run scripts.
 pub(crate) fn place(session: &SessionHandle, moment: Moment) {
-    let is_rearranged = session.with(|state| state.attachments.sort(&state.replicated));
+    let is_rearranged = session.with(|state| {
+        state.wake_attachments();
+        state.attachments.sort(&state.replicated)
+    });
     for id in (0..).map_while(|index| session.with(|state| state.attachments.nth(index))) {
-        let moved = session.with(|state| {
-            if is_rearranged {
-                ignore_holders(state, id);
-            }
-            let stays = moment == Moment::Change
-                && state
-                    .attachments
-                    .get(id)
-                    .is_some_and(AttachmentState::is_ending);
-            if stays { None } else { target(state, id) }
+        place_one(session, id, moment, is_rearranged);
+    }
+}
+
+/// Moves a node whose holder has just changed, and what is attached to it. May run scripts.
+pub(crate) fn place_node(session: &SessionHandle, id: NodeId) {
+    let mut nodes = vec![id];
+    for _ in 0..MAX_ATTACHMENT_DEPTH {
+        for &id in &nodes {
+            place_one(session, id, Moment::Frame, true);
+        }
+        nodes = session.with(|state| {
+            Vec::from_iter(
+                nodes
+                    .iter()
+                    .flat_map(|id| state.attachments.mounted_on(*id)),
+            )
         });
-        if let Some((mut root, transform)) = moved {
-            root.set_global_transform(transform);
-            match moment {
-                Moment::Tick => pose::flush(&mut root),
-                Moment::Frame | Moment::Change => physics_interpolation::skip(&root),
-            }
+    }
+}
+
+fn place_one(session: &SessionHandle, id: NodeId, moment: Moment, is_rearranged: bool) {
+    let (moved, parts) = session.with(|state| {
+        if is_rearranged {
+            ignore_holders(state, id);
         }
-        if moment == Moment::Tick {
-            session.with(|state| note_tick(state, id));
+        let stays = moment == Moment::Change
+            && state
+                .attachments
+                .get(id)
+                .is_some_and(AttachmentState::is_ending);
+        let moved = if stays { None } else { target(state, id) };
+        let mounted = state.attachments.mounted(id);
+        let parts = mounted
+            .filter(|_| moment == Moment::Frame)
+            .map(|mounted| mounted.dragged.drawn(moved.as_ref().map(|(_, to)| *to)));
+        (moved, parts.unwrap_or_default())
+    });
+    if let Some((mut root, transform)) = moved {
+        root.set_global_transform(transform);
+        match moment {
+            Moment::Tick => pose::flush(&mut root),
+            Moment::Frame | Moment::Change => physics_interpolation::skip(&root),
         }
+    }
+    for (mut part, transform) in parts {
+        joints::draw_at(&mut part, transform);
+    }
+    if moment == Moment::Tick {
+        session.with(|state| note_tick(state, id));
     }
 }
 
@@ -75,6 +107,7 @@ fn note_tick(state: &mut SessionState, id: NodeId) {
     let Some(mounted) = state.attachments.mounted_mut(id) else {
         return;
     };
+    mounted.sleepers.wake(&mounted.root, clock::now());
     let Some(holder) = mounted.holders.first() else {
         return;
     };
@@ -122,6 +155,10 @@ fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform
     let is_there = from.basis.approx_eq(&to.basis) && from.origin.distance_to(to.origin) < PLACED_M;
     (!is_there && to.is_finite()).then(|| {
         mounted.dragged.prepare(to);
+        mounted.still_frames = 0;
+        if mounted.holders.iter().any(|holder| holder.mount.is_hand()) {
+            mounted.sleepers.leave(from);
+        }
         (mounted.root.clone(), to)
     })
 }
@@ -202,6 +239,7 @@ pub(crate) fn receive(
     }
     state.pull_attachments();
     if let Some(offset) = offset {
+        state.attachments.activate(at.node);
         if let Some(mounted) = state.attachments.mounted_mut(at.node)
             && let Role::Placed { received } = &mut mounted.role
             && mounted.holders.first().is_some_and(|Holder { mount, .. }| {

@@ -1,7 +1,7 @@
 //! The attachments that this game shows, and what it has done to their nodes.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, HashMap, VecDeque, hash_map::Entry},
     rc::Rc,
 };
 
@@ -16,7 +16,7 @@ use synced_protocol::{
 use synced_scene::{ReplicatedNodes, visits};
 
 use super::travelers::HolderKey;
-use crate::engine::joints::Dragged;
+use crate::engine::{joints::Dragged, sleepers::Sleepers, transform_listener::TransformListener};
 
 /// The number of other players' actions that can wait for the end of a frame.
 const ACTIONS_MAX: usize = 256;
@@ -80,10 +80,21 @@ pub(crate) struct Mounted {
     /// The bodies that carry the node, and therefore do not collide with it.
     pub ignored: Vec<Rid>,
     pub dragged: Dragged,
+    pub sleepers: Sleepers,
+    /// The number of frames since the node has last been moved or changed.
+    pub still_frames: u8,
+    /// Reports a movement of the holder while the node rests.
+    pub listener: Option<TransformListener>,
     /// Whether the node belongs at its confirmed pose when the attachment ends.
     pub has_final_pose: bool,
     /// Finds this player's holder again after a journey.
     pub key: Option<HolderKey>,
+}
+
+impl Mounted {
+    fn anchor(&self) -> Option<NodeId> {
+        Some(self.holders.first()?.mount.holder.anchor)
+    }
 }
 
 /// A change of holders that the game has yet to be told of.
@@ -94,6 +105,8 @@ pub(crate) struct HolderChange {
     pub root: Gd<Node3D>,
     pub before: Vec<Holder>,
     pub now: Vec<Holder>,
+    /// Whether this player has asked for the change.
+    pub is_requested: bool,
 }
 
 impl HolderChange {
@@ -130,14 +143,19 @@ pub(crate) struct Hit {
 #[derive(Debug, Default)]
 pub(crate) struct Attachments {
     states: BTreeMap<NodeId, AttachmentState>,
-    /// The nodes with an instance or an unfinished change. Passes visit only these, because another
-    /// player can attach thousands of nodes that this game lacks.
+    /// The nodes with an instance that does not rest, or with an unfinished change. Passes visit
+    /// only these, because a level can have thousands of others.
     active: BTreeSet<NodeId>,
-    /// The other nodes that occupy a socket.
-    inactive_contents: HashMap<ParentRef, NodeId>,
+    /// The nodes that are shown in each socket. It has two while this player's request is losing.
+    contents: HashMap<ParentRef, Vec<NodeId>>,
     mounted: BTreeMap<NodeId, Mounted>,
-    /// The mounted nodes, holders first.
+    /// Each mounted node, after the synced node of its first holder.
+    by_holder: BTreeSet<(NodeId, NodeId)>,
+    /// The number of mounted nodes that are not active.
+    resting: usize,
+    /// The active ones among the mounted nodes, holders first. Outdated unless `is_sorted`.
     order: Vec<NodeId>,
+    is_sorted: bool,
     changes: BTreeMap<(NodeId, InstanceId), HolderChange>,
     /// The movable nodes that were bound in this frame, and whether this game has created each.
     bound: BTreeMap<NodeId, bool>,
@@ -172,14 +190,63 @@ impl Attachments {
         self.active.range(NodeId(from)..).next().copied()
     }
 
-    /// Lets the passes visit a node again, if it is attached.
+    /// Lets the passes visit a node again if it is attached, and likewise what rests on it.
     pub(crate) fn activate(&mut self, id: NodeId) {
-        if let Some(state) = self.states.get(&id)
+        if self.states.contains_key(&id)
             && self.active.insert(id)
-            && let Some(socket) = state.shown().and_then(socket_of)
-            && self.inactive_contents.get(socket) == Some(&id)
+            && let Some(mounted) = self.mounted.get_mut(&id)
         {
-            self.inactive_contents.remove(socket);
+            (mounted.still_frames, self.is_sorted) = (0, false);
+            self.resting -= 1;
+            self.activate_contents(id);
+        }
+    }
+
+    fn activate_contents(&mut self, holder: NodeId) {
+        let contents = Vec::from_iter(self.mounted_on(holder));
+        contents.into_iter().for_each(|id| self.activate(id));
+    }
+
+    /// Leaves a mounted node out of the passes until it is [activated](Self::activate).
+    pub(crate) fn rest(&mut self, id: NodeId) {
+        if self.mounted.contains_key(&id) && self.active.remove(&id) {
+            (self.resting, self.is_sorted) = (self.resting + 1, false);
+        }
+    }
+
+    pub(crate) const fn has_resting(&self) -> bool {
+        self.resting > 0
+    }
+
+    /// Updates what a node shows with `advance`, which returns whether that has changed.
+    pub(crate) fn show(
+        &mut self,
+        id: NodeId,
+        advance: impl FnOnce(&mut AttachmentState) -> bool,
+    ) -> bool {
+        let before = self.shown(id).and_then(socket_of).cloned();
+        let has_changed = self.get_mut(id).is_some_and(advance);
+        if has_changed {
+            self.leave_socket(id, before);
+            self.enter_socket(id);
+        }
+        has_changed
+    }
+
+    fn enter_socket(&mut self, id: NodeId) {
+        if let Some(socket) = self.shown(id).and_then(socket_of).cloned() {
+            self.contents.entry(socket).or_default().push(id);
+        }
+    }
+
+    fn leave_socket(&mut self, id: NodeId, socket: Option<ParentRef>) {
+        if let Some(Entry::Occupied(mut contents)) =
+            socket.map(|socket| self.contents.entry(socket))
+        {
+            contents.get_mut().retain(|content| *content != id);
+            if contents.get().is_empty() {
+                contents.remove();
+            }
         }
     }
 
@@ -198,9 +265,6 @@ impl Attachments {
             self.states.remove(&id);
         } else if !(has_instance || is_own || state.is_due()) {
             self.active.remove(&id);
-            let socket = state.shown().and_then(socket_of);
-            self.inactive_contents
-                .extend(socket.map(|socket| (socket.clone(), id)));
         }
     }
 
@@ -208,8 +272,15 @@ impl Attachments {
         self.get(id)?.shown()
     }
 
-    /// The attachments of the active nodes, which include all that have an instance.
+    /// The attachments of all nodes that have an instance.
     pub(crate) fn all_shown(&self) -> impl Iterator<Item = (NodeId, &Attachment)> {
+        let resting = self.mounted.keys().filter(|id| !self.active.contains(id));
+        self.active_shown()
+            .chain(resting.filter_map(|id| Some((*id, self.shown(*id)?))))
+    }
+
+    /// The attachments of the active nodes, which include all that a player holds or wears.
+    pub(crate) fn active_shown(&self) -> impl Iterator<Item = (NodeId, &Attachment)> {
         self.active
             .iter()
             .filter_map(|id| Some((*id, self.shown(*id)?)))
@@ -227,10 +298,8 @@ impl Attachments {
     }
 
     pub(crate) fn content_of(&self, socket: &ParentRef) -> Option<NodeId> {
-        self.all_shown()
-            .find(|(_, held)| socket_of(held) == Some(socket))
-            .map(|(id, _)| id)
-            .or_else(|| self.inactive_contents.get(socket).copied())
+        let contents = self.contents.get(socket)?.iter().copied();
+        contents.min_by_key(|id| (!self.mounted.contains_key(id), *id))
     }
 
     /// Returns the attachments with which a node moves, beginning with the nearest.
@@ -273,11 +342,15 @@ impl Attachments {
     /// Hands the hold of an authored node over to the scene that replaces it.
     pub(crate) fn rename(&mut self, former: NodeId, id: NodeId) {
         self.activate(former);
+        let mounted = self.take_mounted(former);
         if let Some(state) = self.states.remove(&former) {
             self.active.remove(&former);
+            self.leave_socket(former, state.shown().and_then(socket_of).cloned());
+            self.leave_socket(id, self.shown(id).and_then(socket_of).cloned());
             *self.entry(id) = state;
+            self.enter_socket(id);
         }
-        if let Some(mounted) = self.take_mounted(former) {
+        if let Some(mounted) = mounted {
             self.put_mounted(id, mounted);
         }
         let changes = Vec::from_iter(self.changes.extract_if(.., |key, _| key.0 == former));
@@ -290,6 +363,7 @@ impl Attachments {
     /// Records that a movable node was bound, and whether its state comes from this game.
     pub(crate) fn bound(&mut self, id: NodeId, is_created: bool, nodes: &ReplicatedNodes) {
         self.bound.insert(id, is_created);
+        self.activate(id);
         if !is_created && self.get(id).is_some_and(AttachmentState::is_provisional) {
             self.entry(id).reset(None);
             self.entry(id).confirm(
@@ -325,7 +399,7 @@ impl Attachments {
     pub(crate) fn end_session(&mut self, me: PlayerId, keeps_scene: bool) {
         let is_authored = |id: NodeId| id == NodeId::ROOT || id.is_derived() && !id.is_part();
         self.active.extend(self.states.keys());
-        self.inactive_contents.clear();
+        (self.resting, self.is_sorted) = (0, false);
         for (&id, state) in &mut self.states {
             let kept = state.shown().and_then(|held| {
                 let mount = held.hand_of(me).or(Some(&held.mount)
@@ -400,41 +474,58 @@ impl Attachments {
         self.mounted.get_mut(&id)
     }
 
-    /// The mounted nodes, in no particular order.
-    pub(crate) fn all_mounted(&self) -> impl Iterator<Item = (NodeId, &Mounted)> {
-        self.mounted.iter().map(|(id, mounted)| (*id, mounted))
+    /// The mounted nodes that do not rest, in no particular order.
+    pub(crate) fn active_mounted(&self) -> impl Iterator<Item = (NodeId, &Mounted)> {
+        let active = self.active.iter();
+        active.filter_map(|id| Some((*id, self.mounted.get(id)?)))
+    }
+
+    /// The mounted nodes whose first holder belongs to a synced node.
+    pub(crate) fn mounted_on(&self, holder: NodeId) -> impl Iterator<Item = NodeId> {
+        let pairs = (holder, NodeId(0))..=(holder, NodeId(u64::MAX));
+        self.by_holder.range(pairs).map(|(_, id)| *id)
     }
 
     pub(crate) fn set_dropped(&mut self, id: NodeId, is_dropped: bool) {
+        self.activate(id);
         if let Some(mounted) = self.mounted_mut(id) {
             mounted.is_dropped = is_dropped;
         }
     }
 
     pub(crate) fn take_mounted(&mut self, id: NodeId) -> Option<Mounted> {
-        self.order.clear();
-        self.mounted.remove(&id)
+        self.activate(id);
+        self.is_sorted = false;
+        let mounted = self.mounted.remove(&id)?;
+        mounted
+            .anchor()
+            .inspect(|anchor| _ = self.by_holder.remove(&(*anchor, id)));
+        Some(mounted)
     }
 
     pub(crate) fn put_mounted(&mut self, id: NodeId, mounted: Mounted) {
-        self.order.clear();
+        self.take_mounted(id);
+        self.entry(id);
+        self.by_holder
+            .extend(mounted.anchor().map(|anchor| (anchor, id)));
         self.mounted.insert(id, mounted);
+        self.activate_contents(id);
     }
 
-    /// Orders the instances if they have changed. Returns whether they have.
+    /// Orders the active instances if they have changed. Returns whether they have.
     pub(crate) fn sort(&mut self, nodes: &ReplicatedNodes) -> bool {
-        let is_due = self.order.len() != self.mounted.len();
+        let is_due = !std::mem::replace(&mut self.is_sorted, true);
         if is_due {
-            let mut order: Vec<_> = self.mounted.keys().copied().collect();
+            let mut order: Vec<_> = self.active_mounted().map(|(id, _)| id).collect();
             order.sort_by_cached_key(|id| self.chain(*id, nodes).count());
             self.order = order;
         }
         is_due
     }
 
-    /// Returns a mounted node by its position in the order of placement.
+    /// Returns a node by its position in the order of placement, unless that is outdated.
     pub(crate) fn nth(&self, index: usize) -> Option<NodeId> {
-        self.order.get(index).copied()
+        self.order.get(index).copied().filter(|_| self.is_sorted)
     }
 
     /// Queues the net change of an instance, unless only offsets differ.
@@ -442,6 +533,7 @@ impl Attachments {
         let key = (change.id, change.root.instance_id_unchecked());
         if let Some(earlier) = self.changes.remove(&key) {
             change.before = earlier.before;
+            change.is_requested |= earlier.is_requested;
         }
         if change.added().chain(change.removed()).next().is_some() {
             self.changes.insert(key, change);

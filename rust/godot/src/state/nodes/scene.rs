@@ -1,7 +1,7 @@
 //! The `SyncedNode`s and `SyncedSpawner`s in the local scene tree.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     rc::Rc,
 };
 
@@ -49,6 +49,11 @@ pub(crate) struct SceneNodes {
     generation: u64,
     /// The nodes whose properties have to be listed or read again.
     stale: StaleNodes,
+    /// Whether the engine has reported a movement since [`Self::take_moved`].
+    has_moved: bool,
+    /// The nodes that rest in their holders, and those of them that have woken since.
+    undisturbed: HashSet<NodeId, IdHasher>,
+    disturbed: Vec<NodeId>,
 }
 
 /// The nodes that have woken, or whose binding or permissions have changed, since change detection
@@ -83,6 +88,9 @@ impl SceneNodes {
             self.stale.add(id);
         }
         node.set_activity(Activity::Changed);
+        if !self.undisturbed.is_empty() {
+            self.disturbed.extend(self.undisturbed.take(&id));
+        }
         if node.body().is_some() && self.active_bodies.insert(id) {
             self.confirming
                 .extend(node.config().confirms_contacts.then_some(id));
@@ -99,10 +107,27 @@ impl SceneNodes {
         self.get_mut(id);
     }
 
-    /// Wakes the nodes whose movement the engine has reported. Returns whether there were any.
-    pub(crate) fn wake_moved(&mut self) -> bool {
-        let moved = std::iter::from_fn(transform_listener::next_moved);
-        moved.map(|id| self.wake(id)).count() > 0
+    /// Wakes the nodes whose movement the engine has reported.
+    pub(crate) fn wake_moved(&mut self) {
+        while let Some(id) = transform_listener::next_moved() {
+            self.wake(id);
+            self.has_moved = true;
+        }
+    }
+
+    /// Like [`Self::wake_moved`]. Returns whether any node has moved since the last call.
+    pub(crate) fn take_moved(&mut self) -> bool {
+        self.wake_moved();
+        std::mem::take(&mut self.has_moved)
+    }
+
+    /// Has [`Self::next_disturbed`] return a node once it wakes or is removed.
+    pub(crate) fn watch_for_disturbance(&mut self, id: NodeId) {
+        self.undisturbed.insert(id);
+    }
+
+    pub(crate) fn next_disturbed(&mut self) -> Option<NodeId> {
+        self.disturbed.pop()
     }
 
     /// The node, unless it or its root was freed.
@@ -198,6 +223,7 @@ impl SceneNodes {
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<SceneNode> {
         self.changed(id);
         let node = *self.nodes.remove(&id)?;
+        self.disturbed.extend(self.undisturbed.take(&id));
         self.snapshots.remove(&id);
         self.characters.remove(&id);
         self.confirming.remove(&id);

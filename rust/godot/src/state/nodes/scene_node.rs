@@ -474,6 +474,12 @@ impl SceneNode {
         true
     }
 
+    /// Whether the pose is suspended, and the body's state machine has paused for a holder.
+    pub(crate) fn is_seated(&self) -> bool {
+        self.binding().is_some_and(|binding| binding.is_suspended)
+            && self.body().is_none_or(|body| body.logic().is_seated())
+    }
+
     /// Records that no local node holds the body any more.
     pub(crate) fn body_let_go(&mut self, me: PlayerId) {
         let mover = self.mover(me).unwrap_or(Mover::Nobody);

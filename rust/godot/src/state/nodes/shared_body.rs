@@ -98,8 +98,8 @@ impl SharedBody {
         self.logic.begin_pull(&mut self.engine);
     }
 
-    pub(crate) fn end_pull(&mut self, mover: Mover) {
-        self.logic.end_pull(mover);
+    pub(crate) fn end_pull(&mut self, mover: Mover, is_interrupted: bool) {
+        self.logic.end_pull(mover, is_interrupted);
     }
 
     pub(super) fn thaw(&mut self) {

@@ -26,6 +26,8 @@ const STEP_BACK_MAX: Micros = Micros::from_millis(250);
 /// If the clock offset changes by more than this, as at the start of a session, physics tick times
 /// follow immediately.
 const OFFSET_STEP_MIN: Micros = Micros::from_millis(50);
+/// No motion looks smooth across a frame of this length.
+const LONG_FRAME: Micros = Micros::from_millis(50);
 /// No headset takes longer to display a frame, whatever its runtime reports.
 const DISPLAY_DELAY_MAX: Micros = Micros::from_millis(100);
 
@@ -34,6 +36,8 @@ const DISPLAY_DELAY_MAX: Micros = Micros::from_millis(100);
 pub(crate) struct SessionClock {
     estimate: ClockEstimate,
     now: Micros,
+    /// The time between the last frame's start and this one's.
+    elapsed: Micros,
     /// The playout delay of players whose stream has not been measured yet.
     initial_delay: Micros,
     prediction_max: Micros,
@@ -222,7 +226,8 @@ impl SessionClock {
 
     /// Starts a frame at the local time `local`.
     pub(crate) fn begin_frame(&mut self, local: Micros) {
-        self.now = monotonic(self.now, self.session_time(local));
+        let now = monotonic(self.now, self.session_time(local));
+        self.elapsed = now.since(std::mem::replace(&mut self.now, now));
         for playout in self.players.values_mut() {
             let (before, now) = (playout.shown_at, playout.at(self.now));
             playout.shown_at = PlayoutTimes {
@@ -278,6 +283,11 @@ impl SessionClock {
     /// The session time of this frame.
     pub(crate) const fn now(&self) -> Micros {
         self.now
+    }
+
+    /// Whether everything jumps in this frame, because the last one was long.
+    pub(crate) fn follows_long_frame(&self) -> bool {
+        self.elapsed >= LONG_FRAME
     }
 
     /// A player's playout times in this frame.

@@ -84,6 +84,10 @@ impl Scene for Game {
         shown_at(&self.delays, player, self.session_time(local))
     }
 
+    fn burst_max(&self) -> u64 {
+        1
+    }
+
     fn is_behind(&self) -> bool {
         self.pending
             .values()

@@ -2,7 +2,7 @@
 
 use godot::{classes::RigidBody3D, prelude::*};
 use synced_physics::{Grip, Pull, Role};
-use synced_protocol::{attachment::Coupling, time::Micros};
+use synced_protocol::{attachment::Coupling, id::NodeId, time::Micros};
 use synced_transport::clock;
 
 use super::{
@@ -14,7 +14,7 @@ use super::{
 use crate::{
     engine::{error_log, joints, raw::tick_length},
     scene::{attachments, report},
-    state::{Holder, HolderChange, SessionHandle, SessionState, Shared},
+    state::{Holder, HolderChange, SessionHandle, SessionState},
 };
 
 /// Joints have no signal for a change, so they are searched again after this many ticks.
@@ -28,6 +28,10 @@ const LOOSENING_TICKS: u8 = 8;
 #[derive(Debug, Default)]
 pub(crate) struct Mechanisms {
     held: Vec<Mechanism>,
+    /// Those that hands have left, while this game does not know what has happened to them.
+    ending: Vec<Mechanism>,
+    /// The nodes that the log has taken from this player since the last tick.
+    lost: Vec<NodeId>,
     carried: CarriedParts,
     /// The hands that have let go, with the number of ticks for which they stay pinned.
     loosening: Vec<(PullingHand, u8)>,
@@ -36,11 +40,6 @@ pub(crate) struct Mechanisms {
     recorded_at: Micros,
     found: Vec<(HandKey, Grip)>,
     pulls: Vec<Pull>,
-}
-
-/// Follows the changes of holders. Runs in each tick, before the bodies' state machines.
-pub(crate) fn update(session: &SessionHandle, mechanisms: &Shared<Mechanisms>) {
-    session.with(|state| mechanisms.with(|mechanisms| mechanisms.update(state)));
 }
 
 /// Reports another player's grab that has found other joints than this game has.
@@ -71,14 +70,30 @@ pub(crate) fn check_joints(session: &SessionHandle, change: &HolderChange) {
 }
 
 impl Mechanisms {
-    fn update(&mut self, state: &mut SessionState) {
-        self.update_held(state);
-        self.carried.update(state, |id| {
-            self.held.iter().any(|mechanism| mechanism.contains(id))
-        });
+    /// Takes note of a change of holders, for the next tick.
+    pub(crate) fn record_change(&mut self, change: &HolderChange) {
+        if !change.is_requested && change.removed().any(|holder| holder.is_own) {
+            self.lost.push(change.id);
+        }
     }
 
-    fn update_held(&mut self, state: &mut SessionState) {
+    /// Follows the changes of holders. Runs in each tick, before the bodies' state machines. A game
+    /// that `is_behind` the log claims nothing yet.
+    pub(crate) fn update(&mut self, state: &mut SessionState, is_behind: bool) {
+        self.update_held(state, is_behind);
+        if is_behind {
+            return;
+        }
+        for former in self.ending.drain(..) {
+            former.hand_over(state, &self.held);
+        }
+        self.carried.update(state, &self.lost, |id| {
+            self.held.iter().any(|mechanism| mechanism.contains(id))
+        });
+        self.lost.clear();
+    }
+
+    fn update_held(&mut self, state: &mut SessionState, is_behind: bool) {
         self.find_hands(state);
         if self.found.is_empty() && self.held.is_empty() {
             return;
@@ -90,7 +105,7 @@ impl Mechanisms {
             });
         self.ticks_since_search += 1;
         if !is_current || self.ticks_since_search >= SEARCH_INTERVAL_TICKS {
-            self.regroup(state);
+            self.regroup(state, is_behind);
         }
         self.held
             .iter_mut()
@@ -99,7 +114,7 @@ impl Mechanisms {
 
     fn find_hands(&mut self, state: &SessionState) {
         self.found.clear();
-        for (held, mounted) in state.attachments.all_mounted() {
+        for (held, mounted) in state.attachments.active_mounted() {
             let root = &mounted.root;
             let is_simulated = || {
                 root.clone()
@@ -131,11 +146,13 @@ impl Mechanisms {
         }
     }
 
-    fn regroup(&mut self, state: &mut SessionState) {
+    fn regroup(&mut self, state: &SessionState, is_behind: bool) {
         self.ticks_since_search = 0;
         let (mut before, mut known) = (std::mem::take(&mut self.held), Vec::new());
         for former in &mut before {
-            known.extend(former.take_hands(state, &self.found));
+            known.extend(former.take_hands(state, &self.found, |id| {
+                is_behind || self.lost.contains(&id)
+            }));
         }
         known.retain(PullingHand::is_pinned);
         let mut assemblies = Vec::<Assembly>::new();
@@ -174,9 +191,7 @@ impl Mechanisms {
         });
         self.loosening
             .extend(known.into_iter().map(|hand| (hand, LOOSENING_TICKS)));
-        for former in before {
-            former.hand_over(state, &self.held);
-        }
+        self.ending.append(&mut before);
     }
 
     /// Records the hands' poses. Runs once per frame, after all hands have moved.

@@ -4,7 +4,11 @@ use godot::{classes::Engine, classes::Node3D, prelude::*};
 use synced_physics::Grip;
 use synced_protocol::{attachment::MAX_REACH_M, input::Pose, time::Micros};
 
-use super::{grip_points, handle::GrabHandle, motion_history::MotionHistory};
+use super::{
+    grip_points,
+    handle::GrabHandle,
+    motion_history::{FrameClocks, MotionHistory},
+};
 use crate::{
     engine::raw::tick_length,
     engine::{math, pose, space},
@@ -200,8 +204,14 @@ impl HoldingHand {
         let to_shared = space::root::pose().spatial.inverse();
         let [hand, parent] =
             [self.transform(), self.parent_transform()].map(|pose| to_shared.transform(pose));
-        let simulated = Micros(Engine::singleton().get_physics_frames() * tick_length().0);
-        self.history.record(now, simulated, &hand);
-        self.parent_history.record(now, simulated, &parent);
+        let engine = Engine::singleton();
+        let delta_s = self.root.get_process_delta_time() / engine.get_time_scale();
+        let clocks = FrameClocks {
+            real: now,
+            simulated: Micros(engine.get_physics_frames() * tick_length().0),
+            delta: Micros((delta_s * 1e6) as u64),
+        };
+        self.history.record(clocks, &hand);
+        self.parent_history.record(clocks, &parent);
     }
 }

@@ -5,7 +5,7 @@ use synced_protocol::id::NodeId;
 
 use super::{actions, grabs::Grabs, grip_points, handle::GrabHandle};
 use crate::{
-    features::sockets::Sockets,
+    features::holding::sockets::Sockets,
     scene::{report, tree},
     state::{NodeHandle, SessionHandle, SessionState, Shared, Trigger},
     tracker::TrackerTarget,

@@ -9,7 +9,7 @@ use synced_protocol::{
 use super::{
     assembly::Assembly,
     hand::{HandKey, PullingHand},
-    parts::{claim, seat, unseat},
+    parts::{claim, is_superseded, seat, unseat},
 };
 use crate::{
     engine::{joints::NestedParts, math},
@@ -36,6 +36,8 @@ struct History {
     has_claimed: bool,
     /// The session time of this player's last release.
     own_release: Option<Micros>,
+    /// Whether the log has ended this player's hold, or this game was behind at its release.
+    is_doubtful: bool,
     /// The last release of any other player.
     other_release: Option<(Micros, PlayerId)>,
 }
@@ -64,16 +66,20 @@ impl Mechanism {
     }
 
     /// Takes all hands, and records the release of those that are not among the `found` ones.
+    /// `is_doubtful` tells whether others may have moved a node since this player has lost it.
     pub(super) fn take_hands(
         &mut self,
         state: &SessionState,
         found: &[(HandKey, Grip)],
+        is_doubtful: impl Fn(NodeId) -> bool,
     ) -> Vec<PullingHand> {
         let (keys, history) = (self.hands.iter().map(PullingHand::key), &mut self.history);
-        for HandKey { player, .. } in keys.filter(|key| found.iter().all(|(found, _)| found != key))
+        for HandKey { player, held, .. } in
+            keys.filter(|key| found.iter().all(|(found, _)| found != key))
         {
             if player == state.connection.me() {
                 (history.has_claimed, history.own_release) = (false, Some(state.clock.now()));
+                history.is_doubtful = is_doubtful(held);
             } else {
                 let at = state.clock.shown_at(player).trackers;
                 history.other_release = history.other_release.max(Some((at, player)));
@@ -89,10 +95,12 @@ impl Mechanism {
         let History {
             own_release,
             other_release,
+            is_doubtful,
             ..
         } = self.history;
         let other_at = other_release.map(|(at, _)| at);
-        if own_release.is_some_and(|at| Some(at + RELEASE_TOLERANCE) >= other_at) {
+        let is_outdated = is_doubtful && self.parts.iter().any(|id| is_superseded(state, *id));
+        if !is_outdated && own_release.is_some_and(|at| Some(at + RELEASE_TOLERANCE) >= other_at) {
             claim(state, &self.parts);
         } else if let Some((_, player)) = other_release {
             self.parts

@@ -9,7 +9,7 @@ use super::{
     throw::Throw,
 };
 use crate::{
-    features::{jumps::Jumps, sockets::Sockets},
+    features::{holding::sockets::Sockets, jumps::Jumps},
     state::{SessionHandle, Shared},
 };
 

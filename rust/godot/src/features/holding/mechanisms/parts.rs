@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synced_physics::{Body, BodyEvent, Mover, Request, Scene};
+use synced_physics::{Body, BodyEvent, Mover, NodeOwnership, Request, Scene};
 use synced_protocol::{id::NodeId, simulation::SimulationClaim};
 use synced_transport::clock;
 
@@ -29,6 +29,13 @@ pub(super) fn claim(state: &mut SessionState, parts: &[NodeId]) {
     if !free.is_empty() {
         PhysicsScene::new(state).send(Request::Claim(free, SimulationClaim::Touch { since }));
     }
+}
+
+/// Whether another player has moved a part on, so that this game's copy is outdated.
+pub(super) fn is_superseded(state: &SessionState, id: NodeId) -> bool {
+    let node = state.scene.get(id);
+    let known = node.and_then(|node| node.body().zip(node.mover(state.connection.me())));
+    known.is_some_and(|(body, mover)| body.logic().is_superseded(mover))
 }
 
 /// Takes those out of the `rested` bodies whose mechanism has a part that still moves. Parts that
@@ -70,9 +77,10 @@ pub(super) fn unseat(state: &mut SessionState, id: NodeId) {
         return;
     };
     let mover = node.mover(me).unwrap_or(Mover::Nobody);
-    node.body_mut()
-        .into_iter()
-        .for_each(|body| body.end_pull(mover));
+    let is_interrupted = node.ownership().is_some_and(NodeOwnership::is_interrupted);
+    if let Some(body) = node.body_mut() {
+        body.end_pull(mover, is_interrupted);
+    }
     // The simulator was right to be silent until now.
     state
         .simulators()

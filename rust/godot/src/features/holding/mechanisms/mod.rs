@@ -12,4 +12,4 @@ mod registry;
 
 pub(crate) use assembly::is_pulled;
 pub(crate) use parts::rest_together;
-pub(crate) use registry::{Mechanisms, check_joints, update};
+pub(crate) use registry::{Mechanisms, check_joints};

@@ -13,7 +13,7 @@ use synced_protocol::{
 use super::{handle::GrabHandle, holding_hand::HoldingHand};
 use crate::{
     engine::{joints, math},
-    features::{jumps::Jumps, mechanisms},
+    features::{holding::mechanisms, jumps::Jumps},
     scene::attachments::holders,
     state::{NodeHandle, SessionState, Trigger},
 };

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
-use super::blocking::Blocks;
 use crate::{
+    features::blocking::Blocks,
     scene::attachments::holders,
     state::{Holder, Mounted, SessionHandle, SessionState, Shared},
 };
@@ -56,7 +56,7 @@ impl HiddenHolders {
                 .filter(|(id, root)| !stays(**id, root))
                 .map(|(id, _)| *id),
         );
-        let hidden = Vec::from_iter(state.attachments.all_mounted().filter(|(id, mounted)| {
+        let hidden = Vec::from_iter(state.attachments.active_mounted().filter(|(id, mounted)| {
             is_due(*id, mounted)
                 && !self.hidden.contains_key(id)
                 && mounted.root.is_instance_valid()

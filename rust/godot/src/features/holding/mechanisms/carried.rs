@@ -4,24 +4,30 @@
 
 use synced_protocol::id::{NodeId, PlayerId};
 
-use super::parts::{claim, seat, unseat};
+use super::parts::{claim, is_superseded, seat, unseat};
 use crate::state::SessionState;
 
 #[derive(Debug, Default)]
 pub(super) struct CarriedParts {
-    /// Each part with its player, in this tick and in the last one.
-    now: Vec<(NodeId, PlayerId)>,
-    before: Vec<(NodeId, PlayerId)>,
+    /// Each part with the body that drags it and its player, in this tick and in the last one.
+    now: Vec<(NodeId, NodeId, PlayerId)>,
+    before: Vec<(NodeId, NodeId, PlayerId)>,
 }
 
 impl CarriedParts {
-    /// Runs in each tick. A part that is let go goes to its player, unless it `is_pulled`.
-    pub(super) fn update(&mut self, state: &mut SessionState, is_pulled: impl Fn(NodeId) -> bool) {
+    /// Runs in each tick. A part that is let go goes to its player, unless it `is_pulled`. The log
+    /// has taken the `lost` bodies from this player.
+    pub(super) fn update(
+        &mut self,
+        state: &mut SessionState,
+        lost: &[NodeId],
+        is_pulled: impl Fn(NodeId) -> bool,
+    ) {
         std::mem::swap(&mut self.now, &mut self.before);
         self.now.clear();
         let dragging = state
             .attachments
-            .all_mounted()
+            .active_mounted()
             .filter(|(_, mounted)| !mounted.dragged.parts().is_empty());
         for (id, mounted) in dragging {
             let held = state
@@ -41,19 +47,19 @@ impl CarriedParts {
                 .filter_map(|part| state.directory.id_of(part.instance_id_unchecked()));
             let is_loose = |id: &NodeId| state.attachments.mounted(*id).is_none();
             self.now
-                .extend(parts.filter(is_loose).map(|id| (id, mount.player)));
+                .extend(parts.filter(is_loose).map(|part| (part, id, mount.player)));
         }
-        for &(id, player) in &self.before {
-            if is_pulled(id) || self.now.iter().any(|(known, _)| *known == id) {
+        for &(id, body, player) in &self.before {
+            if is_pulled(id) || self.now.iter().any(|(known, ..)| *known == id) {
                 continue;
             }
-            if player == state.connection.me() {
-                claim(state, &[id]);
-            } else {
+            if player != state.connection.me() {
                 state.clock.released(id, player);
+            } else if !(lost.contains(&body) && is_superseded(state, id)) {
+                claim(state, &[id]);
             }
             unseat(state, id);
         }
-        self.now.iter().for_each(|(id, _)| seat(state, *id));
+        self.now.iter().for_each(|(id, ..)| seat(state, *id));
     }
 }

@@ -12,7 +12,7 @@ use super::{
     throw::{self, Throw},
 };
 use crate::{
-    features::sockets::{self, Occasion, Sockets},
+    features::holding::sockets::{self, Occasion, Sockets},
     scene::{
         attachments::{self, Moment},
         deferred, shift, tree, view,

@@ -1,0 +1,10 @@
+//! What hands, sockets and joints do with nodes. [`phases`] has the order within a frame.
+
+pub(crate) mod grab;
+mod grip_detection;
+mod hidden_holders;
+pub(crate) mod mechanisms;
+mod offsets;
+pub(crate) mod phases;
+pub(crate) mod sockets;
+pub(crate) mod travel;
