@@ -50,7 +50,7 @@ pub enum ContactMessage {
     Claim(ContactClaim),
     /// The referee asks the defender about this contact.
     Question(ContactClaim),
-    /// The defender saw no contact when its game showed the striker there, at this time.
+    /// The sender finds no contact: the referee, or the defender who saw the striker at this time.
     Miss(ContactClaim, Micros),
     /// The sender's game decides a collision of two bodies.
     Meeting(Meeting),

@@ -378,8 +378,12 @@ pub(super) fn player_left(session: &SessionHandle, player: PlayerId) {
 pub(super) fn player_moved(session: &SessionHandle, player: PlayerId, to: Box<Whereabouts>) {
     let level = to.level_file;
     let is_shown = session.with(|state| {
-        let unknown = Whereabouts::default();
-        let from = state.roster.whereabouts(player).unwrap_or(&unknown);
+        let from = &state
+            .roster
+            .whereabouts(player)
+            .cloned()
+            .unwrap_or_default();
+        state.arbiter().follow_report(player, from, &to);
         let is_other = from.level != to.level || from.levels().ne(to.levels());
         state
             .levels

@@ -3,7 +3,6 @@
 use synced_protocol::{
     contact::{ColliderKind, Contact, ContactClaim, Witness},
     id::{NodeId, PlayerId},
-    mutation::ParentRef,
     time::Micros,
 };
 
@@ -28,6 +27,8 @@ enum Stage {
     /// The contact does not count, unless the other player still reports it.
     Dismissed,
     Blocked,
+    /// The level has been restarted.
+    Void,
     Confirmed,
 }
 
@@ -41,8 +42,25 @@ struct Case {
     /// The referee when this game last looked.
     referee: Option<PlayerId>,
     opened_at: Micros,
+    receipt: Receipt,
     /// The referee waits no longer for a view or for a trajectory.
     deadline: Micros,
+}
+
+/// The circumstances in which a report has reached this game.
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct Receipt {
+    /// See [`referee::round`].
+    pub(super) round: Option<u64>,
+    /// For how long a stall of this game may have kept the report waiting.
+    pub(super) waited: Micros,
+}
+
+/// The cases that one tick has ended.
+#[derive(Debug, Default)]
+pub(super) struct Decided {
+    pub(super) verdicts: Vec<Contact>,
+    pub(super) refused: Vec<ContactClaim>,
 }
 
 /// The recent cases, in the order of their contacts. All times are session times.
@@ -61,6 +79,24 @@ fn time_between(one: &ContactClaim, other: &ContactClaim) -> Micros {
     )
 }
 
+/// Whether two claims name the same colliders, and are less than `window` apart.
+fn are_alike(one: &ContactClaim, other: &ContactClaim, window: Micros) -> bool {
+    let mut sides = one.sides().into_iter().zip(other.sides());
+    sides.all(|(one, other)| {
+        (&one.collider, one.kind, one.player) == (&other.collider, other.kind, other.player)
+    }) && match other.striker.kind {
+        ColliderKind::Ray => one.striker.at == other.striker.at,
+        // Neither copy of two free bodies has an exact time, and corrections can repeat a bounce.
+        _ if other.target.kind == ColliderKind::Free => time_between(one, other) < REWIND_MAX,
+        _ => time_between(one, other) < window,
+    }
+}
+
+/// Whether the claims of any two games are about one contact.
+pub(super) fn describe_one_contact(one: &ContactClaim, other: &ContactClaim) -> bool {
+    are_alike(one, other, SAME_CONTACT)
+}
+
 /// Whether there is evidence for one of two reports that agree. Both may come from one forger.
 fn is_borne_out(
     tracks: &Tracks,
@@ -75,25 +111,13 @@ fn is_borne_out(
 
 impl Case {
     fn is_about(&self, claim: &ContactClaim, reporter: PlayerId) -> bool {
-        let is_alike = self
-            .claim
-            .sides()
-            .into_iter()
-            .zip(claim.sides())
-            .all(|(one, other)| {
-                (&one.collider, one.kind, one.player) == (&other.collider, other.kind, other.player)
-            });
-        is_alike
-            && match claim.striker.kind {
-                ColliderKind::Ray => self.claim.striker.at == claim.striker.at,
-                // Neither copy of two free bodies has an exact time, and corrections can repeat a
-                // bounce.
-                _ if claim.target.kind == ColliderKind::Free => {
-                    time_between(&self.claim, claim) < REWIND_MAX
-                }
-                _ if reporter == self.reporter => time_between(&self.claim, claim) < CONTACT_PAUSE,
-                _ => time_between(&self.claim, claim) < SAME_CONTACT,
-            }
+        let is_repeated = reporter == self.reporter;
+        let window = if is_repeated {
+            CONTACT_PAUSE
+        } else {
+            SAME_CONTACT
+        };
+        are_alike(&self.claim, claim, window)
     }
 
     const fn is_open(&self) -> bool {
@@ -151,6 +175,10 @@ impl Case {
                     .any(|(reporter, claim)| is_borne_out(tracks, scene, reporter, claim));
                 (counts || is_due).then_some(counts)
             }
+            // A runner is hit where the attacker sees it. Both views would make a wider target.
+            _ if admits_hit && evidence::run_of_target(tracks, claim).is_some() => {
+                is_due.then_some(false)
+            }
             _ if admits_hit || judge.is_none_or(|judge| judge == self.reporter) => {
                 if is_supported() {
                     Some(true)
@@ -161,7 +189,11 @@ impl Case {
             _ if judge != claim.defender() => Some(false),
             Stage::Denied(at) => (is_shown(claim.target.player, at + DODGE_TIME + VIEW_MARGIN)
                 || now >= self.deadline + DEFENSE_WAIT_MAX)
-                .then(|| is_supported() && evidence::refutes_miss(tracks, claim, at)),
+                .then(|| {
+                    is_supported()
+                        && (evidence::refutes_miss(tracks, claim, at)
+                            || evidence::keeps_course(tracks, claim, at))
+                }),
             _ => is_due.then(is_supported),
         }
     }
@@ -203,20 +235,27 @@ impl Case {
     }
 
     fn is_timely(&self) -> bool {
+        let arrived_at = self.opened_at.since(self.receipt.waited);
         self.claim
             .sides()
             .iter()
-            .all(|side| side.player != self.reporter || self.opened_at.since(side.at) < REWIND_MAX)
+            .all(|side| side.player != self.reporter || arrived_at.since(side.at) < REWIND_MAX)
     }
 }
 
 impl Cases {
     /// Records a player's report. Returns whether it opens a case.
-    pub(super) fn report(&mut self, claim: &ContactClaim, reporter: PlayerId, now: Micros) -> bool {
+    pub(super) fn report(
+        &mut self,
+        claim: &ContactClaim,
+        reporter: PlayerId,
+        now: Micros,
+        receipt: Receipt,
+    ) -> bool {
         if let Some(case) = self.find(claim, reporter) {
             if reporter != case.reporter && case.second.is_none() {
                 case.second = Some((reporter, claim.clone()));
-                if !matches!(case.stage, Stage::Confirmed | Stage::Blocked) {
+                if !matches!(case.stage, Stage::Confirmed | Stage::Blocked | Stage::Void) {
                     case.stage = Stage::Agreed;
                     // The evidence for this report may still be on its way.
                     case.deadline = case.deadline.max(now + DEFENSE_WAIT_MAX);
@@ -248,6 +287,7 @@ impl Cases {
                 stage: Stage::Reported,
                 referee: None,
                 opened_at: now,
+                receipt,
                 deadline,
             },
         );
@@ -270,6 +310,35 @@ impl Cases {
     pub(super) fn close(&mut self, claim: &ContactClaim) {
         if let Some(case) = self.find(claim, PlayerId::SERVER) {
             case.stage = Stage::Confirmed;
+        }
+    }
+
+    /// Like [`Self::close`], and also keeps a later report of the contact from opening a case.
+    pub(super) fn preclude(&mut self, claim: &ContactClaim, now: Micros) {
+        self.report(claim, PlayerId::SERVER, now, Receipt::default());
+        self.close(claim);
+    }
+
+    /// Whether a contact has a case that may still get a verdict.
+    pub(super) fn is_pending(&mut self, claim: &ContactClaim) -> bool {
+        self.find(claim, PlayerId::SERVER)
+            .is_some_and(|case| case.is_open())
+    }
+
+    /// The contacts that count.
+    pub(super) fn confirmed(&self) -> impl Iterator<Item = &ContactClaim> {
+        let confirmed = self.0.iter().filter(|case| case.stage == Stage::Confirmed);
+        confirmed.map(|case| &case.claim)
+    }
+
+    /// Ends the undecided cases that were not opened in the present round of their level.
+    pub(super) fn void_past_rounds(&mut self, scene: &impl Jurisdiction) {
+        for case in &mut self.0 {
+            if !matches!(case.stage, Stage::Confirmed | Stage::Void)
+                && !referee::is_in_round(scene, &case.claim, case.receipt.round)
+            {
+                case.stage = Stage::Void;
+            }
         }
     }
 
@@ -296,17 +365,15 @@ impl Cases {
         })
     }
 
-    /// Forgets the old cases. Appends the rays of this player's shots that have never counted.
-    pub(super) fn expire(&mut self, now: Micros, me: PlayerId, rays: &mut Vec<ParentRef>) {
-        let old = self
-            .0
-            .extract_if(.., |case| now.since(case.opened_at) >= CASE_LIFETIME);
-        let unconfirmed = old.filter(|case| {
-            case.reporter == me
-                && case.claim.striker.kind == ColliderKind::Ray
-                && case.stage != Stage::Confirmed
-        });
-        rays.extend(unconfirmed.map(|case| case.claim.striker.collider));
+    /// Forgets the old cases. Passes on this player's claims that have not counted in their round.
+    pub(super) fn expire(&mut self, now: Micros, me: PlayerId, failed: impl FnMut(ContactClaim)) {
+        self.0
+            .extract_if(.., |case| now.since(case.opened_at) >= CASE_LIFETIME)
+            .filter(|case| {
+                case.reporter == me && !matches!(case.stage, Stage::Confirmed | Stage::Void)
+            })
+            .map(|case| case.claim)
+            .for_each(failed);
     }
 
     /// Denies the reported hits on this player whose moment its screen has shown without a contact.
@@ -360,18 +427,19 @@ impl Cases {
         .collect()
     }
 
-    /// Decides the cases of which this player is the referee, and returns the contacts that count.
+    /// Decides the cases that this player `judges`.
     pub(super) fn decide(
         &mut self,
         tracks: &Tracks,
         scene: &impl Jurisdiction,
         now: Micros,
-    ) -> Vec<Contact> {
-        let mut verdicts = Vec::new();
+        judges: impl Fn(&ContactClaim) -> bool,
+    ) -> Decided {
+        let mut decided = Decided::default();
         for index in 0..self.0.len() {
             let case = &self.0[index];
-            let is_own = (case.is_open() || matches!(case.stage, Stage::Denied(_)))
-                && referee::of(scene, &case.claim) == Some(scene.me());
+            let is_own =
+                (case.is_open() || matches!(case.stage, Stage::Denied(_))) && judges(&case.claim);
             let is_next = || {
                 now >= case.deadline
                     || !self.0[..index]
@@ -411,15 +479,18 @@ impl Cases {
                         other.nodes() == case.nodes()
                             && time_between(&other.claim, &case.claim) < SAME_CONTACT
                     });
-                verdicts.push(Contact {
+                decided.verdicts.push(Contact {
                     claim: tracks.attribute(case.claim.clone()),
                     witness: Witness::Referee { is_repetition },
                 });
                 Stage::Confirmed
             };
+            if stage != Stage::Confirmed {
+                decided.refused.push(case.claim.clone());
+            }
             self.0[index].stage = stage;
         }
-        verdicts
+        decided
     }
 
     fn find(&mut self, claim: &ContactClaim, reporter: PlayerId) -> Option<&mut Case> {

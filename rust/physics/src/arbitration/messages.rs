@@ -50,11 +50,10 @@ pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now:
             let asked = claim
                 .defender()
                 .filter(|defender| is_referee && ![me, from].contains(defender));
+            let opens = report(scene, &claim, from, now);
             let arbiter = scene.arbiter();
             arbiter.unopened_level = unopened.or(arbiter.unopened_level);
-            if arbiter.cases.report(&claim, from, now)
-                && let Some(defender) = asked
-            {
+            if opens && let Some(defender) = asked {
                 arbiter
                     .outbox
                     .add(Recipients::One(defender), &ContactMessage::Question(claim));
@@ -66,13 +65,22 @@ pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now:
                 && claim.defender() == Some(me)
                 && referee(&claim) == Some(from) =>
         {
-            scene
-                .arbiter()
-                .cases
-                .report(&claim, claim.striker.player, now);
+            report(scene, &claim, claim.striker.player, now);
         }
-        ContactMessage::Miss(claim, at) if is_valid(&claim) && claim.defender() == Some(from) => {
-            scene.arbiter().cases.deny(&claim, at)
+        ContactMessage::Miss(claim, at) if is_valid(&claim) => {
+            let is_refusal = referee(&claim) == Some(from);
+            let is_deputy = referee::deputy(scene, &claim) == Some(me);
+            let arbiter = scene.arbiter();
+            if claim.defender() == Some(from) {
+                arbiter.cases.deny(&claim, at);
+                arbiter.deputy.cases().deny(&claim, at);
+            }
+            if is_refusal {
+                arbiter.unanswered.refuse(&claim);
+            }
+            if is_refusal && is_deputy {
+                arbiter.deputy.close(&claim, now);
+            }
         }
         ContactMessage::Meeting(meeting) if is_recent(meeting.at) => {
             scene.arbiter().meetings.announce(from, meeting)
@@ -84,4 +92,11 @@ pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now:
         }
         _ => {}
     }
+}
+
+fn report(scene: &mut impl Scene, claim: &ContactClaim, reporter: PlayerId, now: Micros) -> bool {
+    let mut arbiter = std::mem::take(scene.arbiter());
+    let opens = arbiter.report(scene, claim, reporter, now);
+    *scene.arbiter() = arbiter;
+    opens
 }

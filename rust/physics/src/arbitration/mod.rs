@@ -4,11 +4,13 @@
 //! each game:  track the colliders -> sweep them -> claim its own contacts
 //! defender:   answers a claim with its own view
 //! referee:    orders the claims, checks them against the tracks -> verdict in the log
+//! deputy:     does the same, and proposes its verdict if it replaces a silent referee
 //! ```
 //! All times are session times.
 
 mod cases;
 mod collisions;
+mod deputy;
 mod detection;
 mod evidence;
 mod gjk;
@@ -24,7 +26,7 @@ mod shape;
 mod tests;
 mod track;
 
-use std::rc::Rc;
+use std::{collections::BTreeMap, rc::Rc};
 
 use glam::Vec3;
 use synced_protocol::{
@@ -35,12 +37,13 @@ use synced_protocol::{
     mutation::ParentRef,
     services::ContactMessage,
     time::Micros,
-    whereabouts::SceneKey,
+    whereabouts::{SceneKey, Whereabouts},
 };
 
 pub(crate) use self::collisions::Collision;
 use self::{
-    cases::Cases,
+    cases::{Cases, Receipt},
+    deputy::{Deputy, Unanswered},
     detection::Detection,
     outbox::Outbox,
     predictions::Predictions,
@@ -53,7 +56,11 @@ pub use self::{
     shape::{Convex, Shape},
     track::{ColliderSpec, ColliderState, Favored},
 };
-use crate::{engine::ObjectId, flight::Meetings, thresholds::REACH_M};
+use crate::{
+    engine::ObjectId,
+    flight::Meetings,
+    thresholds::{NOTICE_TICKS, REACH_M, STALL_MIN},
+};
 
 /// One game's part in deciding contacts: as a player, and possibly as the referee.
 ///
@@ -62,9 +69,16 @@ use crate::{engine::ObjectId, flight::Meetings, thresholds::REACH_M};
 pub struct Arbiter {
     /// The time of the last tick.
     now: Micros,
+    /// The last tick before this game's latest stall, and the first one after it.
+    stall: (Micros, Micros),
     tracks: Tracks,
     detection: Detection,
     cases: Cases,
+    deputy: Deputy,
+    unanswered: Unanswered,
+    /// The players who have just followed a restart, each with the number of ticks in which its
+    /// claims from the former round can still arrive.
+    restarted: BTreeMap<PlayerId, u8>,
     restraints: Restraints,
     outbox: Outbox,
     predictions: Predictions,
@@ -95,6 +109,17 @@ impl Arbiter {
         }
     }
 
+    /// Takes a player's change of whereabouts from the log. It can overtake that player's claims.
+    pub fn follow_report(&mut self, player: PlayerId, from: &Whereabouts, to: &Whereabouts) {
+        let mut rounds = to.scenes.iter().map(|scene| scene.round);
+        if rounds.any(|now| {
+            from.scene(now.level)
+                .is_some_and(|old| old.round.number < now.number)
+        }) {
+            self.restarted.insert(player, 2 * NOTICE_TICKS);
+        }
+    }
+
     /// Returns the ray of a hit by this player whose case has ended without a verdict, or which
     /// exceeded the limit of cases.
     pub fn poll_unconfirmed_shot(&mut self) -> Option<ParentRef> {
@@ -111,6 +136,30 @@ impl Arbiter {
     /// shared space that takes it there.
     pub fn displacements(&self) -> impl Iterator<Item = (NodeId, Pose)> {
         self.restraints.displacements(&self.tracks)
+    }
+
+    /// Records a player's report at `now`. Returns whether it opens a case.
+    fn report(
+        &mut self,
+        scene: &impl Jurisdiction,
+        claim: &ContactClaim,
+        reporter: PlayerId,
+        now: Micros,
+    ) -> bool {
+        let (began_at, ended_at) = self.stall;
+        let is_resuming = reporter != scene.me() && now.since(ended_at) < STALL_MIN;
+        let receipt = Receipt {
+            round: referee::round(scene, claim).filter(|_| !self.restarted.contains_key(&reporter)),
+            waited: now.since(if is_resuming {
+                began_at
+            } else {
+                self.now.min(now)
+            }),
+        };
+        if referee::deputy(scene, claim) == Some(scene.me()) {
+            self.deputy.cases().report(claim, reporter, now, receipt);
+        }
+        self.cases.report(claim, reporter, now, receipt)
     }
 
     /// Whether a referee would decide a contact of a body with this collider, because the collider

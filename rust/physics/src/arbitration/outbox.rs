@@ -2,15 +2,15 @@
 
 use synced_client::OutgoingMessage;
 use synced_protocol::{
-    contact::ContactClaim,
+    contact::{ContactClaim, Sighting},
     control,
     id::PlayerId,
     messaging::{Channel, Delivery, Recipients, Service},
     services::ContactMessage,
 };
 
-use super::referee::{self, Jurisdiction};
-use crate::thresholds::NOTICE_TICKS;
+use super::referee;
+use crate::{scene::Scene, thresholds::NOTICE_TICKS};
 
 /// The messages that are still repeated, with their remaining ticks. A reliable message would
 /// arrive after the referee's deadline if it were lost once.
@@ -36,10 +36,10 @@ impl Outbox {
         }
     }
 
-    /// Adds a message for the referee and the players of a claim.
+    /// Adds a message for the referee, its deputy and the players of a claim.
     pub(super) fn add_for(
         &mut self,
-        scene: &impl Jurisdiction,
+        scene: &impl Scene,
         claim: &ContactClaim,
         message: &ContactMessage,
     ) {
@@ -48,6 +48,10 @@ impl Outbox {
             claim.striker.player,
             claim.target.player,
         ];
+        // Servers do not filter messages by view.
+        let is_public = |side: &&Sighting| scene.is_public(side.collider.anchor);
+        players
+            .extend(referee::deputy(scene, claim).filter(|_| claim.sides().iter().all(is_public)));
         players.retain(|player| ![scene.me(), PlayerId::SERVER].contains(player));
         players.sort_unstable();
         players.dedup();

@@ -69,12 +69,19 @@ impl Predictions {
         }
     }
 
-    /// Returns the contacts that were predicted or have failed since the last call.
-    pub(super) fn take_news(&mut self, now: Micros) -> Vec<(Forecast, ContactClaim)> {
-        let old = self.recent.extract_if(.., |(_, at, stage)| match stage {
-            Stage::Predicted => now.since(*at) >= PREDICTION_LIFETIME,
-            Stage::Unseen | Stage::Settled => now.since(*at) >= CONTACT_LAG_MAX,
-        });
+    /// Returns the contacts that were predicted or have failed since the last call. One that
+    /// `is_awaited` does not fail yet.
+    pub(super) fn take_news(
+        &mut self,
+        now: Micros,
+        is_awaited: impl Fn(&ContactClaim) -> bool,
+    ) -> Vec<(Forecast, ContactClaim)> {
+        let old = self
+            .recent
+            .extract_if(.., |(claim, at, stage)| match stage {
+                Stage::Predicted => now.since(*at) >= PREDICTION_LIFETIME && !is_awaited(claim),
+                Stage::Unseen | Stage::Settled => now.since(*at) >= CONTACT_LAG_MAX,
+            });
         let failed = old.filter(|(.., stage)| *stage == Stage::Predicted);
         self.news
             .extend(failed.map(|(claim, ..)| (Forecast::Failed, claim)));

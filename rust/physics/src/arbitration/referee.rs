@@ -126,12 +126,8 @@ pub(super) fn of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<Play
     if host.is_game_server() {
         return Some(host.player);
     }
-    let [striker, target] = claim.sides().map(|seen| Side::of(scene, seen));
-    // A forger could pass its own node off as the target, so the level must contain both sides.
-    let level = target
-        .levels(scene)
-        .chain(striker.levels(scene).filter(|_| target.level.is_none()))
-        .find(|level| target.is_in(scene, *level) && striker.is_in(scene, *level));
+    let sides @ [striker, target] = claim.sides().map(|seen| Side::of(scene, seen));
+    let level = level_of(scene, sides);
     let authority = match level {
         Some(level) => scene.level(level)?.referee,
         None if striker.named == PlayerId::SERVER => host.player,
@@ -149,6 +145,51 @@ pub(super) fn of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<Play
         .zip(whereabouts(scene, scene.me()))
         .is_some_and(|(level, own)| own.scene(level).is_none());
     (referee == host.player || !is_elsewhere).then_some(referee)
+}
+
+/// A forger could pass its own node off as the target, so the level must contain both sides.
+fn level_of(scene: &impl Jurisdiction, [striker, target]: [Side; 2]) -> Option<SceneKey> {
+    target
+        .levels(scene)
+        .chain(striker.levels(scene).filter(|_| target.level.is_none()))
+        .find(|level| target.is_in(scene, *level) && striker.is_in(scene, *level))
+}
+
+/// Returns the player who is likely to decide a contact if its referee falls silent. Nobody stands
+/// in for a game server, and no further player learns of a hidden weapon.
+pub(super) fn deputy(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<PlayerId> {
+    host(scene).filter(|host| !host.is_game_server() && !is_left_to_target(scene, claim))?;
+    let referee = of(scene, claim)?;
+    let level = level_of(scene, claim.sides().map(|seen| Side::of(scene, seen)));
+    scene.players().find(|player| {
+        *player != referee && level.is_none_or(|level| has_open(scene, *player, level))
+    })
+}
+
+/// Returns the number of the round to which a contact belongs, or zero outside of all levels. It is
+/// `None` while its referee or one of its players has yet to follow a restart.
+pub(super) fn round(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<u64> {
+    let level = level_of(scene, claim.sides().map(|seen| Side::of(scene, seen)));
+    let Some((level, entry)) = level.and_then(|level| Some((level, scene.level(level)?))) else {
+        return Some(0);
+    };
+    let players = claim.sides().map(|side| side.player).into_iter();
+    players
+        .chain(of(scene, claim))
+        .filter_map(|player| whereabouts(scene, player)?.scene(level))
+        .all(|open| open.round.number >= entry.round)
+        .then_some(entry.round)
+}
+
+/// Whether a contact still belongs to the [`round`] that it had `then`.
+pub(super) fn is_in_round(
+    scene: &impl Jurisdiction,
+    claim: &ContactClaim,
+    then: Option<u64>,
+) -> bool {
+    // The level of a node that has been despawned is unknown.
+    then.zip(round(scene, claim))
+        .is_some_and(|(then, now)| then == now || then.min(now) == 0)
 }
 
 /// Returns the level of a contact if the room's game server has not opened it. The game server

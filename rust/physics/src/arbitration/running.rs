@@ -16,13 +16,19 @@ use super::{
     shape::{Shape, Sweep, at_point},
     track::ColliderSpec,
 };
-use crate::scene::{Request, Scene};
+use crate::{
+    scene::{Request, Scene},
+    thresholds::{PREDICTION_LIFETIME, STALL_MIN},
+};
 
 impl Arbiter {
     /// Ends the tick at `now`. Returns the contacts that this game has newly seen, and those of its
     /// predictions that have failed.
     pub fn run(scene: &mut impl Scene, now: Micros) -> Vec<(Forecast, ContactClaim)> {
         let (mut this, me) = (mem::take(scene.arbiter()), scene.me());
+        if now.since(this.now) >= STALL_MIN {
+            this.stall = (this.now, now);
+        }
         this.now = now;
         for claim in &this.detection.run(&this.tracks, me, now) {
             this.restraints.begin(&this.tracks, claim, me, now);
@@ -37,7 +43,9 @@ impl Arbiter {
             }
         }
         this.restraints.advance(&this.tracks, &this.detection, now);
+        this.cases.void_past_rounds(scene);
         for (claim, at) in this.cases.take_misses(&this.tracks, me, now) {
+            this.deputy.cases().deny(&claim, at);
             this.outbox
                 .add_for(scene, &claim, &ContactMessage::Miss(claim.clone(), at));
         }
@@ -45,14 +53,11 @@ impl Arbiter {
             this.outbox
                 .add_for(scene, &claim, &ContactMessage::Claim(claim.clone()));
         }
-        for verdict in this.cases.decide(&this.tracks, scene, now) {
-            scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
-        }
+        this.decide(scene);
         this.outbox
             .flush(|message| scene.send(Request::Notice(message)));
-        this.tracks.expire(now);
-        this.cases.expire(now, me, &mut this.unconfirmed_shots);
-        let news = this.predictions.take_news(now);
+        this.expire(scene);
+        let news = this.take_news();
         *scene.arbiter() = this;
         news
     }
@@ -116,14 +121,16 @@ impl Arbiter {
 
     /// Returns the contacts that were predicted since the last tick, such as a shot's.
     pub fn take_news(&mut self) -> Vec<(Forecast, ContactClaim)> {
-        self.predictions.take_news(self.now)
+        self.predictions
+            .take_news(self.now, |claim| self.unanswered.contains(claim))
     }
 
     /// Handles a contact of the log. Returns whether scripts must learn of it: its reporter is the
-    /// player who decides it, and it repeats no other.
+    /// player who decides it, it belongs to the present round, and it repeats no other.
     pub fn admit(scene: &mut impl Scene, confirmed: &ConfirmedContact) -> bool {
         let (claim, me) = (&confirmed.contact.claim, scene.me());
         let is_new = match confirmed.contact.witness {
+            _ if referee::round(scene, claim).is_none() => false,
             Witness::Mover { seen } => {
                 let body = scene.contact_node(claim.striker.collider.anchor);
                 let id = claim.target.collider.anchor;
@@ -148,8 +155,13 @@ impl Arbiter {
                 let is_valid = referee::of(scene, claim) == Some(confirmed.reporter)
                     && messages::is_sound(claim);
                 if is_valid {
+                    let is_deputy = referee::deputy(scene, claim) == Some(me);
                     let this = scene.arbiter();
                     this.cases.close(claim);
+                    this.unanswered.confirm(claim);
+                    if is_deputy {
+                        this.deputy.close(claim, this.now);
+                    }
                     this.restraints.confirm(&this.tracks, claim);
                     if scene.is_behind()
                         && let Some(shared) = scene.body(claim.striker.collider.anchor)
@@ -178,6 +190,48 @@ impl Arbiter {
             self.unopened_level = Some(level);
             return true;
         }
-        self.cases.report(claim, scene.me(), self.now)
+        let opens = self.report(scene, claim, scene.me(), self.now);
+        let is_guest = referee::of(scene, claim) != Some(scene.me());
+        if self.cases.is_pending(claim) && is_guest && referee::deputy(scene, claim).is_some() {
+            self.unanswered.add(scene, claim, self.now);
+        }
+        opens
+    }
+
+    /// Proposes this game's verdicts, and tells the deputy and the players of its refusals.
+    fn decide(&mut self, scene: &mut impl Scene) {
+        let (me, now) = (Some(scene.me()), self.now);
+        let kept = self.deputy.run(&mut self.cases, &self.tracks, scene, now);
+        let is_referee = |claim: &ContactClaim| referee::of(scene, claim) == me;
+        let decided = self.cases.decide(&self.tracks, scene, now, is_referee);
+        for claim in decided.refused {
+            if referee::deputy(scene, &claim).is_some() {
+                self.outbox
+                    .add_for(scene, &claim, &ContactMessage::Miss(claim.clone(), now));
+            }
+        }
+        for verdict in kept.into_iter().chain(decided.verdicts) {
+            scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
+        }
+    }
+
+    fn expire(&mut self, scene: &impl Scene) {
+        let mut fail = |claim: ContactClaim| {
+            let is_shot = claim.striker.kind == ColliderKind::Ray;
+            self.unconfirmed_shots
+                .extend(is_shot.then_some(claim.striker.collider));
+        };
+        self.tracks.expire(self.now);
+        self.restarted.retain(|_, ticks| {
+            *ticks -= 1;
+            *ticks > 0
+        });
+        self.cases.expire(self.now, scene.me(), |claim| {
+            if !self.unanswered.outlasts_case(&claim) {
+                fail(claim);
+            }
+        });
+        self.unanswered
+            .expire(scene, self.now, PREDICTION_LIFETIME, fail);
     }
 }

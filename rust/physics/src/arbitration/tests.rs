@@ -191,10 +191,12 @@ impl Streams {
             (Room::new(["Arena"; 5]), Arbiter::default(), Vec::new());
         for now in (0..=1_500).step_by(10).map(Micros::from_millis) {
             self.observe(&mut arbiter, now);
+            arbiter.now = now;
             for (reporter, claim) in reports.iter().filter(|_| now == CONTACT_AT) {
-                arbiter.cases.report(claim, *reporter, now);
+                arbiter.report(&room, claim, *reporter, now);
             }
-            verdicts.extend(arbiter.cases.decide(&arbiter.tracks, &room, now));
+            let decided = arbiter.cases.decide(&arbiter.tracks, &room, now, |_| true);
+            verdicts.extend(decided.verdicts);
         }
         verdicts.into_iter().map(|verdict| verdict.claim).collect()
     }
@@ -395,7 +397,7 @@ fn an_open_report_follows_the_referee_once() {
     let mut room = Room::new(["Arena"; 5]);
     room.me = ATTACKER;
     let (mut cases, claim) = (Arbiter::default().cases, contact(ATTACKER, Held, VICTIM));
-    cases.report(&claim, ATTACKER, CONTACT_AT);
+    cases.report(&claim, ATTACKER, CONTACT_AT, Receipt::default());
     assert_eq!(cases.take_referred(&room), []);
     room.players.remove(0);
     assert_eq!(cases.take_referred(&room), [claim]);
@@ -448,16 +450,16 @@ fn each_prediction_is_confirmed_or_fails_once() {
     }
     predictions.confirm(&hit, true, at(400));
     let predicted = [hit.clone(), dodged.clone()].map(|claim| (Forecast::Predicted, claim));
-    assert_eq!(predictions.take_news(at(1_000)), predicted);
+    assert_eq!(predictions.take_news(at(1_000), |_| false), predicted);
     assert_eq!(
-        predictions.take_news(at(1_100)),
+        predictions.take_news(at(1_100), |_| false),
         [(Forecast::Failed, dodged)]
     );
-    assert_eq!(predictions.take_news(at(5_000)), []);
+    assert_eq!(predictions.take_news(at(5_000), |_| false), []);
     predictions.confirm(&hit, true, at(6_000));
     predictions.predict(&hit, at(6_010));
     assert_eq!(
-        predictions.take_news(at(6_020)),
+        predictions.take_news(at(6_020), |_| false),
         [(Forecast::Predicted, hit)]
     );
 }

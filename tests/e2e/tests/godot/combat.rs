@@ -1,8 +1,11 @@
 //! Swings, blocks, shots and throws between two guests.
 
-use synced_harness::{Outcome, lockstep::in_lockstep};
+use synced_harness::{Outcome, lockstep::in_lockstep, server};
 
-use crate::{attachments::play_in, testing::avatar_project};
+use crate::{
+    attachments::{play_in, play_with},
+    testing::avatar_project,
+};
 
 #[test]
 fn every_player_gets_the_same_hits_and_blocks() -> Outcome {
@@ -28,4 +31,32 @@ fn an_arrow_sticks_at_one_place_in_walls_enemies_shields_and_players() -> Outcom
         "tests/godot/combat",
         "sticking",
     )
+}
+
+#[test]
+fn a_runner_is_tagged_unless_it_swerves() -> Outcome {
+    in_lockstep();
+    play_in(
+        &avatar_project("combat-chase")?,
+        "tests/godot/combat",
+        "chase",
+    )
+}
+
+#[test]
+fn a_shot_does_not_count_in_the_next_round() -> Outcome {
+    in_lockstep();
+    play_in(
+        &avatar_project("combat-rounds")?,
+        "tests/godot/combat",
+        "rounds",
+    )
+}
+
+#[test]
+fn the_next_referee_decides_the_shots_that_a_crashed_one_has_left() -> Outcome {
+    in_lockstep();
+    let server = format!("--server={}", server::program()?.display());
+    let project = avatar_project("combat-silent-referee")?;
+    play_with(&project, "tests/godot/combat", "silent_referee", &[server])
 }

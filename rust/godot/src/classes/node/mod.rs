@@ -423,7 +423,8 @@ impl SyncedNode {
     pub(crate) fn contact_predicted(contact: VarDictionary);
 
     /// Emitted one second after [signal contact_predicted] if the contact has not been confirmed,
-    /// for example after a dodge. After a network outage, the confirmation can still follow.
+    /// for example after a dodge, or up to 8 s after it while the referee is silent. After a
+    /// network outage, the confirmation can still follow.
     #[signal]
     pub(crate) fn contact_failed(contact: VarDictionary);
 
