@@ -18,5 +18,6 @@ func _test() -> void:
 			shoot()
 	await meet()
 	await get_tree().create_timer(10.0).timeout
-	check("%d shots count, and %d fail" % [hits.size(), failures], hits.size() == SHOTS and not failures)
+	check("%d shots count" % hits.size(), hits.size() == SHOTS)
+	check("%d shots fail" % failures, failures == 0)
 	check("each counts once", hits.all(func(time: int) -> bool: return hits.count(time) == 1))
