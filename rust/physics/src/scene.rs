@@ -136,8 +136,6 @@ pub trait Scene: Jurisdiction {
     fn pose_of(&self, object: ObjectId) -> Option<Pose>;
     /// The player who answers for a body's contacts while `mover` moves it on this screen.
     fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId;
-    /// Whether every player sees the node.
-    fn is_public(&self, id: NodeId) -> bool;
     /// Whether the body's support may be outside this player's view.
     fn is_at_edge(&self, id: NodeId) -> bool;
     /// Whether this player has the right to simulate the body while it is unowned.

@@ -102,6 +102,10 @@ impl Jurisdiction for PhysicsScene<'_> {
         })
     }
 
+    fn is_public(&self, id: NodeId) -> bool {
+        self.state.is_in_every_view(id)
+    }
+
     fn is_scenery(&self, name: &ParentRef) -> bool {
         let is_unowned = self.state.accepted_owner(name.anchor).is_none();
         super::contacts::find(self.state, name).map_or(is_unowned, |node| {
@@ -260,10 +264,6 @@ impl Scene for PhysicsScene<'_> {
 
     fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
         self.state.cause(id, mover)
-    }
-
-    fn is_public(&self, id: NodeId) -> bool {
-        self.state.is_in_every_view(id)
     }
 
     fn is_at_edge(&self, id: NodeId) -> bool {

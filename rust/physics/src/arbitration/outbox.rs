@@ -9,8 +9,8 @@ use synced_protocol::{
     services::ContactMessage,
 };
 
-use super::referee;
-use crate::{scene::Scene, thresholds::NOTICE_TICKS};
+use super::referee::{self, Jurisdiction};
+use crate::thresholds::NOTICE_TICKS;
 
 /// The messages that are still repeated, with their remaining ticks. A reliable message would
 /// arrive after the referee's deadline if it were lost once.
@@ -39,7 +39,7 @@ impl Outbox {
     /// Adds a message for the referee, its deputy and the players of a claim.
     pub(super) fn add_for(
         &mut self,
-        scene: &impl Scene,
+        scene: &impl Jurisdiction,
         claim: &ContactClaim,
         message: &ContactMessage,
     ) {

@@ -102,6 +102,10 @@ impl Jurisdiction for Room {
         })
     }
 
+    fn is_public(&self, _: NodeId) -> bool {
+        true
+    }
+
     fn is_scenery(&self, _: &ParentRef) -> bool {
         true
     }

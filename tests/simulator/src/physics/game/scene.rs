@@ -62,6 +62,10 @@ impl Jurisdiction for Game {
         })
     }
 
+    fn is_public(&self, _: NodeId) -> bool {
+        true
+    }
+
     fn is_scenery(&self, _: &ParentRef) -> bool {
         true
     }
@@ -168,10 +172,6 @@ impl Scene for Game {
 
     fn confirmed(&self, node: NodeId, property: PropertyId) -> Option<&Value> {
         self.tree.replicated().value(PropertyKey { node, property })
-    }
-
-    fn is_public(&self, _: NodeId) -> bool {
-        true
     }
 
     fn is_at_edge(&self, _: NodeId) -> bool {
