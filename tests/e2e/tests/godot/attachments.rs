@@ -10,6 +10,12 @@ pub(crate) fn play(script: &str) -> Outcome {
     play_in(&empty_project(script)?, "tests/godot/attachments", script)
 }
 
+/// Plays where the log answers within one frame, which gives other orders of events.
+pub(crate) fn play_without_lag(project: &Path, source: &str, script: &str) -> Outcome {
+    let options = ["--fps=90", "--round-trip=0", "--loss=0"].map(String::from);
+    play_with(project, source, script, &options)
+}
+
 pub(crate) fn play_in(project: &Path, source: &str, script: &str) -> Outcome {
     play_with(project, source, script, &[])
 }
@@ -88,6 +94,13 @@ fn things_at_rest_in_sockets_are_not_visited_and_follow_their_sockets() -> Outco
 fn a_player_who_returns_does_not_turn_a_wheel_back() -> Outcome {
     in_lockstep();
     play("returning")
+}
+
+#[test]
+fn a_player_who_catches_up_within_a_frame_does_not_turn_a_wheel_back() -> Outcome {
+    in_lockstep();
+    let project = empty_project("returning-without-lag")?;
+    play_without_lag(&project, "tests/godot/attachments", "returning")
 }
 
 #[test]

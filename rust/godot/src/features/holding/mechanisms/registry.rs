@@ -32,6 +32,8 @@ pub(crate) struct Mechanisms {
     ending: Vec<Mechanism>,
     /// The nodes that the log has taken from this player since the last tick.
     lost: Vec<NodeId>,
+    /// Whether this game was behind the log in the last tick, in which it last saw its hands.
+    was_behind: bool,
     carried: CarriedParts,
     /// The hands that have let go, with the number of ticks for which they stay pinned.
     loosening: Vec<(PullingHand, u8)>,
@@ -80,7 +82,8 @@ impl Mechanisms {
     /// Follows the changes of holders. Runs in each tick, before the bodies' state machines. A game
     /// that `is_behind` the log claims nothing yet.
     pub(crate) fn update(&mut self, state: &mut SessionState, is_behind: bool) {
-        self.update_held(state, is_behind);
+        let was_behind = std::mem::replace(&mut self.was_behind, is_behind);
+        self.update_held(state, is_behind || was_behind);
         if is_behind {
             return;
         }
