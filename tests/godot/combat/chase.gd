@@ -68,3 +68,5 @@ func _reach_for_one_who_swerves() -> void:
 		_velocity = Vector3(1, 0, -1) * RUN_M_S * 1.5
 	await get_tree().create_timer(1.5).timeout
 	check("a runner who swerves escapes", _tags == 5)
+	_is_chasing = false
+	await meet()

@@ -102,6 +102,10 @@ impl Jurisdiction for PhysicsScene<'_> {
         })
     }
 
+    fn is_ending(&self, id: NodeId) -> bool {
+        self.state.lives.is_ending(id)
+    }
+
     fn is_public(&self, id: NodeId) -> bool {
         self.state.is_in_every_view(id)
     }

@@ -28,6 +28,8 @@ pub trait Jurisdiction {
     fn level(&self, level: SceneKey) -> Option<LevelEntry>;
     /// Returns `None` unless the node is in this player's view.
     fn contact_node(&self, id: NodeId) -> Option<ContactNode>;
+    /// Whether this player has proposed the end of the node's round, and the log has yet to follow.
+    fn is_ending(&self, id: NodeId) -> bool;
     /// Whether every player sees the node.
     fn is_public(&self, id: NodeId) -> bool;
     /// Whether a shot may name a collider that has no track. The name must be the collider's own

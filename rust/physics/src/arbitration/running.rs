@@ -211,7 +211,14 @@ impl Arbiter {
             }
         }
         for verdict in kept.into_iter().chain(decided.verdicts) {
-            scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
+            // In the log, it would follow this player's own restart, and count in the new round.
+            let sides = verdict.claim.sides();
+            if !sides
+                .iter()
+                .any(|side| scene.is_ending(side.collider.anchor))
+            {
+                scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
+            }
         }
     }
 

@@ -102,6 +102,10 @@ impl Jurisdiction for Room {
         })
     }
 
+    fn is_ending(&self, _: NodeId) -> bool {
+        false
+    }
+
     fn is_public(&self, _: NodeId) -> bool {
         true
     }

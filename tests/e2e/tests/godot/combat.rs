@@ -3,7 +3,7 @@
 use synced_harness::{Outcome, lockstep::in_lockstep, server};
 
 use crate::{
-    attachments::{play_in, play_with},
+    attachments::{play_in, play_with, play_without_lag},
     testing::avatar_project,
 };
 
@@ -51,6 +51,13 @@ fn a_shot_does_not_count_in_the_next_round() -> Outcome {
         "tests/godot/combat",
         "rounds",
     )
+}
+
+#[test]
+fn a_verdict_does_not_follow_its_referees_own_restart() -> Outcome {
+    in_lockstep();
+    let project = avatar_project("combat-rounds-without-lag")?;
+    play_without_lag(&project, "tests/godot/combat", "rounds")
 }
 
 #[test]

@@ -62,6 +62,10 @@ impl Jurisdiction for Game {
         })
     }
 
+    fn is_ending(&self, _: NodeId) -> bool {
+        false
+    }
+
     fn is_public(&self, _: NodeId) -> bool {
         true
     }
