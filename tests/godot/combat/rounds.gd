@@ -1,5 +1,5 @@
 extends "res://range_test.gd"
-## A player shoots in each frame until the level restarts. None of that counts in the next round.
+## A player shoots rapidly until the level restarts. None of that counts in the next round.
 
 
 func _test() -> void:

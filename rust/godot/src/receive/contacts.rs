@@ -2,7 +2,7 @@
 
 use godot::prelude::*;
 use synced_physics::Arbiter;
-use synced_protocol::contact::{ConfirmedContact, Sighting, Witness};
+use synced_protocol::contact::{ConfirmedContact, Witness};
 
 use crate::{
     scene::{attachments::sticking, contacts, physics::PhysicsScene},
@@ -18,9 +18,6 @@ pub(super) fn run(session: &SessionHandle, confirmed: &ConfirmedContact) {
             let id = side.collider.anchor;
             state.synced_node(id).is_some() || state.arbiter().remembers(id)
         });
-        // This game has restarted the level, and the log has yet to follow.
-        let is_past = |side: &&Sighting| state.lives.is_ending(side.collider.anchor);
-        let is_new = is_new && !claim.sides().iter().any(is_past);
         if is_new {
             sticking::confirm(state, claim);
         }

@@ -15,7 +15,7 @@ use super::{
     referee::{self, Jurisdiction},
     track::Tracks,
 };
-use crate::thresholds::{PREDICTIONS_MAX, REFEREE_SILENCE_MAX};
+use crate::thresholds::{PREDICTION_LIFETIME, PREDICTIONS_MAX, REFEREE_SILENCE_MAX};
 
 /// This game's work as the next referee. All times are session times.
 #[derive(Debug, Default)]
@@ -125,19 +125,18 @@ impl Unanswered {
     }
 
     /// Ends the waits that are over, and passes on the claims whose cases have ended before. A new
-    /// referee has `answer_time` to propose what it has kept.
+    /// referee has the usual time to propose what it has kept.
     pub(super) fn expire(
         &mut self,
         scene: &impl Jurisdiction,
         now: Micros,
-        answer_time: Micros,
         mut failed: impl FnMut(ContactClaim),
     ) {
         for waiting in &mut self.0 {
             if !referee::is_in_round(scene, &waiting.claim, waiting.round) {
                 waiting.until = now;
             } else if referee::of(scene, &waiting.claim) != waiting.referee {
-                waiting.until = waiting.until.min(now + answer_time);
+                waiting.until = waiting.until.min(now + PREDICTION_LIFETIME);
             }
         }
         let over = self.0.extract_if(.., |waiting| now >= waiting.until);

@@ -185,6 +185,12 @@ pub(super) fn round(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<u
         .then_some(entry.round)
 }
 
+/// Whether this player has restarted a contact's level, and the log has yet to follow.
+pub(super) fn is_ending(scene: &impl Jurisdiction, claim: &ContactClaim) -> bool {
+    let mut sides = claim.sides().into_iter();
+    sides.any(|side| scene.is_ending(side.collider.anchor))
+}
+
 /// Whether a contact still belongs to the [`round`] that it had `then`.
 pub(super) fn is_in_round(
     scene: &impl Jurisdiction,

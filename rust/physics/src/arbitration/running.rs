@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     scene::{Request, Scene},
-    thresholds::{PREDICTION_LIFETIME, STALL_MIN},
+    thresholds::STALL_MIN,
 };
 
 impl Arbiter {
@@ -179,7 +179,7 @@ impl Arbiter {
                 && claim.sides().iter().any(|side| side.player == me);
             this.predictions.confirm(claim, is_own, this.now);
         }
-        is_new
+        is_new && !referee::is_ending(scene, claim)
     }
 
     /// Returns `false` if the claim repeats a case, or exceeds the limit of cases.
@@ -212,11 +212,7 @@ impl Arbiter {
         }
         for verdict in kept.into_iter().chain(decided.verdicts) {
             // In the log, it would follow this player's own restart, and count in the new round.
-            let sides = verdict.claim.sides();
-            if !sides
-                .iter()
-                .any(|side| scene.is_ending(side.collider.anchor))
-            {
+            if !referee::is_ending(scene, &verdict.claim) {
                 scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
             }
         }
@@ -238,7 +234,6 @@ impl Arbiter {
                 fail(claim);
             }
         });
-        self.unanswered
-            .expire(scene, self.now, PREDICTION_LIFETIME, fail);
+        self.unanswered.expire(scene, self.now, fail);
     }
 }

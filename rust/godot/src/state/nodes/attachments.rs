@@ -497,9 +497,9 @@ impl Attachments {
         self.activate(id);
         self.is_sorted = false;
         let mounted = self.mounted.remove(&id)?;
-        mounted
-            .anchor()
-            .inspect(|anchor| _ = self.by_holder.remove(&(*anchor, id)));
+        if let Some(anchor) = mounted.anchor() {
+            self.by_holder.remove(&(anchor, id));
+        }
         Some(mounted)
     }
 
