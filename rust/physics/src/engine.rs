@@ -3,7 +3,7 @@
 use glam::{Mat3, Vec3};
 use synced_protocol::value::BodyState;
 
-use crate::correction::BodyOffset;
+use crate::{anchor_frame::AnchorFrame, correction::BodyOffset};
 
 /// An engine's handle of a collider, an area or another node. It differs between machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -177,6 +177,11 @@ pub trait EngineBody {
     fn passes_through(&self) -> bool;
     /// Carries out a command at once, so that later queries see its effect.
     fn execute(&mut self, command: Command);
+
+    /// What the body is jointed to after the last step, in shared space, if that can move.
+    fn anchor(&mut self) -> Option<AnchorFrame> {
+        None
+    }
 
     /// Whether the body is out of the simulation, for the game's sake or the session's.
     fn is_frozen(&self) -> bool {

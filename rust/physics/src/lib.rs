@@ -18,6 +18,7 @@
 //! Positions are in meters in shared space. Times are local unless they are called session times.
 //! All tuned values are in `thresholds.rs`.
 
+mod anchor_frame;
 mod arbitration;
 mod attachments;
 mod body;
@@ -39,6 +40,7 @@ mod thresholds;
 mod tick;
 mod tick_clock;
 
+pub use anchor_frame::AnchorFrame;
 pub use arbitration::{
     Arbiter, ColliderSpec, ColliderState, ContactNode, Convex, Favored, Forecast, Jurisdiction,
     Shape, Shot,

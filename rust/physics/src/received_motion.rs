@@ -21,6 +21,8 @@ pub enum BodyMotion {
     /// The body is moved by physics, and was just teleported. The first state with a new
     /// [`TeleportMark`] is played as this variant.
     Teleported(BodyState),
+    /// The body is moved by physics, and the state is in the frame of its moving anchor.
+    Anchored(BodyState),
     /// The body is moved by a hand or a script, and its transform is streamed like any other
     /// property.
     Held,
@@ -77,7 +79,7 @@ impl ReceivedMotion {
         });
         match motion {
             BodyMotion::Simulated(_) if is_stale => return,
-            BodyMotion::Simulated(_) | BodyMotion::Teleported(_) => {
+            BodyMotion::Simulated(_) | BodyMotion::Teleported(_) | BodyMotion::Anchored(_) => {
                 self.simulated_at = self.simulated_at.max(stamp)
             }
             BodyMotion::Held if stamp < self.simulated_at => return,
@@ -125,20 +127,23 @@ impl ReceivedMotion {
         let due = self.motions.iter();
         let due = due.take_while(|(stamp, _)| *stamp <= shown_at).count();
         let (stamp, motion) = self.motions.drain(..due).next_back()?;
-        let (BodyMotion::Simulated(state) | BodyMotion::Teleported(state)) = motion else {
+        let (BodyMotion::Simulated(state)
+        | BodyMotion::Teleported(state)
+        | BodyMotion::Anchored(state)) = motion
+        else {
             return Some(motion);
         };
         let late = (shown_at - stamp).min(EXTRAPOLATION_MAX);
         let passed = Micros((late.0 as f64 * time_scale) as u64);
         let state = extrapolated(&state, passed);
         let mark = TeleportMark::of(stamp);
-        Some(
-            if mark.is_teleport_after(std::mem::replace(&mut self.mark, mark)) {
-                BodyMotion::Teleported(state)
-            } else {
-                BodyMotion::Simulated(state)
-            },
-        )
+        let is_teleport = mark.is_teleport_after(std::mem::replace(&mut self.mark, mark));
+        Some(match motion {
+            // The anchor makes its own jumps, at another time.
+            BodyMotion::Anchored(_) => BodyMotion::Anchored(state),
+            _ if is_teleport => BodyMotion::Teleported(state),
+            _ => BodyMotion::Simulated(state),
+        })
     }
 
     /// Drops the physics states up to a session time, because this player is simulating the body.

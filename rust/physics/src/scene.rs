@@ -8,7 +8,7 @@ use synced_protocol::{
     mutation::{Mutation, ParentRef, Policy},
     simulation::SimulationClaim,
     time::Micros,
-    value::{BodyState, Value},
+    value::Value,
 };
 
 use crate::{
@@ -85,8 +85,8 @@ pub enum Request {
         at: Micros,
         /// The body's last teleport.
         mark: TeleportMark,
-        /// The pose and the velocities.
-        state: BodyState,
+        /// The pose and the velocities, in the world's frame or that of a moving anchor.
+        value: Value,
     },
 }
 

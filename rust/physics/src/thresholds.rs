@@ -189,6 +189,11 @@ pub(crate) const SETTLING_ATTEMPTS: u32 = 2;
 pub(crate) const GLIDE_RAD_S: f32 = 6.0;
 /// The same for a body on a joint, whose far end then moves at a few meters per second.
 pub(crate) const JOINTED_GLIDE_RAD_S: f32 = 2.0;
+/// An anchor that is slower than this, in m/s and in rad/s, leaves its mechanism in the world's
+/// frame. It makes a few millimeters in a round trip.
+pub(crate) const ANCHOR_STILL_M_S: f32 = 0.02;
+/// A larger change of an anchor's velocity in one tick, in m/s, is a jolt. That is 3 g at 60 Hz.
+pub(crate) const ANCHOR_JOLT_M_S: f32 = 0.5;
 /// A body that moves only locally is put back after this time. A claim would have arrived by then.
 pub(crate) const SLIP_TIME_MAX: Micros = Micros::from_millis(500);
 /// Resting bodies are put to sleep at this interval, because engines keep some of them awake.

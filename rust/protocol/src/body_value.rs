@@ -42,11 +42,45 @@ impl Value {
         }
     }
 
+    /// Whether the value is the state of a body in motion, in the world's frame or its anchor's.
+    #[must_use]
+    pub fn is_body_state(&self) -> bool {
+        matches!(self, Self::Body(_)) || BodyState::from_anchored_value(self).is_some()
+    }
+
     /// Whether both values convert to the same Variant type.
     #[must_use]
     pub fn has_type_of(&self, other: &Self) -> bool {
         let is_transform = |value: &Self| matches!(value, Self::Transform3D(_) | Self::Body(_));
         discriminant(self) == discriminant(other) || (is_transform(self) && is_transform(other))
+    }
+}
+
+impl BodyState {
+    /// Packs a state that is relative to what the body is jointed to. The type tells the frame, so
+    /// nothing takes it for a place in the world.
+    #[must_use]
+    pub fn to_anchored_value(&self) -> Value {
+        let (linear, angular) = (&self.linear_velocity, &self.angular_velocity);
+        Value::PackedFloat32Array([&self.position[..], &self.rotation, linear, angular].concat())
+    }
+
+    /// Returns `None` unless the value is a plausible result of [`Self::to_anchored_value`].
+    #[must_use]
+    pub fn from_anchored_value(value: &Value) -> Option<Self> {
+        let Value::PackedFloat32Array(numbers) = value else {
+            return None;
+        };
+        let (position, rest) = numbers.split_first_chunk()?;
+        let (rotation, rest) = rest.split_first_chunk()?;
+        let (linear_velocity, rest) = rest.split_first_chunk()?;
+        let state = Self {
+            position: *position,
+            rotation: *rotation,
+            linear_velocity: *linear_velocity,
+            angular_velocity: rest.try_into().ok()?,
+        };
+        state.is_plausible().then_some(state)
     }
 }
 

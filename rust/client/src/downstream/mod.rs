@@ -621,7 +621,7 @@ fn keep_greatest(
 fn lateness(value: &Value, before: Micros, stamp: Micros, at: Micros) -> Option<Micros> {
     match value {
         // The physics engine bridges the time between two states.
-        Value::Body(_) => Some(at.since(stamp)),
+        _ if value.is_body_state() => Some(at.since(stamp)),
         _ => is_spatial(value).then(|| at.since(before)),
     }
     .filter(|_| stamp.since(before) <= INTERPOLATION_SPAN_MAX)

@@ -80,7 +80,7 @@ impl OwnValues {
             return false;
         }
         // The physics of other players needs every state of a body, however far away it is.
-        let interval = if matches!(value, Value::Body(_)) {
+        let interval = if value.is_body_state() {
             Micros::ZERO
         } else {
             self.interval

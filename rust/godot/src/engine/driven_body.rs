@@ -2,10 +2,15 @@
 
 use glam::Vec3;
 use godot::{classes::Node, prelude::*};
-use synced_physics::{Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities};
+use synced_physics::{
+    AnchorFrame, Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities,
+};
 use synced_protocol::value::BodyState;
 
-use super::rigid_body::RigidBody;
+use super::{
+    joints::{Anchor, SEARCH_INTERVAL_TICKS},
+    rigid_body::RigidBody,
+};
 
 #[derive(Debug)]
 pub(crate) struct DrivenBody {
@@ -13,6 +18,9 @@ pub(crate) struct DrivenBody {
     id: ObjectId,
     /// The colliders that the body passes through.
     ignored: Vec<Rid>,
+    anchor: Anchor,
+    /// For how many more queries the anchor counts as known.
+    anchor_uses_left: u32,
 }
 
 impl DrivenBody {
@@ -21,11 +29,26 @@ impl DrivenBody {
             id: object_id(&body.node()),
             body,
             ignored: Vec::new(),
+            anchor: Anchor::default(),
+            anchor_uses_left: 0,
         }
     }
 
     pub(crate) const fn body(&self) -> &RigidBody {
         &self.body
+    }
+
+    /// Where the body's anchor is drawn, in shared space.
+    pub(crate) fn drawn_anchor(&self) -> AnchorFrame {
+        let mut frame = AnchorFrame::default();
+        if let RigidBody::Solid(body, ..) = &self.body {
+            frame.pose = Anchor::of(body).drawn();
+        }
+        self.to_shared(frame)
+    }
+
+    fn to_shared(&self, global: AnchorFrame) -> AnchorFrame {
+        global.converted(|state| self.body.space().inverse().state(state))
     }
 }
 
@@ -113,6 +136,14 @@ impl EngineBody for DrivenBody {
 
     fn response(&self, other: ObjectId) -> Option<Response> {
         self.body.response(node_in_tree(other)?)
+    }
+
+    fn anchor(&mut self) -> Option<AnchorFrame> {
+        if let (0, RigidBody::Solid(body, ..)) = (self.anchor_uses_left, &self.body) {
+            (self.anchor, self.anchor_uses_left) = (Anchor::of(body), SEARCH_INTERVAL_TICKS);
+        }
+        self.anchor_uses_left = self.anchor_uses_left.saturating_sub(1);
+        Some(self.to_shared(self.anchor.simulated()?))
     }
 
     fn passes_through(&self) -> bool {

@@ -5,16 +5,22 @@ use std::{cell::Cell, rc::Rc};
 use godot::{
     builtin::math::ApproxEq,
     classes::{
-        PhysicsServer3D, ProjectSettings, RigidBody3D,
+        PhysicsBody3D, PhysicsServer3D, ProjectSettings, RigidBody3D,
         physics_server_3d::{BodyDampMode, BodyMode, BodyParameter, BodyState},
     },
     prelude::*,
 };
+use synced_physics::{AnchorFrame, Velocities};
+use synced_protocol::input::Pose;
 
-use super::{physics_interpolation, shapes};
+use super::{math, physics_interpolation, shapes};
 
 /// A larger mechanism counts as fixed beyond this many bodies, which bounds the search.
 const PARTS_MAX: usize = 64;
+/// A body that is this many times as heavy as a part carries that, as a car does its door.
+const VEHICLE_MASS_RATIO: f32 = 10.0;
+/// Joints have no signal for a change, so they are searched again after this many ticks.
+pub(crate) const SEARCH_INTERVAL_TICKS: u32 = 15;
 /// A longer step of a body, in meters, is a teleport.
 const JUMP_M: f32 = 0.5;
 
@@ -67,23 +73,71 @@ pub(crate) fn stiffen(body: &Gd<Node3D>) {
     }
 }
 
-/// Returns a body and all that its joints lead to, and whether one ends at something fixed.
+/// What a mechanism is fixed to. It has no body if it cannot move, like the world.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Anchor(Option<Gd<PhysicsBody3D>>);
+
+impl Anchor {
+    /// The anchor on which all games agree, whoever holds or owns the bodies.
+    pub(super) fn of(body: &Gd<RigidBody3D>) -> Self {
+        if of(&body.clone().upcast()).is_empty() {
+            return Self::default();
+        }
+        let heavy_kg = VEHICLE_MASS_RATIO * body.get_mass();
+        let is_fixed =
+            |part: &Gd<RigidBody3D>| part.is_freeze_enabled() || part.get_mass() >= heavy_kg;
+        search(body, is_fixed).1.unwrap_or_default()
+    }
+
+    fn body(&self) -> Option<&Gd<PhysicsBody3D>> {
+        let body = self.0.as_ref();
+        body.filter(|body| body.is_instance_valid() && body.is_inside_tree())
+    }
+
+    /// The global pose at which the anchor is drawn.
+    pub(crate) fn drawn(&self) -> Pose {
+        let body = self.body();
+        body.map_or_else(Pose::default, |body| {
+            math::pose(body.get_global_transform())
+        })
+    }
+
+    /// The global state in the physics server, which is that of the last step.
+    pub(crate) fn simulated(&self) -> Option<AnchorFrame> {
+        let (rid, mut server) = (self.body()?.get_rid(), PhysicsServer3D::singleton());
+        let is_simulated = server.body_get_space(rid).is_valid();
+        let state = is_simulated.then(|| server.body_get_direct_state(rid))??;
+        Some(AnchorFrame {
+            pose: math::pose(state.get_transform()),
+            velocities: Velocities {
+                linear: math::vec3(state.get_velocity_at_local_position(Vector3::ZERO)),
+                angular: math::vec3(state.get_angular_velocity()),
+            },
+            is_kinematic: !self.body()?.is_class("RigidBody3D"),
+        })
+    }
+}
+
+/// Returns a body and all that its joints lead to, and the nearest fixed thing at which one ends.
 pub(crate) fn search(
     body: &Gd<RigidBody3D>,
     is_fixed: impl Fn(&Gd<RigidBody3D>) -> bool,
-) -> (Vec<Gd<RigidBody3D>>, bool) {
-    let (mut parts, mut is_anchored, mut visited) = (vec![body.clone()], false, 0);
+) -> (Vec<Gd<RigidBody3D>>, Option<Anchor>) {
+    let (mut parts, mut anchor, mut visited) = (vec![body.clone()], None, 0);
     while let Some(part) = parts.get(visited).cloned() {
         for neighbor in neighbors(&part.upcast()) {
-            match neighbor.and_then(|neighbor| neighbor.try_cast().ok()) {
+            match neighbor.clone().and_then(|end| end.try_cast().ok()) {
                 Some(known) if parts.contains(&known) => {}
                 Some(new) if parts.len() < PARTS_MAX && !is_fixed(&new) => parts.push(new),
-                _ => is_anchored = true,
+                _ => {
+                    let movable = neighbor.filter(|end| end.get_class() != "StaticBody3D");
+                    anchor.get_or_insert(Anchor(movable.and_then(|end| end.try_cast().ok())));
+                }
             }
         }
         visited += 1;
     }
-    (parts, is_anchored)
+    (parts, anchor)
 }
 
 /// Whether a body is in a physics space. A disabled one is not.
@@ -156,10 +210,10 @@ impl Dragged {
             return Self::default();
         };
         PhysicsServer3D::singleton().body_set_mode(body.get_rid(), BodyMode::KINEMATIC);
-        let (bodies, is_anchored) = search(&body, |part| part.is_freeze_enabled());
+        let (bodies, anchor) = search(&body, |part| part.is_freeze_enabled());
         Self {
             nested: NestedParts::of(&bodies),
-            bodies: if is_anchored { Vec::new() } else { bodies },
+            bodies: if anchor.is_some() { Vec::new() } else { bodies },
         }
     }
 

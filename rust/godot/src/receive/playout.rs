@@ -7,12 +7,7 @@ use godot::{
     prelude::*,
 };
 use synced_physics::{BodyOffset, NodeOwnership};
-use synced_protocol::{
-    id::NodeId,
-    input::InputFrame,
-    time::Micros,
-    value::{BodyState, Value},
-};
+use synced_protocol::{id::NodeId, input::InputFrame, time::Micros, value::BodyState};
 
 use crate::{
     engine::{
@@ -163,10 +158,10 @@ impl PlayoutPass {
             }
             let times = state.clock.shown_at(stream.sender());
             if let Some(value) = stream.play(state.clock.stream_time(stream.node(), times)) {
-                if let Value::Body(sample) = value {
+                if stream.is_body() && value.is_body_state() {
                     let body = state.scene.alive(stream.node()).and_then(SceneNode::body);
                     self.bodies
-                        .extend(body.map(|body| (body.engine_body(), sample)));
+                        .extend(body.and_then(|body| body.recorded(&value)));
                     continue;
                 }
                 let is_plain = !is_displaced || stream.target().converted().is_none();

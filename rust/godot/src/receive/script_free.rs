@@ -2,7 +2,12 @@
 
 use synced_client::event::SessionEvent;
 use synced_physics::{BodyEvent, BodyMotion};
-use synced_protocol::{id::NodeId, time::Micros, value::Value, view::Location};
+use synced_protocol::{
+    id::NodeId,
+    time::Micros,
+    value::{BodyState, Value},
+    view::Location,
+};
 
 use crate::{
     scene::{attachments, audience},
@@ -139,7 +144,7 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
     };
     let senders = [false, true].map(|is_body| node.sender_of(is_body).unwrap_or_default());
     // The former simulator does not know of the touch yet.
-    if matches!(value, Value::Body(_))
+    if value.is_body_state()
         && node
             .ownership()
             .is_some_and(|ownership| ownership.announcer().is_some())
@@ -159,8 +164,14 @@ fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: V
         state.arrivals.streamed(at.node, stamp);
     }
     // A recording's bodies are not simulated, and play their states like any other value.
-    let motion = if let (&Value::Body(body), false) = (&value, state.connection.is_replaying()) {
-        BodyMotion::Simulated(body)
+    let simulated = match value {
+        Value::Body(body) => Some(BodyMotion::Simulated(body)),
+        _ => BodyState::from_anchored_value(&value)
+            .filter(|_| is_body)
+            .map(BodyMotion::Anchored),
+    };
+    let motion = if let Some(motion) = simulated.filter(|_| !state.connection.is_replaying()) {
+        motion
     } else {
         if let Some(live) = property.live_mut() {
             live.left_to_others();

@@ -339,10 +339,10 @@ impl Scene for PhysicsScene<'_> {
                 property,
                 at,
                 mark,
-                state: motion,
+                value,
             } => {
                 if let Some(channel) = state.connection.channel() {
-                    channel.set_live_marked(node, property, at, mark, Value::Body(motion));
+                    channel.set_live_marked(node, property, at, mark, value);
                 }
                 if let Some(node) = state.scene.get_mut(node) {
                     node.outdate_live(SyncedProperty::is_body);

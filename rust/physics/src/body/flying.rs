@@ -217,7 +217,7 @@ impl Body {
         };
         let (stamp, remote) = match next {
             None => return Some(Intake::Nothing),
-            Some((_, BodyMotion::Teleported(_))) => return None,
+            Some((_, BodyMotion::Teleported(_) | BodyMotion::Anchored(_))) => return None,
             Some((_, BodyMotion::Held)) => {
                 return filter
                     .flies_to(flying.caught_at?, 1.0)

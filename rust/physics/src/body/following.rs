@@ -31,6 +31,14 @@ impl Body {
         } else {
             self.received.take_until(step.shown_at, time_scale)
         };
+        let motion = match motion {
+            // The joint may be freed or created a little earlier here.
+            Some(BodyMotion::Anchored(state)) => {
+                let anchor = step.engine.anchor();
+                anchor.map(|anchor| BodyMotion::Simulated(anchor.to_world(&state)))
+            }
+            motion => motion,
+        };
         if motion.is_some() {
             (self.arrival, self.knows_motion) = (Arrival::Complete, true);
         }
@@ -66,7 +74,7 @@ impl Body {
                 self.jump_to(&remote, BodyOffset::between(&local, &remote), step);
             }
             None if !self.motion.is_moving() && self.received.is_empty() => return false,
-            None => {}
+            Some(BodyMotion::Anchored(_)) | None => {}
         }
         self.correct(step);
         // Only now, because the first state may be far from where the body was.

@@ -29,6 +29,7 @@ use self::{
     states::{Arrival, Motion, Restraint},
 };
 use crate::{
+    anchor_frame::JoltGuard,
     attachments::Role,
     contacts::{Action, ImpactMeter, LocalPushes},
     correction::{BodyCorrection, BodyOffset},
@@ -93,7 +94,7 @@ pub enum BodyEvent {
     Taken,
     /// An attachment places the body, until [`Body::change_role`] ends that.
     Seated,
-    /// A hand pulls the body on a joint, or is about to. That lasts until a holder places it.
+    /// A hand or a moving anchor pulls the body on a joint. That lasts until a holder places it.
     Jointed,
     /// This player has teleported the body.
     Teleported,
@@ -157,6 +158,7 @@ pub struct Body {
     correction: BodyCorrection,
     /// How far a vehicle on this screen is ahead of the one in the mover's stream, in seconds.
     ride_lead_s: Option<f32>,
+    jolts: JoltGuard,
     rest: RestDetector,
     priority: SendPriority,
     /// The body's last teleport since this player began to simulate it.
@@ -242,6 +244,7 @@ impl Body {
             received: ReceivedMotion::default(),
             correction: BodyCorrection::default(),
             ride_lead_s: None,
+            jolts: JoltGuard::default(),
             rest: RestDetector::default(),
             priority: SendPriority::default(),
             mark: TeleportMark::default(),
@@ -286,8 +289,10 @@ impl Body {
                 stamp,
                 motion,
             } => {
-                if let BodyMotion::Simulated(state) = &motion {
-                    self.pushes.received(state);
+                match &motion {
+                    BodyMotion::Simulated(state) => self.pushes.received(state),
+                    BodyMotion::Anchored(_) => self.correction.set_jointed(true),
+                    BodyMotion::Teleported(_) | BodyMotion::Held => {}
                 }
                 self.received.set_sender(sender);
                 self.received.push(stamp, motion);
@@ -429,6 +434,7 @@ impl Body {
 
     /// Moves the body on by one tick, after it was sensed.
     pub(crate) fn step(&mut self, step: &mut Step<'_>) -> Option<Need> {
+        self.undo_jolt(step);
         self.note_launch(step);
         let mover = self.mover;
         let need = match mover {

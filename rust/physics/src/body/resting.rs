@@ -22,6 +22,11 @@ impl Body {
         let tick = step.tick;
         // Putting the body to sleep at its confirmed pose would cancel a push.
         let is_pushed = self.mover == Mover::Nobody && self.pushes.is_new(tick.now);
+        if self.is_awake() && self.is_taken_along(step) {
+            // The anchor has left the confirmed pose behind.
+            self.leave_rest();
+            return Some(Need::Simulator);
+        }
         if self.motion.is_misplaced() {
             if is_pushed && self.is_dynamic() {
                 return Some(Need::Simulator);
@@ -51,6 +56,11 @@ impl Body {
         }
         self.correction.moved();
         Some(Need::Simulator)
+    }
+
+    fn is_taken_along(&self, step: &mut Step<'_>) -> bool {
+        let anchor = step.engine.anchor();
+        anchor.is_some_and(|anchor| anchor.moves(self.state(step.engine).position.into()))
     }
 
     /// Lets a resting body be awake for a tick, or gives it its exact pose if it `may_sleep`. An

@@ -1,4 +1,4 @@
-//! Keeps a body that a passenger has released in its place in the vehicle.
+//! Keeps a body in its place in a vehicle: one on a joint, and one that a passenger has released.
 //!
 //! The passenger's game shows the vehicle late, and its stream arrives later still. Other games
 //! therefore add the way that the vehicle makes in that time.
@@ -8,12 +8,26 @@ use synced_protocol::value::BodyState;
 
 use super::{Body, Restraint};
 use crate::{
+    correction::BodyOffset,
+    engine::Command,
     received_motion::BodyMotion,
     thresholds::{FAST_M_S, LEAD_MAX_S, NEAR_M},
     tick::Step,
 };
 
 impl Body {
+    /// Returns a part of a mechanism to its place if its anchor has stopped or leaped.
+    pub(super) fn undo_jolt(&mut self, step: &mut Step<'_>) {
+        let anchor = (self.is_awake() || self.is_pulled()).then(|| step.engine.anchor());
+        let now = anchor.flatten().map(|anchor| (anchor, step.engine.state()));
+        if let Some((restored, (_, state))) = self.jolts.check(now).zip(now) {
+            step.engine
+                .execute(Command::SetVelocities((&restored).into()));
+            self.jump = Some(BodyOffset::between(&state, &restored));
+            self.sensed.state = self.sensed.state.map(|_| restored);
+        }
+    }
+
     /// Measures how far the first state of a released body is behind the hand on this screen.
     pub(super) fn detect_ride(&mut self, step: &Step<'_>) {
         if self.restraint == Some(Restraint::Stream)

@@ -486,15 +486,23 @@ impl PhysicsPass {
 }
 
 fn stream(scene: &mut impl Scene, node: NodeId, at: Micros, state: BodyState) {
-    if let Some(BodyMut { body, .. }) = scene.body(node) {
+    if let Some(BodyMut { body, engine, .. }) = scene.body(node) {
         body.priority().sent();
+        let anchor = engine.anchor();
+        let value = match anchor.filter(|anchor| anchor.moves(state.position.into())) {
+            Some(anchor) => {
+                body.handle(BodyEvent::Jointed);
+                anchor.relative(&state).to_anchored_value()
+            }
+            None => Value::Body(state),
+        };
         let (property, mark) = (body.config().property, body.mark());
         scene.send(Request::Stream {
             node,
             property,
             at,
             mark,
-            state,
+            value,
         });
     }
 }

@@ -30,7 +30,7 @@ use synced_protocol::{
     scene_file::LevelName,
     simulation::Simulator,
     time::Micros,
-    value::Value,
+    value::{BodyState, Value},
     versions::Format,
     view::{Location, Sight, VisibilityChange},
 };
@@ -312,7 +312,7 @@ impl World {
         property.is_some_and(|property| match (property.lane(), value) {
             (Lane::Confirmed | Lane::Spawn, _) => false,
             (Lane::Body, Value::Body(motion)) => motion.is_plausible(),
-            (Lane::Body, _) if Offset::from_value(value).is_some() => true,
+            (Lane::Body, _) if is_relative(value) => true,
             (Lane::Body | Lane::Live, _) => property.accepts(value),
         })
     }
@@ -616,7 +616,7 @@ impl World {
                             && self.accepts_live(node.id(), final_value.property, value)
                     }
                 };
-                let is_offset = Offset::from_value(&final_value.value).is_some()
+                let is_offset = is_relative(&final_value.value)
                     && !final_value.value.has_type_of(property.value());
                 is_sent && !is_offset && property.version() <= final_value.newer_than
             })
@@ -825,4 +825,9 @@ impl World {
 /// The ids of the scenes that a player can spawn.
 const fn ids_of(player: PlayerId) -> RangeInclusive<NodeId> {
     NodeId::spawned(player, 0)..=NodeId::spawned(player, NodeId::FIRST_MIRROR_COUNTER - 1)
+}
+
+/// Whether a streamed value places a node relative to its holder or its anchor.
+fn is_relative(value: &Value) -> bool {
+    Offset::from_value(value).is_some() || BodyState::from_anchored_value(value).is_some()
 }

@@ -13,7 +13,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::Pose,
     time::Micros,
-    value::Value,
+    value::{BodyState, Value},
 };
 use synced_transport::clock;
 
@@ -257,7 +257,8 @@ pub(crate) fn receive(
         }
         return true;
     }
-    match value {
+    let anchored = BodyState::from_anchored_value(value).map(Value::Body);
+    match anchored.as_ref().unwrap_or(value) {
         Value::Body(body) => {
             let is_put_down = Vec3::from(body.linear_velocity).length() < PUT_DOWN_M_S;
             let lead = if is_put_down {

@@ -6,7 +6,12 @@ use synced_physics::{
     Body, BodyConfig, BodyEvent, BodyMut, BodyOffset, Mode, Mover, NodeOwnership, Placement, Role,
     Velocities, lost_motion,
 };
-use synced_protocol::{id::PropertyId, mutation::Lane, time::Micros, value::BodyState};
+use synced_protocol::{
+    id::PropertyId,
+    mutation::Lane,
+    time::Micros,
+    value::{BodyState, Value},
+};
 
 use super::replication_config::ReplicationConfig;
 use crate::engine::{
@@ -58,6 +63,15 @@ impl SharedBody {
 
     pub(crate) fn engine_body(&self) -> RigidBody {
         self.engine.body().clone()
+    }
+
+    /// The body with the shared state that a recording's value stands for.
+    pub(crate) fn recorded(&self, value: &Value) -> Option<(RigidBody, BodyState)> {
+        let state = match value {
+            Value::Body(state) => *state,
+            _ => (self.engine.drawn_anchor()).to_world(&BodyState::from_anchored_value(value)?),
+        };
+        Some((self.engine_body(), state))
     }
 
     pub(super) fn with<'a>(&'a mut self, ownership: &'a mut NodeOwnership) -> BodyMut<'a> {

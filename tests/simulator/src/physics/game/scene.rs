@@ -231,10 +231,10 @@ impl Scene for Game {
                 property,
                 at,
                 mark,
-                state,
+                value,
             } => self
                 .channel
-                .set_live_marked(node, property, at, mark, Value::Body(state)),
+                .set_live_marked(node, property, at, mark, value),
         }
     }
 }

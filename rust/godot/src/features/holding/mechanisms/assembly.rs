@@ -4,15 +4,18 @@ use godot::{classes::RigidBody3D, prelude::*};
 use synced_physics::Arm;
 use synced_protocol::id::{NodeId, PlayerId};
 
-use crate::{engine::joints, state::SessionState};
+use crate::{
+    engine::joints::{self, Anchor},
+    state::SessionState,
+};
 
 /// The bodies that can move when a hand pulls one of them.
 #[derive(Debug)]
 pub(super) struct Assembly {
     /// The body at which the search has begun comes first.
     parts: Vec<Gd<RigidBody3D>>,
-    /// Whether a joint leads to something that the hands cannot move.
-    is_anchored: bool,
+    /// `None` unless a joint leads to something that the hands cannot move.
+    anchor: Option<Anchor>,
 }
 
 impl Assembly {
@@ -25,7 +28,7 @@ impl Assembly {
                     .is_some_and(|mounted| mounted.role.is_suspended() || mounted.role.is_placed())
         };
         let whole = Self::search(body, is_fixed);
-        if whole.is_anchored {
+        if whole.anchor.is_some() {
             return whole;
         }
         // A lever must not take a vehicle from its driver.
@@ -38,15 +41,19 @@ impl Assembly {
     }
 
     fn search(body: &Gd<RigidBody3D>, is_fixed: impl Fn(&Gd<RigidBody3D>) -> bool) -> Self {
-        let (parts, is_anchored) = joints::search(body, is_fixed);
-        Self { parts, is_anchored }
+        let (parts, anchor) = joints::search(body, is_fixed);
+        Self { parts, anchor }
     }
 
     /// Whether a hand pulls the first body. It carries the heaviest part of a loose assembly
     /// instead, such as the handle of a flail.
     pub(super) fn is_pulled(&self) -> bool {
         let (held, others) = (&self.parts[0], &self.parts[1..]);
-        self.is_anchored || others.iter().any(|part| part.get_mass() >= held.get_mass())
+        self.anchor.is_some() || others.iter().any(|part| part.get_mass() >= held.get_mass())
+    }
+
+    pub(super) fn anchor(&self) -> Anchor {
+        self.anchor.clone().unwrap_or_default()
     }
 
     pub(super) fn stiffen(&self) {
@@ -57,7 +64,7 @@ impl Assembly {
 
     /// Moves all parts by a global transform, unless they are fixed to something.
     pub(super) fn jump(&self, by: Transform3D) {
-        if !self.is_anchored {
+        if self.anchor.is_none() {
             joints::jump(&self.parts, by);
         }
     }
@@ -69,7 +76,7 @@ impl Assembly {
     /// The strength of a hand on one of the bodies.
     pub(super) fn arm(&self, held: &Gd<RigidBody3D>) -> Arm {
         let total_kg = self.parts.iter().map(|part| part.get_mass()).sum();
-        Arm::new(held.get_mass(), total_kg, self.is_anchored)
+        Arm::new(held.get_mass(), total_kg, self.anchor.is_some())
     }
 
     pub(super) fn nested(&self) -> joints::NestedParts {

@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 
 use crate::engine::{
-    joints::PinnedMass,
+    joints::{Anchor, PinnedMass},
     math::{self, vec3, vector3},
 };
 
@@ -37,6 +37,8 @@ pub(super) struct PullingHand {
     body: Gd<RigidBody3D>,
     arm: Arm,
     mass: PinnedMass,
+    anchor: Anchor,
+    /// In the anchor's frame, because the ticks move a vehicle and the frames move a hand.
     track: HandTrack,
     /// The grip's global velocity in the last pull, and the change that the hand has asked for.
     last_velocity: Vec3,
@@ -44,13 +46,20 @@ pub(super) struct PullingHand {
 }
 
 impl PullingHand {
-    pub(super) fn new(key: HandKey, body: &Gd<RigidBody3D>, grip: Grip, arm: Arm) -> Self {
+    pub(super) fn new(
+        key: HandKey,
+        body: &Gd<RigidBody3D>,
+        grip: Grip,
+        arm: Arm,
+        anchor: Anchor,
+    ) -> Self {
         Self {
             key,
             body: body.clone(),
             arm,
             mass: PinnedMass::new(body, vector3(grip.offset.inverse().position), arm.mass_kg),
-            track: HandTrack::new(grip.holder),
+            track: HandTrack::new(anchor.drawn().inverse() * grip.holder),
+            anchor,
             last_velocity: Vec3::ZERO,
             last_change: Vec3::ZERO,
         }
@@ -68,8 +77,18 @@ impl PullingHand {
         self.mass.is_pinned()
     }
 
-    pub(super) const fn track(&mut self) -> &mut HandTrack {
-        &mut self.track
+    pub(super) const fn anchor(&self) -> &Anchor {
+        &self.anchor
+    }
+
+    pub(super) fn slack_m(&self) -> f32 {
+        self.track.slack_m()
+    }
+
+    /// See [`HandTrack::record`]. The pose is global.
+    pub(super) fn record(&mut self, pose: Pose, seconds: f32, delay_s: f32) -> Option<Pose> {
+        let relative = self.anchor.drawn().inverse() * pose;
+        self.track.record(relative, seconds, delay_s)
     }
 
     pub(super) const fn body(&self) -> &Gd<RigidBody3D> {
@@ -91,9 +110,10 @@ impl PullingHand {
             linear: vec3(state.get_velocity_at_local_position(lever)),
             angular: vec3(state.get_angular_velocity()),
         };
+        let anchor = self.anchor.simulated().unwrap_or_default();
         Some(Pull {
             arm: self.arm,
-            hand: self.track.next_tick(seconds),
+            hand: anchor.carry(self.track.next_tick(seconds)),
             grip: (grip, velocities),
             slack_m,
         })

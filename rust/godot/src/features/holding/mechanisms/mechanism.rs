@@ -123,7 +123,7 @@ impl Mechanism {
         let mut has_jumped = false;
         for hand in self.hands.iter_mut().filter(|hand| hand.is_pinned()) {
             if let Some((_, grip)) = found.iter().find(|(key, _)| *key == hand.key())
-                && let Some(jump) = hand.track().record(grip.holder, seconds, delay_s)
+                && let Some(jump) = hand.record(grip.holder, seconds, delay_s)
                 && !std::mem::replace(&mut has_jumped, true)
                 && is_alone
             {
@@ -153,8 +153,8 @@ impl Mechanism {
 
     /// Sets the forces of the next step. `pulls` is an empty buffer.
     pub(super) fn pull(&mut self, me: PlayerId, seconds: f32, pulls: &mut Vec<Pull>) {
-        let own = self.hands.iter_mut().filter(|hand| hand.key().player == me);
-        let slack_m = own.map(|hand| hand.track().slack_m()).fold(0.0, f32::max);
+        let own = self.hands.iter().filter(|hand| hand.key().player == me);
+        let slack_m = own.map(|hand| hand.slack_m()).fold(0.0, f32::max);
         pulls.extend(self.hands.iter_mut().map_while(|hand| {
             hand.sense(
                 seconds,

@@ -17,9 +17,6 @@ use crate::{
     state::{Holder, HolderChange, SessionHandle, SessionState},
 };
 
-/// Joints have no signal for a change, so they are searched again after this many ticks.
-const SEARCH_INTERVAL_TICKS: u32 = 15;
-
 /// Jolt begins a step with the impulses of the last one. Without the hand, a joint's limit would
 /// then kick the body away, so the force fades over this many ticks.
 const LOOSENING_TICKS: u8 = 8;
@@ -107,7 +104,7 @@ impl Mechanisms {
                 hand.is_pinned() && self.found.iter().any(|(key, _)| *key == hand.key())
             });
         self.ticks_since_search += 1;
-        if !is_current || self.ticks_since_search >= SEARCH_INTERVAL_TICKS {
+        if !is_current || self.ticks_since_search >= joints::SEARCH_INTERVAL_TICKS {
             self.regroup(state, is_behind);
         }
         self.held
@@ -176,13 +173,13 @@ impl Mechanisms {
                 assemblies.push(assembly);
                 assemblies.len() - 1
             });
-            let arm = assemblies[index].arm(&body);
+            let (arm, anchor) = (assemblies[index].arm(&body), assemblies[index].anchor());
             let same = known
                 .iter()
-                .position(|hand| hand.key() == key && hand.arm() == arm);
+                .position(|hand| (hand.key(), hand.arm(), hand.anchor()) == (key, arm, &anchor));
             self.held[index].add_hand(match same {
                 Some(same) => known.swap_remove(same),
-                None => PullingHand::new(key, &body, grip, arm),
+                None => PullingHand::new(key, &body, grip, arm, anchor),
             });
         }
         known.retain(|hand| {

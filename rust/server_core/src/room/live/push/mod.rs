@@ -86,9 +86,10 @@ impl ValuePush {
         let accept = |mut update: ValueUpdate<'_>, value: Value| {
             update.name.player = sender.map_or(update.name.player, |(_, player)| player);
             (count, bytes) = (count + 1, bytes + value.memory_bytes());
-            let subject = match value {
-                Value::Body(_) => Subject::Body,
-                _ => Subject::Other,
+            let subject = if value.is_body_state() {
+                Subject::Body
+            } else {
+                Subject::Other
             };
             if admit(update.name, update.stamp, value) {
                 self.arrivals
