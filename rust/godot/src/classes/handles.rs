@@ -88,6 +88,10 @@ impl NodeClass for Gd<SyncedNode> {
         self.bind().carries_over()
     }
 
+    fn first_transform(&self) -> Option<Transform3D> {
+        self.bind().first_transform
+    }
+
     fn mark_despawned(&self) {
         self.clone().bind_mut().mark_despawned();
     }

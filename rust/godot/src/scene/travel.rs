@@ -13,7 +13,7 @@ use synced_protocol::{
 use synced_scene::LifeEvent;
 use synced_transport::clock;
 
-use super::attachments::{self, holders};
+use super::attachments::{self, holders, whole};
 use crate::{
     engine::hierarchy::{self, path_from_root, self_and_ancestors},
     state::{Journey, OptimisticChange, Origin, Proposal, SessionHandle, SessionState, Stage},
@@ -34,12 +34,16 @@ pub(crate) fn followed_player(state: &SessionState, id: NodeId) -> Option<Player
         let spawner = state.replicated.get(id).and_then(|node| node.scene());
         !id.is_part() && spawner.is_none_or(|(spawner, _)| spawner.within == NodeId::ROOT)
     };
-    let ((top, held), anchor) = (top_of(id)?, state.replicated.get(id)?.spawn().parent.anchor);
-    (state.attachments.shown(id).is_some()
-        && can_move(id)
-        && can_move(top)
-        && top_of(anchor).is_none())
-    .then_some(held.mount.player)
+    let lead = match state.attachments.shown(id) {
+        Some(_) => (whole::of(state, id)? == id).then_some(id)?,
+        None => whole::lead(state, id)?,
+    };
+    let ((top, held), anchor) = (
+        top_of(lead)?,
+        state.replicated.get(id)?.spawn().parent.anchor,
+    );
+    (can_move(id) && (top == lead || can_move(whole::of(state, top)?)) && top_of(anchor).is_none())
+        .then_some(held.mount.player)
 }
 
 /// Whether a node has a `SyncedGrab` with `stay_in_level`.
@@ -100,10 +104,27 @@ pub(super) fn prepare(
     {
         return None;
     }
-    let journey = origin(state, &root.get_parent()?)
-        .and_then(|origin| plan(state, id, Stage::Leaving(origin.into())));
+    let is_own = followed_player(state, id) == Some(state.connection.me());
+    let lead = whole::lead(state, id).filter(|_| is_own && state.attachments.shown(id).is_none());
+    let held = lead.unwrap_or(id);
+    let stage = origin(state, &root.get_parent()?).map(|origin| Stage::Leaving(origin.into()));
+    let journeys = stage.and_then(|stage| match lead {
+        None => Some(vec![plan(state, id, stage)?]),
+        Some(part) => {
+            let within = plan(state, part, Stage::Within)?;
+            let around = Journey {
+                id,
+                stage,
+                lead,
+                ..within.clone()
+            };
+            Some(vec![within, around])
+        }
+    });
     let (home, root) = (state.roots.to_session(&path_from_root(root)), root.clone());
-    let is_left = must_stay(&root) && followed_player(state, id) == Some(state.connection.me());
+    let held_root = state.attachments.mounted(held).filter(|_| held != id);
+    let is_left = is_own
+        && must_stay(&held_root.map_or_else(|| root.clone(), |part| part.root.clone().upcast()));
     Some(move |state: &mut SessionState| {
         keep_ids(state, id, &root, &home);
         state.note(LifeEvent::Parked {
@@ -111,13 +132,15 @@ pub(super) fn prepare(
             root: root.clone().into(),
         });
         if is_left {
-            state.attachments.entry(id).take_off(true);
-        } else if let Some(journey) = &journey {
-            stow(state, id, journey.clone());
-        } else {
-            return;
+            state.attachments.entry(held).take_off(true);
+            attachments::send(state, &[held], Proposal::default());
+        } else if let Some(journeys) = &journeys {
+            let ids = Vec::from_iter(journeys.iter().map(|journey| journey.id));
+            journeys
+                .iter()
+                .for_each(|journey| stow(state, journey.id, journey.clone()));
+            attachments::send(state, &ids, Proposal::default());
         }
-        attachments::send(state, &[id], Proposal::default());
     })
 }
 
@@ -150,13 +173,15 @@ pub(crate) fn plan(state: &SessionState, id: NodeId, stage: Stage) -> Option<Jou
         });
     }
     let is_carried = |held: &&Attachment| {
-        matches!(stage, Stage::ChangingRoom) || held.travels && held.mount.player == me
+        matches!(stage, Stage::ChangingRoom | Stage::Within)
+            || held.travels && held.mount.player == me
     };
     Some(Journey {
         id,
         attachment: machine.shown().filter(is_carried)?.clone(),
         key: state.attachments.mounted(id)?.key.clone(),
         resumer: None,
+        lead: None,
         stage,
     })
 }

@@ -8,8 +8,9 @@ use crate::{
     engine::hierarchy,
     receive::{answers, nodes},
     scene::{
-        attachments::rescue, authored, binding, declaration, deferred, departure, instantiate,
-        pool, report, returning, travel, view,
+        attachments::{rescue, whole},
+        authored, binding, declaration, deferred, departure, instantiate, pool, report, returning,
+        travel, view,
     },
     send::{propose, written},
     state::{SessionHandle, SessionState},
@@ -35,10 +36,7 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
             Some(id) => instantiate::follow_parent(session, id, &mut Gd::clone(&root), &parent),
             None => instantiate::reparent_here(session, &mut Gd::clone(&root), &parent),
         },
-        TreeCommand::Add { root, parent } => Gd::clone(&parent)
-            .add_child_ex(&*root)
-            .force_readable_name(true)
-            .done(),
+        TreeCommand::Add { root, parent } => whole::add(session, &root, &parent),
         TreeCommand::Rehome(id) => rehome(session, id),
         TreeCommand::Hide(id) => view::conceal(session, id),
         TreeCommand::Show(id) => {

@@ -235,7 +235,11 @@ pub(super) fn take_over_part<G: Game>(game: &mut G, id: NodeId) {
             .parked_ids()
             .find(|former| former.as_part_of(scene.node) == id)
     });
-    if let Some(root) = former.and_then(|former| give_up(game, former)) {
+    if let Some(former) = former
+        && let Some(root) = give_up(game, former)
+    {
+        game.rename(former, id);
+        game.replicated_mut().reattach(id);
         game.lives_mut().set(id, Life::Parked { root, home: None });
     }
 }

@@ -110,6 +110,25 @@ fn a_stone_falls_off_a_taken_board_and_a_slide_stays_on_its_pistol() -> Outcome 
     play_on("supports", "GodotPhysics3D")
 }
 
+#[test]
+fn a_passenger_works_mechanisms_on_a_train_and_on_a_driven_cart() -> Outcome {
+    in_lockstep();
+    play_on("riding", "Jolt Physics")
+}
+
+#[test]
+fn long_frames_throw_no_mechanism_about_on_its_vehicle() -> Outcome {
+    in_lockstep();
+    let (project, options) = (empty_project("riding-hitches")?, ["--hitches".to_owned()]);
+    play_with(&project, "tests/godot/attachments", "riding", &options)
+}
+
+#[test]
+fn jointed_things_travel_whole() -> Outcome {
+    in_lockstep();
+    play_on("jointed_travel", "Jolt Physics")
+}
+
 fn play_on(script: &str, engine: &str) -> Outcome {
     let project = empty_project(&format!("{script}-{}", engine.replace(' ', "")))?;
     let settings = format!("[physics]\n3d/physics_engine={engine:?}\n");

@@ -1,7 +1,7 @@
 //! `SyncedNode`: entering and leaving the tree, and its configuration warnings.
 
 use godot::{
-    classes::{Node, notify::NodeNotification},
+    classes::{Node, RigidBody3D, notify::NodeNotification},
     prelude::*,
 };
 use synced_protocol::{
@@ -146,6 +146,9 @@ impl SyncedNode {
             return Err(fault);
         }
         self.finish_authoring();
+        if let (None, Ok(body)) = (self.first_transform, root.clone().try_cast::<RigidBody3D>()) {
+            self.first_transform = Some(body.get_transform());
+        }
         if let Some(fault) = self.role_fault() {
             report::error(&self.to_gd(), &fault);
         }

@@ -8,6 +8,7 @@ mod requests;
 pub(crate) mod rescue;
 pub(crate) mod resting;
 pub(crate) mod sticking;
+pub(crate) mod whole;
 
 pub(crate) use mounting::{drop_from_hand, update, update_node};
 pub(crate) use placement::{Moment, grip, grips, place, place_node, receive};

@@ -8,12 +8,13 @@ use godot::{
 use synced_protocol::id::NodeId;
 use synced_scene::LifeEvent;
 
+use super::whole;
 use crate::{
     engine::{
         hierarchy::{self_and_ancestors, take_out},
         pose::GlobalPose,
     },
-    scene::{confirm, travel},
+    scene::{confirm, report, travel},
     state::SessionHandle,
 };
 
@@ -36,6 +37,13 @@ pub(crate) fn prepare(
             handle.with(&park);
         });
         return true;
+    }
+    if session.with(|state| state.attachments.is_in_hand(id) && whole::of(state, id).is_none())
+        && !root.is_queued_for_deletion()
+    {
+        let message = "this held body stays in its level, because it is jointed to others. To take \
+            them along, make them the only bodies below a node that has a SyncedNode";
+        report::warning(root, message);
     }
     if let Some((freed, parent)) = home.and_then(|home| find_refuge(session, id, root, home)) {
         let pose = GlobalPose::of(root);

@@ -53,6 +53,8 @@ pub(crate) trait NodeClass {
     fn set_last_owner(&self, owner: Option<LastOwner>);
     /// Whether the node keeps its state when a session ends.
     fn carries_over(&self) -> bool;
+    /// The local transform with which the root has first entered the tree, if it is a rigid body.
+    fn first_transform(&self) -> Option<Transform3D>;
     fn mark_despawned(&self);
     /// Whether the session has despawned the node, which is about to be freed.
     fn is_despawned(&self) -> bool;

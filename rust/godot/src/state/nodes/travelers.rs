@@ -34,6 +34,8 @@ pub(crate) struct Journey {
     pub key: Option<HolderKey>,
     /// `None` unless the node was in a hand, and has left that.
     pub resumer: Option<Resumer>,
+    /// The part that is held, if the node is only the whole around that.
+    pub lead: Option<NodeId>,
 }
 
 /// What takes a node into its hand again after a journey.
@@ -72,6 +74,8 @@ pub(crate) enum Stage {
     /// The node is on its way to this place.
     Entering(Rc<Origin>),
     ChangingRoom,
+    /// The node travels as a part of its whole, which has a journey of its own.
+    Within,
     /// The node waits for its holder until this local time.
     Arrived(Micros),
 }
@@ -135,6 +139,7 @@ impl Travelers {
             let names = [&mut journey.id, &mut journey.attachment.mount.holder.anchor];
             names
                 .into_iter()
+                .chain(&mut journey.lead)
                 .filter(|name| **name == former)
                 .for_each(|name| *name = id);
         }

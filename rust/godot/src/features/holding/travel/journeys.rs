@@ -20,6 +20,14 @@ pub(crate) fn advance(session: &SessionHandle) {
         let id = journey.id;
         let end = match &journey.stage {
             Stage::ChangingRoom => None,
+            Stage::Within => {
+                session.with(|state| follow_whole(state, id));
+                None
+            }
+            // Other games show the whole only once its part is back in its holder.
+            Stage::Arrived(_) if let Some(part) = journey.lead => {
+                session.with(|state| state.travelers.journey(part).is_none().then_some(id))
+            }
             // The next avatar is spawned only in the session.
             Stage::Arrived(_)
                 if session
@@ -42,7 +50,7 @@ pub(crate) fn advance(session: &SessionHandle) {
             stage => session.with(|state| (!proceed(state, id, stage, None)).then_some(id)),
         };
         if let Some(now) = end {
-            if matches!(journey.stage, Stage::Arrived(..)) {
+            if matches!(journey.stage, Stage::Arrived(..)) && journey.lead.is_none() {
                 bring_to_player(session, now);
             }
 
@@ -53,6 +61,15 @@ pub(crate) fn advance(session: &SessionHandle) {
             });
             attach::let_go(session, now, true);
         }
+    }
+}
+
+/// Lets a part wait for its holder, once its whole has arrived or is lost.
+fn follow_whole(state: &mut SessionState, part: NodeId) {
+    let is_under_way =
+        |whole: &Journey| whole.lead == Some(part) && !matches!(whole.stage, Stage::Arrived(_));
+    if !state.travelers.journeys().iter().any(is_under_way) {
+        state.travelers.advance(part, travel::arrived());
     }
 }
 

@@ -4,7 +4,7 @@ use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
 use crate::{
-    scene::travel,
+    scene::{attachments::whole, travel},
     state::{SessionState, Stage},
 };
 
@@ -34,19 +34,17 @@ impl Luggage {
                         && state.myself().may_come_to_write(node.spawn().policy)
             });
             is_free
-                && !state
-                    .directory
-                    .root(id)
-                    .is_some_and(|root| travel::must_stay(&root))
                 && state
                     .spawner_of(id)
                     .is_some_and(|spawner| spawner.class().assigned_id().is_none())
         };
-        while let Some((id, _)) = state.attachments.all_shown().find(|(id, held)| {
+        let must_stay =
+            |id| (state.directory.root(id)).is_some_and(|root| travel::must_stay(&root));
+        while let Some(id) = state.attachments.all_shown().find_map(|(id, held)| {
             let is_held = adds_held && held.travels && held.mount.player == me;
-            (is_held || is_moved(scenes, held.mount.holder.anchor))
-                && !is_moved(scenes, *id)
-                && can_move(*id)
+            let follows = is_held || is_moved(scenes, held.mount.holder.anchor);
+            let whole = (follows && !must_stay(id)).then(|| whole::of(state, id))??;
+            (!is_moved(scenes, whole) && can_move(whole)).then_some(whole)
         }) {
             scenes.push(id);
         }
