@@ -46,7 +46,8 @@ pub use arbitration::{
     Shape, Shot,
 };
 pub use attachments::{
-    AttachmentState, Blend, Grip, HoldEvent, Measurement, Outgoing, Role, separation_m,
+    AttachmentState, Blend, FrameClocks, Grip, HoldEvent, Measurement, MotionHistory, Outgoing,
+    Role, separation_m,
 };
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};

@@ -15,6 +15,8 @@
 //! | [`LifeEvent`], [`TreeCommand`] | their input and their output |
 //! | [`Tree`], [`Game`] | what the extension and the simulator implement |
 //! | [`ReplicatedNodes`] | the session's nodes, whether or not the tree has them |
+//! | [`Attachments`] | the holders that this game shows for them |
+//! | [`SessionClock`] | the times at which it shows the other players |
 //! | [`PendingProposals`] | this player's undecided changes |
 //! | [`pace::Pace`] | the rate at which this player may propose them |
 //! | [`SessionRoster`], [`SessionQueries`] | the players and their rights |
@@ -22,9 +24,12 @@
 //!
 //! Times are local. The crate reads no clock, and runs no script.
 
+mod attachments;
+mod clock;
 mod engine;
 mod former_paths;
 mod game;
+pub mod grips;
 mod label;
 mod level_state;
 pub mod levels;
@@ -39,12 +44,15 @@ mod references;
 mod reparent_limit;
 mod replicated;
 mod roster;
+mod tick_stamp;
 pub mod tree;
 mod turns;
 pub mod values;
 pub mod visits;
 mod write_order;
 
+pub use attachments::{Attachments, Hit, MountedNode};
+pub use clock::{PlayoutTimes, SessionClock};
 pub use engine::{Departure, Home, Instance, Presence, Tree};
 pub use former_paths::FormerPaths;
 pub use game::{Game, Link, LinkStatus};
@@ -63,5 +71,6 @@ pub use references::NodeReferences;
 pub use reparent_limit::ReparentLimit;
 pub use replicated::{ConfirmedValue, ReplicatedNode, ReplicatedNodes};
 pub use roster::{KickTarget, SessionRoster};
+pub use tick_stamp::{FrameTime, TickStamp};
 pub use turns::Turns;
 pub use write_order::WriteOrder;

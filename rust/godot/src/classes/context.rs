@@ -5,7 +5,7 @@ use godot::prelude::*;
 
 use super::{handles, session::SyncedSession};
 use crate::{
-    features::Features,
+    features::{Features, hooks::FeatureHooks},
     session::commands,
     state::{SessionHandle, SessionState, Shared},
 };
@@ -21,6 +21,7 @@ pub(super) fn session() -> SessionHandle {
         handles::CASTS,
         SyncedSession::ensure_session,
         commands::execute,
+        &FeatureHooks,
     )
 }
 

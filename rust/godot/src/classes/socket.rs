@@ -8,16 +8,17 @@ use synced_protocol::id::NodeId;
 use super::{context, driver, session::SyncedSession};
 use crate::{
     engine::hierarchy::self_and_ancestors,
-    features::holding::sockets::{self, Occasion, SocketClass, SocketHandle},
+    features::holding::{
+        attach::{self, Caller},
+        attachments::holders,
+        sockets::{self, Occasion, SocketClass, SocketHandle},
+        state::attachments,
+    },
     scene::{
         advice::{self, Goal},
-        attachments::holders,
         report,
     },
-    send::{
-        attach::{self, Caller},
-        propose,
-    },
+    send::propose,
     state::{SessionQueries, SessionState},
 };
 
@@ -77,8 +78,7 @@ impl SyncedSocket {
         let socket = this.upcast();
         context::session().with(|state| {
             let id = sockets::content(state, &socket)?;
-            let is_filtered = state
-                .attachments
+            let is_filtered = attachments(state)
                 .mounted(id)
                 .is_some_and(|mounted| mounted.holders.iter().any(|holder| holder.is_filtered));
             holders::root(state, id).filter(|_| !is_filtered)
@@ -91,7 +91,7 @@ impl SyncedSocket {
     fn can_insert(this: Gd<Self>, thing: Option<Gd<Node3D>>) -> bool {
         id_of(thing.as_ref()).is_some_and(|id| {
             context::session().with(|state| {
-                let is_in_other_hand = state.attachments.shown(id).is_some_and(|held| {
+                let is_in_other_hand = attachments(state).shown(id).is_some_and(|held| {
                     held.mount.is_hand() && held.mount.player != state.connection.me()
                 });
                 (!is_in_other_hand || state.is_left_behind(id))

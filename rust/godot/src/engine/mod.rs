@@ -41,7 +41,6 @@ pub(crate) mod shapes;
 pub(crate) mod sleepers;
 pub(crate) mod space;
 pub(crate) mod spawnable_scene;
-pub(crate) mod tick_stamp;
 pub(crate) mod transfer;
 pub(crate) mod transform_listener;
 pub(crate) mod transplant;

@@ -5,6 +5,7 @@ pub(crate) mod carrier;
 pub(crate) mod contacts;
 pub(crate) mod debugger;
 pub(crate) mod holding;
+pub(crate) mod hooks;
 pub(crate) mod humanoid;
 pub(crate) mod inherited;
 pub(crate) mod jumps;

@@ -20,10 +20,7 @@ use super::{
 };
 use crate::{
     engine::error_log,
-    scene::{
-        attachments, audience, confirm, confirmed_write::show_confirmed, levels, player_data,
-        report,
-    },
+    scene::{audience, confirm, confirmed_write::show_confirmed, levels, player_data, report},
     state::{
         Label, OptimisticChange, Pending, PropertyKey, SceneNode, ScriptAnswer, SessionHandle,
     },
@@ -166,7 +163,7 @@ pub(super) fn rejected(
     let changes = &pending.changes[..];
     for change in changes {
         if let OptimisticChange::Grab(node) = *change {
-            attachments::drop_from_hand(session, node);
+            session.hooks().grab_rejected(session, node);
         }
     }
     if pending.is_automatic() {

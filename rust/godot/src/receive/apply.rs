@@ -7,17 +7,16 @@ use synced_scene::{LifeEvent, ReparentLimit};
 use synced_transport::clock;
 
 use super::{
-    answers, between_rooms, contacts, host_role, lifecycle, messages, nodes, players, prefetch,
-    replay, rpc_call, script_free, unsent,
+    answers, between_rooms, host_role, lifecycle, messages, nodes, players, prefetch, replay,
+    rpc_call, script_free, unsent,
 };
 use crate::{
     scene::{
-        attachments::dropping,
         authored, binding,
         confirm::{self, ConfirmedProperty, ReadBack},
-        deferred, last_values, levels, player_data, shift,
+        deferred, dropping, last_values, levels, player_data, shift,
     },
-    state::{PropertyKey, SessionHandle, SessionState},
+    state::{News, PropertyKey, SessionHandle, SessionState},
 };
 
 /// The number of cheap events between two clock readings.
@@ -459,7 +458,7 @@ fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
             let (parent, is_now) = (*parent, true);
             session.report(LifeEvent::Reparented { id, parent, is_now });
         }),
-        SessionEvent::Contact(confirmed) => contacts::run(session, &confirmed),
+        SessionEvent::Contact(confirmed) => session.hooks().contact_confirmed(session, &confirmed),
         SessionEvent::Called(called) => {
             rpc_call::run(session, &called);
             shift::follow(session);
@@ -480,12 +479,12 @@ fn apply_to_world(session: &SessionHandle, event: SessionEvent) {
         SessionEvent::Decided { seq, .. } => between_rooms::decided(session, seq),
         SessionEvent::Outcome { seq, outcome } => between_rooms::ended(session, seq, *outcome),
         SessionEvent::CommitsSkipped => {
-            session.with(|state| state.contacts().clear());
+            session.with(|state| state.tell(News::CommitsSkipped));
             lifecycle::changes_skipped(session);
         }
         SessionEvent::OutcomeUnknown { seq } => answers::unknown(session, seq),
         SessionEvent::PlaybackJumped(at) => {
-            session.with(|state| state.contacts().clear());
+            session.with(|state| state.tell(News::CommitsSkipped));
             replay::jumped(session, at);
         }
         SessionEvent::Played(point) => replay::played(session, point),

@@ -8,14 +8,13 @@ use synced_protocol::{
     mutation::Policy,
     whereabouts::{LevelEntry, SceneKey},
 };
-use synced_scene::LifeEvent;
-use synced_scene::SessionQueries;
+use synced_scene::{LifeEvent, SessionQueries};
 
 use super::{nodes, players};
 use crate::{
     engine::placement,
     scene::{confirm, levels},
-    state::{SessionHandle, SessionState},
+    state::{News, SessionHandle, SessionState},
 };
 
 pub(super) fn changed(session: &SessionHandle, host: PlayerId) {
@@ -62,7 +61,7 @@ pub(super) fn level_changed(session: &SessionHandle, level: SceneKey, entry: Opt
 pub(super) fn player_returned(session: &SessionHandle, player: PlayerEntry) {
     let (id, is_listed) = (player.player, !player.is_game_server());
     session.with(|state| {
-        state.attachments.holder_restarted(id);
+        state.tell(News::PlayerRestarted(id));
         let mut peer = state.peer();
         peer.forget(id);
         peer.greet(id);

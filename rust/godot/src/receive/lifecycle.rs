@@ -23,10 +23,10 @@ use super::{
 };
 use crate::{
     engine::{error_log, game_server, hierarchy, room},
-    scene::{advice, arrival, authored, binding, levels, player_data, report, travel},
+    scene::{advice, arrival, authored, binding, levels, player_data, report},
     state::{
-        ChangeStage, Chore, EndedSession, LostSession, PeerEnding, SessionHandle, SessionState,
-        Urgency,
+        ChangeStage, Chore, EndedSession, LostSession, News, PeerEnding, SessionHandle,
+        SessionState, Urgency,
     },
 };
 
@@ -176,9 +176,6 @@ impl Remains {
     fn with(state: &mut SessionState, has_lost_host: bool) -> Self {
         let had_joined = state.connection.is_joined_explicitly();
         let unanswered = state.proposals.take_all();
-        if state.connection.is_implicit() {
-            travel::await_next_hands(state);
-        }
         let roots = state.end_session(has_lost_host);
         state
             .authored
@@ -383,7 +380,7 @@ pub(super) fn player_moved(session: &SessionHandle, player: PlayerId, to: Box<Wh
             .whereabouts(player)
             .cloned()
             .unwrap_or_default();
-        state.arbiter().follow_report(player, from, &to);
+        state.tell(News::PlayerMoved(player, from, &to));
         let is_other = from.level != to.level || from.levels().ne(to.levels());
         state
             .levels

@@ -1,16 +1,13 @@
 //! Delivers the messages of other players to scripts.
 
 use godot::prelude::*;
-use synced_physics::receive_notice;
 use synced_protocol::{id::PlayerId, messaging::Service, time::Micros};
 use synced_transport::clock;
 
 use super::rpc_call;
 use crate::{
-    engine::error_log,
-    engine::lockstep::STEP_COST,
-    scene::physics::PhysicsScene,
-    state::{Label, Proposal, SessionHandle, SessionState},
+    engine::{error_log, lockstep::STEP_COST},
+    state::{Label, News, Proposal, SessionHandle, SessionState},
 };
 
 /// Delivers the messages that have arrived, until a budget of time is used up.
@@ -30,15 +27,7 @@ pub(crate) fn run(session: &SessionHandle, budget: Option<Micros>) {
         if message.channel.service == Service::Call {
             rpc_call::run_unreliable(session, message.from, &message.bytes);
         } else if message.channel.service == Service::Touch {
-            session.with(|state| {
-                receive_notice(
-                    &mut PhysicsScene::new(state),
-                    message.from,
-                    message.channel.number,
-                    &message.bytes,
-                    clock::now(),
-                )
-            });
+            session.with(|state| state.tell(News::Touch(&message)));
         } else {
             let bytes = PackedByteArray::from(&message.bytes[..]);
             let (from, channel) = (i64::from(message.from.0), i64::from(message.channel.number));

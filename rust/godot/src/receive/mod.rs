@@ -3,7 +3,6 @@
 pub(crate) mod answers;
 pub(crate) mod apply;
 mod between_rooms;
-mod contacts;
 pub(crate) mod fault;
 mod host_role;
 pub(crate) mod lifecycle;

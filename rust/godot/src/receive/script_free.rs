@@ -10,8 +10,8 @@ use synced_protocol::{
 };
 
 use crate::{
-    scene::{attachments, audience},
-    state::{Attachments, PropertyKey, SessionState},
+    scene::audience,
+    state::{News, PropertyKey, SessionState},
     tracker::Tracker,
 };
 
@@ -57,7 +57,7 @@ pub(super) fn apply(
         }
         SessionEvent::AttachmentChanged(node, attachment) => {
             state.replicated.set_attachment(node, attachment);
-            state.pull_attachments();
+            state.tell(News::AttachmentChanged);
         }
         SessionEvent::AudienceChanged { node, audience } => {
             state.replicated.set_audience(node, Some(audience));
@@ -65,21 +65,13 @@ pub(super) fn apply(
         }
         SessionEvent::CommitEnd(end) => {
             state.replicated.set_log_index(end.log_index);
-            state.contacts().commit_ended(end.log_index);
-
+            state.tell(News::CommitEnded(end.log_index));
             state.frame_stats.commit_applied(now - end.received_at);
             let runs_scripts =
                 end.own.is_some() || state.player_data.has_news() || state.roster.has_new_host();
             return runs_scripts.then_some(SessionEvent::CommitEnd(end));
         }
-        SessionEvent::Called(call) if call.method == Attachments::ACTION => {
-            let held = state.replicated.get(call.node)?.attachment()?;
-            if let (Some(_), [Value::Bool(is_pressed)]) =
-                (held.hand_of(call.caller), &call.arguments[..])
-            {
-                state.attachments.add_action(call.node, *is_pressed);
-            }
-        }
+        SessionEvent::Called(call) if state.hooks().takes_call(state, &call) => {}
         event => return apply_to_tracker(state, event),
     }
     None
@@ -129,7 +121,7 @@ fn apply_to_tracker(state: &mut SessionState, event: SessionEvent) -> Option<Ses
 }
 
 fn live_value(state: &mut SessionState, at: PropertyKey, stamp: Micros, value: Value, now: Micros) {
-    if attachments::receive(state, at, stamp, &value) {
+    if state.hooks().takes_live_value(state, at, stamp, &value) {
         return;
     }
     let Some(value) = state.streams.push(at, stamp, value) else {

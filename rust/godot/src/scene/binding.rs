@@ -22,7 +22,9 @@ use crate::{
         raw::EngineValue,
         variant,
     },
-    state::{PropertyKey, SessionHandle, SessionQueries, SessionState, Snapshot, SyncedProperty},
+    state::{
+        News, PropertyKey, SessionHandle, SessionQueries, SessionState, Snapshot, SyncedProperty,
+    },
 };
 
 /// Updates properties that refer to nodes which have since entered the scene.
@@ -215,12 +217,8 @@ fn attach(
     id: NodeId,
     properties: impl Iterator<Item = (PropertyTarget, (EngineValue, LogIndex))>,
 ) -> Option<Work<SessionState>> {
+    state.tell(News::Bound(id));
     let (me, replicated) = (state.connection.me(), state.replicated.get(id)?);
-    if state.scene.get(id).is_some_and(|node| node.is_attachable()) {
-        state
-            .attachments
-            .bound(id, !replicated.is_confirmed(), &state.replicated);
-    }
     let ownership = NodeOwnership::new(replicated.owner(), replicated.simulator());
     let is_held = replicated.owner() != PlayerId::SERVER;
     let stand_in = state.stand_in(replicated.round().level, replicated.spawn().policy);

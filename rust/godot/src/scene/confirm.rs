@@ -18,7 +18,7 @@ use crate::{
         variant,
     },
     state::{
-        LiveProperty, NodeHandle, OptimisticChange, PropertyKey, PropertyState, Proposal,
+        LiveProperty, News, NodeHandle, OptimisticChange, PropertyKey, PropertyState, Proposal,
         SceneNode, SessionState, SharedBody, SyncedProperty,
     },
 };
@@ -119,7 +119,7 @@ pub(crate) fn confirm_value(
     }
     if property.is_suspended() {
         property.live_mut()?.confirmed_by_physics(version);
-        state.attachments.mounted_mut(at.node)?.has_final_pose = true;
+        state.tell(News::PoseConfirmed(at.node));
         return None;
     }
     if property.is_body()

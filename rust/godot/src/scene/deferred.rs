@@ -36,7 +36,7 @@ fn watch(session: &SessionHandle, nodes: &[NodeId]) -> Vec<NodeId> {
         let watched = session.with(|state| {
             let node = state.scene.get(id)?;
             // Hands, and what they hold, must go on.
-            let is_urgent = node.tracker().is_some() || state.attachments.get(id).is_some();
+            let is_urgent = node.tracker().is_some() || state.hooks().is_attached(state, id);
             urgent.extend(is_urgent.then_some(id));
             if state.scene.snapshots().contains_key(&id) {
                 return None;

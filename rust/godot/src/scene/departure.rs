@@ -9,7 +9,6 @@ use synced_scene::{Departure, Fault, LifeEvent};
 
 use super::{
     advice::{self, Goal},
-    attachments::rescue,
     declaration, last_values, report, tree,
 };
 use crate::{
@@ -27,7 +26,7 @@ pub(crate) fn left_tree(
     carried_from: Option<InstanceId>,
 ) {
     let declaration = declaration::of_unbound(session, id).map(Box::new);
-    let is_prepared = |root| rescue::prepare(session, id, root, carried_from);
+    let is_prepared = |root| session.hooks().rescue(session, id, root, carried_from);
     let may_travel = root.as_ref().is_some_and(is_prepared);
     session.with(|state| {
         let is_kept = carried_from.is_some() && id.is_derived() && !may_travel;

@@ -14,14 +14,14 @@ use synced_scene::{
 };
 use synced_transport::clock;
 
-use super::{audience, levels, returning, travel};
+use super::{audience, levels, returning};
 use crate::{
     engine::{
         hierarchy::{self, key},
         lockstep::STEP_COST,
         pose::GlobalPose,
     },
-    state::{Proposal, SessionQueries, SessionState, TreeNode},
+    state::{News, Proposal, SessionQueries, SessionState, TreeNode},
 };
 
 impl Tree for SessionState {
@@ -182,8 +182,7 @@ impl Game for SessionState {
     }
 
     fn rename(&mut self, former: NodeId, id: NodeId) {
-        self.attachments.rename(former, id);
-        self.travelers.rename(former, id);
+        self.tell(News::Renamed(former, id));
     }
 
     fn level_of_file(&self, file: &str) -> Option<SceneKey> {
@@ -199,17 +198,18 @@ impl Game for SessionState {
     }
 
     fn before_report(&mut self) {
-        travel::depart(self);
+        self.tell(News::Reporting);
         levels::name_levels(self);
         super::built::report_entered(self);
     }
 
     fn has_spawner(&self, id: SpawnerId, or_found: bool) -> bool {
-        self.scene.spawner(id).is_some() || or_found && self.travelers.spawner(id).is_some()
+        self.scene.spawner(id).is_some()
+            || or_found && self.hooks().found_spawner(self, id).is_some()
     }
 
     fn followed_player(&self, id: NodeId) -> Option<PlayerId> {
-        travel::followed_player(self, id)
+        self.hooks().followed_player(self, id)
     }
 
     fn is_under_review(&self, id: NodeId) -> bool {
@@ -217,12 +217,6 @@ impl Game for SessionState {
     }
 
     fn is_stowed(&self, id: NodeId) -> bool {
-        let mut mounts = self
-            .attachments
-            .chain(id, &self.replicated)
-            .map(|(_, held)| &held.mount);
-        mounts.any(|mount| {
-            !mount.has_frame() && !mount.is_loose() && mount.player != self.connection.me()
-        })
+        self.hooks().is_stowed(self, id)
     }
 }

@@ -33,7 +33,7 @@ pub(crate) fn instantiate(session: &SessionHandle, id: NodeId, parent: Option<Gd
         let spawner = state
             .scene
             .spawner(spawner)
-            .or(state.travelers.spawner(spawner))?;
+            .or(state.hooks().found_spawner(state, spawner))?;
         Some((node.spawn().clone(), spawner.clone()))
     }) else {
         return;

@@ -3,7 +3,6 @@
 
 pub(crate) mod advice;
 pub(crate) mod arrival;
-pub(crate) mod attachments;
 pub(crate) mod audience;
 pub(crate) mod authored;
 pub(crate) mod authored_record;
@@ -11,11 +10,11 @@ pub(crate) mod binding;
 pub(crate) mod built;
 pub(crate) mod confirm;
 pub(crate) mod confirmed_write;
-pub(crate) mod contacts;
 pub(crate) mod declaration;
 pub(crate) mod deferred;
 pub(crate) mod departure;
 pub(crate) mod digest;
+pub(crate) mod dropping;
 mod game;
 pub(crate) mod hosting;
 pub(crate) mod instance;
@@ -25,7 +24,6 @@ pub(crate) mod levels;
 pub(crate) mod listeners;
 pub(crate) mod owner_only;
 pub(crate) mod parts;
-pub(crate) mod physics;
 pub(crate) mod player_data;
 pub(crate) mod pool;
 mod pool_name;
@@ -38,7 +36,6 @@ pub(crate) mod spawn_pose;
 pub(crate) mod spawn_properties;
 pub(crate) mod stray_writes;
 pub(crate) mod targets;
-pub(crate) mod travel;
 pub(crate) mod unseen;
 pub(crate) mod view;
 

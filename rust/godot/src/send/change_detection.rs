@@ -13,7 +13,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_scene::SessionQueries;
+use synced_scene::{FrameTime, SessionQueries};
 use synced_transport::clock;
 use synced_world::Proposer;
 
@@ -25,7 +25,6 @@ use crate::{
         error_log::{self, Severity},
         property::PropertyWrite,
         raw::EngineValue,
-        tick_stamp::FrameTime,
         variant::{self, Unsupported},
     },
     scene::{

@@ -1,6 +1,5 @@
 //! Turns local changes and script calls into proposals and live values.
 
-pub(crate) mod attach;
 pub(crate) mod call;
 pub(crate) mod change_detection;
 pub(crate) mod hand_over;

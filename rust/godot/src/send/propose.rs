@@ -6,8 +6,7 @@ use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId, PropertyId},
     mutation::{Guard, Mutation, Transaction},
 };
-use synced_scene::LifeEvent;
-use synced_scene::SessionQueries;
+use synced_scene::{LifeEvent, SessionQueries};
 
 use super::{
     spawn,
@@ -20,7 +19,7 @@ use crate::{
         property::PropertyTarget,
         raw::EngineValue,
     },
-    scene::{attachments, confirm, instantiate, report, tree, view},
+    scene::{confirm, instantiate, report, tree, view},
     state::{NodeHandle, OptimisticChange, PropertyKey, Proposal, SessionHandle, SessionState},
 };
 
@@ -160,7 +159,7 @@ pub(crate) fn despawn(session: &SessionHandle, node: &NodeHandle) -> i64 {
             is_in_view() before you count or use it, or call queue_free() instead";
         report::warning(node, &format!("despawn: {fault}"));
     } else if let Some(id) = id.filter(|_| sequence != 0) {
-        attachments::update_node(session, id);
+        session.hooks().despawn_proposed(session, id);
     }
     sequence
 }

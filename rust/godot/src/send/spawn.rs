@@ -26,12 +26,11 @@ use crate::{
     scene::{
         advice, audience, declaration, departure,
         instance::{self, Blueprint, FUNCTION},
-        physics::PhysicsScene,
         pool, report, shift, spawn_pose, spawn_properties, tree,
     },
     state::{
-        OptimisticChange, Proposal, SceneInstance, SessionHandle, SessionState, SpawnedInstance,
-        SpawnerHandle,
+        News, OptimisticChange, Proposal, SceneInstance, SessionHandle, SessionState,
+        SpawnedInstance, SpawnerHandle,
     },
 };
 
@@ -269,7 +268,7 @@ fn confirm(session: &SessionHandle, spawned: &mut SpawnedInstance) -> Result<(),
     }
     for (id, _) in &instance.nodes {
         session.report(LifeEvent::OwnSpawn(*id));
-        session.with(|state| PhysicsScene::new(state).adopt(*id));
+        session.with(|state| state.tell(News::Spawned(*id)));
     }
     instance::emit_spawned(session, spawner, &instance.root);
     Ok(())

@@ -6,11 +6,14 @@ use synced_scene::{Fault, LevelSignal, NodeSignal, TreeCommand};
 
 use crate::{
     engine::hierarchy,
+    features::holding::{
+        attachments::{rescue, whole},
+        travel::departure,
+    },
     receive::{answers, nodes},
     scene::{
-        attachments::{rescue, whole},
         authored, binding, declaration, deferred, departure, instantiate, pool, report, returning,
-        travel, view,
+        view,
     },
     send::{propose, written},
     state::{SessionHandle, SessionState},
@@ -23,7 +26,9 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
         TreeCommand::Instantiate { id, parent } => {
             instantiate::instantiate(session, id, parent.as_deref().cloned())
         }
-        TreeCommand::Search(id) => _ = session.with(|state| state.travelers.sought().insert(id)),
+        TreeCommand::Search(id) => {
+            _ = session.with(|state| state.features.travelers_mut().sought().insert(id))
+        }
         TreeCommand::Defer(nodes) => deferred::begin(session, &nodes),
         TreeCommand::Read(id) => declaration::declare(session, id),
         TreeCommand::Anchor(id) => declaration::declare_anchor(session, id),
@@ -63,7 +68,7 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
             pose,
         } => rescue::drop_into(session, id, &root, &parent, Some(pose)),
         TreeCommand::Remove(root) => hierarchy::take_out(&root),
-        TreeCommand::Park { id, root } => travel::park(session, id, &root),
+        TreeCommand::Park { id, root } => departure::park(session, id, &root),
         TreeCommand::Restore(homes) => returning::restore(session, &homes),
         // The engine counts on until the name is unique.
         TreeCommand::Rename(root) => Gd::clone(&root).set_name(&format!("{}2", root.get_name())),

@@ -6,6 +6,7 @@
 //! it after releasing the borrow.
 
 mod diagnostics;
+mod hooks;
 mod link;
 mod nodes;
 mod player_data;
@@ -17,6 +18,7 @@ mod values;
 pub(crate) use diagnostics::debug_log::LoggedRejection;
 pub(crate) use diagnostics::frame_parts::{FramePart, Stopwatch};
 pub(crate) use diagnostics::frame_stats::FrameCost;
+pub(crate) use hooks::{FeatureLink, Hooks, News};
 pub(crate) use link::connection::{ConnectionState, EndedSession, SessionLink};
 pub(crate) use link::guest_paths::ObservedServer;
 pub(crate) use link::invitation::Invitation;
@@ -31,7 +33,6 @@ pub(crate) use link::route::{Route, SeenTimes, server_name};
 pub(crate) use link::threads::NetworkThreads;
 pub(crate) use link::world_saves::{DescribedScenes, HostedWorld};
 pub(crate) use nodes::arrivals::StreamDue;
-pub(crate) use nodes::attachments::{Attachments, Hit, Holder, HolderChange, Mounted};
 pub(crate) use nodes::authored::{AuthoredNode, AuthoredStage, AuthoredValue, Chore};
 pub(crate) use nodes::built::BuiltPlace;
 pub(crate) use nodes::handles::{
@@ -45,19 +46,17 @@ pub(crate) use nodes::snapshot::Snapshot;
 pub(crate) use nodes::transitions::{
     DetachedNode, PooledScene, ReturnedScene, SceneInstance, SpawnedInstance,
 };
-pub(crate) use nodes::travelers::{HolderKey, Journey, Origin, OwnHolder, Resumer, Stage, Trigger};
 pub(crate) use nodes::watch_list::{
     ActiveNode, RestingProperty, Source, TURNS, WatchList, WatchedProperty,
 };
 pub(crate) use player_data::{DataBinding, ScriptAnswer, Urgency};
-pub(crate) use session_handle::SessionHandle;
+pub(crate) use session_handle::{ScriptHooks, SessionHandle};
 pub(crate) use session_state::SessionState;
 pub(crate) use shared::Shared;
 pub(crate) use synced_scene::{
     DataLabel, Label, OperationLabel, OptimisticChange, PartLabel, Pending, PropertyKey, Proposal,
     ReplicatedNode, SessionQueries, TransactionLabel, visits::node_visits,
 };
-pub(crate) use values::clock::PlayoutTimes;
 pub(crate) use values::live_property::{LiveChange, LiveProperty, StepTiming};
 pub(crate) use values::stray_write::StrayWrite;
 pub(crate) use values::synced_property::{PropertyState, SyncedProperty};

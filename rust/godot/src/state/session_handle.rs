@@ -1,6 +1,9 @@
 //! The handle through which every layer reaches the session.
 
+use std::fmt::Debug;
+
 use godot::prelude::*;
+use synced_protocol::{contact::ConfirmedContact, id::NodeId};
 use synced_scene::{LifeEvent, TreeCommand, Work};
 
 use super::{
@@ -9,6 +12,22 @@ use super::{
     shared::Shared,
 };
 use crate::engine::error_log;
+
+/// Like [`Hooks`](super::Hooks), for the occasions on which the features run scripts.
+pub(crate) trait ScriptHooks: Debug {
+    /// Prepares the rescue of a node that is leaving the tree. `home` is its parent from before the
+    /// session reparented it. Returns whether the node is a traveler.
+    fn rescue(
+        &self,
+        session: &SessionHandle,
+        id: NodeId,
+        root: &Gd<Node>,
+        home: Option<InstanceId>,
+    ) -> bool;
+    fn grab_rejected(&self, session: &SessionHandle, id: NodeId);
+    fn despawn_proposed(&self, session: &SessionHandle, id: NodeId);
+    fn contact_confirmed(&self, session: &SessionHandle, contact: &ConfirmedContact);
+}
 
 /// The session's state and the signals of `SyncedSession`.
 ///
@@ -21,6 +40,7 @@ pub(crate) struct SessionHandle {
     casts: ClassCasts,
     ensure: fn(),
     execute: fn(&Self, TreeCommand<SessionState>),
+    hooks: &'static dyn ScriptHooks,
 }
 
 impl SessionHandle {
@@ -30,6 +50,7 @@ impl SessionHandle {
         casts: ClassCasts,
         ensure: fn(),
         execute: fn(&Self, TreeCommand<SessionState>),
+        hooks: &'static dyn ScriptHooks,
     ) -> Self {
         Self {
             state,
@@ -37,6 +58,7 @@ impl SessionHandle {
             casts,
             ensure,
             execute,
+            hooks,
         }
     }
 
@@ -46,6 +68,10 @@ impl SessionHandle {
     /// report errors.
     pub(crate) fn with<R>(&self, f: impl FnOnce(&mut SessionState) -> R) -> R {
         self.state.with(f)
+    }
+
+    pub(crate) const fn hooks(&self) -> &'static dyn ScriptHooks {
+        self.hooks
     }
 
     /// Starts the implicit session if there is no other, so that a script's request can be decided.

@@ -12,7 +12,7 @@ use synced_client::{
     limits::MESSAGES_COLLECTED_BYTES_MAX,
     stats::ClientStats,
 };
-use synced_physics::{Arbiter, ContactRecords, NodeOwnership, SimulatorActivity};
+use synced_physics::SimulatorActivity;
 use synced_protocol::{
     id::{ClientSeq, NodeId, PlayerId},
     messaging::Service,
@@ -21,17 +21,16 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
-use synced_scene::Answer;
 use synced_scene::{
-    FormerPaths, IdHasher, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange, Pending,
-    PendingProposals, Proposal, ReplicatedNodes, SessionQueries, SessionRoster, WriteOrder,
-    pace::Pace,
+    Answer, FormerPaths, IdHasher, LevelState, LifeEvent, Lives, NodeReferences, OptimisticChange,
+    Pending, PendingProposals, PlayoutTimes, Proposal, ReplicatedNodes, SessionClock,
+    SessionQueries, SessionRoster, WriteOrder, pace::Pace,
 };
 use synced_transport::clock as process_clock;
 
 use super::{
-    AuthoredStage, PlayoutTimes,
     diagnostics::{debug_log::DebugLog, frame_stats::FrameStats, link_meter::LinkMeter},
+    hooks::{FeatureLink, Hooks, News},
     link::{
         connection::SessionConnection,
         local_session::LocalSession,
@@ -40,21 +39,19 @@ use super::{
         room_requests::RoomRequests,
         world_saves::{DescribedScenes, WorldSave},
     },
-    nodes::built::BuiltNodes,
     nodes::{
         arrivals::Arrivals,
-        attachments::Attachments,
         authored::{AuthoredScene, Chore},
+        built::BuiltNodes,
         handles::{LastOwner, NodeHandle, SpawnerHandle},
         scene::SceneNodes,
         scene_node::{SceneNode, TreeNode},
         transitions::{DetachedNode, UnsentSpawns},
-        travelers::Travelers,
         view::LocalView,
         watch_list::{WatchList, WatchListSlot},
     },
     player_data::PlayerData,
-    values::{clock::SessionClock, live_streams::LiveStreams},
+    values::live_streams::LiveStreams,
 };
 use crate::engine::{
     directory::NodeDirectory, game_server, hierarchy, raw::tick_length, roots::SceneRoots,
@@ -99,12 +96,9 @@ pub(crate) struct SessionState {
     pub described: DescribedScenes,
     pub view: LocalView,
     pub arrivals: Arrivals,
-    pub attachments: Attachments,
-    pub travelers: Travelers,
     pub authored: AuthoredScene,
     simulators: SimulatorActivity,
-    contacts: ContactRecords,
-    arbiter: Arbiter,
+    pub features: FeatureLink<Self>,
     /// This player's pending proposals.
     pub proposals: PendingProposals,
     pub former_paths: FormerPaths,
@@ -123,8 +117,11 @@ pub(crate) struct SessionState {
 
 impl SessionState {
     /// Session time starts as system time, so that it barely jumps when a session starts.
-    pub(crate) fn new() -> Self {
-        let mut state = Self::default();
+    pub(crate) fn new(hooks: &'static dyn Hooks<Self>) -> Self {
+        let mut state = Self {
+            features: FeatureLink::new(hooks),
+            ..Self::default()
+        };
         state.clock.set_estimate(ClockEstimate {
             offset_us: process_clock::unix_now().offset_from(process_clock::now()),
             ..ClockEstimate::default()
@@ -242,25 +239,11 @@ impl SessionState {
 
     /// The time that a node shows, given the `times` of the player who moves it.
     pub(crate) fn playout_time(&self, id: NodeId, times: PlayoutTimes) -> Micros {
-        if times.trackers != times.values && self.follows_tracker(id) {
+        if times.trackers != times.values && self.hooks().follows_tracker(self, id) {
             times.trackers
         } else {
             self.clock.stream_time(id, times)
         }
-    }
-
-    /// Whether a node is a tracker, or moves with one as a descendant or an attachment.
-    fn follows_tracker(&self, id: NodeId) -> bool {
-        let holders = self.attachments.chain(id, &self.replicated);
-        let holders = holders.map(|(_, held)| held.mount.holder.anchor);
-        std::iter::once(id)
-            .chain(holders)
-            .flat_map(|link| self.replicated.ancestry(link))
-            .any(|node| {
-                self.scene
-                    .get(node.spawn().node)
-                    .is_some_and(|node| node.tracker().is_some())
-            })
     }
 
     /// The `SyncedNode` with this id, if it is in the local scene.
@@ -303,42 +286,19 @@ impl SessionState {
         self.inherited.insert(id);
     }
 
-    /// Takes over the log's attachments.
-    pub(crate) fn pull_attachments(&mut self) {
-        let now = self.clock.session_time(process_clock::now());
-        self.attachments.pull(
-            &mut self.replicated,
-            now - Micros(self.clock.round_trip().0 / 2),
-        );
-    }
-
-    /// Returns the resting attachments that were disturbed to the passes, if there are any.
-    pub(crate) fn wake_attachments(&mut self) -> bool {
-        if self.attachments.has_resting() {
-            self.scene.wake_moved();
-        }
-        let disturbed = std::iter::from_fn(|| self.scene.next_disturbed());
-        disturbed.map(|id| self.attachments.activate(id)).count() > 0
-    }
-
-    /// Takes the grabbable nodes that this player owns without having asked for them in this game,
-    /// and neither holds nor wears.
+    /// Takes the bound nodes that this player owns without having asked for them in this game.
     pub(crate) fn take_inherited(&mut self) -> Vec<NodeId> {
-        let (scene, me) = (&self.scene, self.connection.me());
-        let bound = self
-            .inherited
-            .extract_if(|id| scene.get(*id).is_some_and(|node| node.binding().is_some()));
-        let is_loose = |id: &NodeId| {
-            scene
-                .get(*id)
-                .is_some_and(|node| node.config().is_grabbable && node.is_claimed_by(me))
-                && !self.proposals.may_transfer(*id)
-                && self
-                    .attachments
-                    .shown(*id)
-                    .is_none_or(|held| !held.travels && !held.mount.needs_owner())
-        };
-        bound.filter(is_loose).collect()
+        let is_bound = |id: &NodeId| self.scene.get(*id).and_then(SceneNode::binding).is_some();
+        self.inherited.extract_if(is_bound).collect()
+    }
+
+    pub(crate) fn hooks(&self) -> &'static dyn Hooks<Self> {
+        self.features.hooks()
+    }
+
+    /// Tells the features of a change. Runs no script.
+    pub(crate) fn tell(&mut self, news: News<'_>) {
+        self.hooks().hear(self, news);
     }
 
     /// The spawner that spawned a node's scene, if it is in the local scene.
@@ -396,7 +356,7 @@ impl SessionState {
         self.directory
             .insert(id, node.handle().instance_id(), node.root());
         self.scene.insert(id, node);
-        self.attachments.activate(id);
+        self.tell(News::Registered(id));
         self.references.resolve(id);
         replaced
     }
@@ -420,7 +380,7 @@ impl SessionState {
             self.roots.mark_stale();
         }
         self.directory.remove(id);
-        self.contacts.forget(id);
+        self.tell(News::Forgotten(id));
         self.arrivals.release(id);
         self.described.forget(id);
         self.view.released().extend(left.take_concealment());
@@ -457,7 +417,7 @@ impl SessionState {
     /// Drops the data about a node that leaves the session or the view.
     pub(crate) fn forget(&mut self, id: NodeId) {
         self.inherited.remove(&id);
-        self.contacts.forget(id);
+        self.tell(News::Forgotten(id));
         self.arrivals.release(id);
     }
 
@@ -479,10 +439,6 @@ impl SessionState {
         &mut self.simulators
     }
 
-    pub(crate) const fn contacts(&mut self) -> &mut ContactRecords {
-        &mut self.contacts
-    }
-
     /// The nodes without a tracker whose position is live, among the first `count` that each player
     /// owns.
     pub(crate) fn owned_movable(&self, count: usize) -> impl Iterator<Item = (NodeId, &SceneNode)> {
@@ -491,26 +447,6 @@ impl SessionState {
         owned
             .filter_map(|id| Some((id, self.scene.get(id)?)))
             .filter(|(_, node)| node.is_attachable())
-    }
-
-    /// The player who answers for a body's contacts while `mover` moves it on this screen.
-    pub(crate) fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
-        let Some(node) = self.replicated.get(id) else {
-            return mover;
-        };
-        let logged = NodeOwnership::new(node.owner(), node.simulator()).sender();
-        if self
-            .contacts
-            .has_touched(id, [self.connection.me(), mover, logged])
-        {
-            return mover;
-        }
-        let owner = self.accepted_owner(id).unwrap_or(PlayerId::SERVER);
-        synced_protocol::contact::cause(id, owner, node.last_toucher())
-    }
-
-    pub(crate) const fn arbiter(&mut self) -> &mut Arbiter {
-        &mut self.arbiter
     }
 
     /// Stores the new simulator of a body. `now` is local time.
@@ -652,10 +588,8 @@ impl SessionState {
             if let OptimisticChange::Ownership(node) | OptimisticChange::Grab(node) = change {
                 self.end_streams(*node);
                 self.inherited.remove(node);
-            } else if let OptimisticChange::Despawn(node) = change
-                && let Some(attachment) = self.attachments.get_mut(*node)
-            {
-                attachment.despawning(seq);
+            } else if let OptimisticChange::Despawn(node) = change {
+                self.tell(News::Despawning(*node, seq));
             }
             let node = self.scene.get_mut(change.node());
             let Some(binding) = node.and_then(SceneNode::binding_mut) else {
@@ -680,22 +614,9 @@ impl SessionState {
     pub(crate) fn resolve(&mut self, seq: ClientSeq, answer: Answer) -> Option<Pending> {
         let pending = self.proposals.resolve(seq);
         self.pace.decided(synced_transport::clock::now(), seq);
-        self.pull_attachments();
-        for change in pending.iter().flat_map(|pending| &pending.changes) {
-            let journey = self.travelers.journey(change.node());
-            let id = journey.map_or(change.node(), |journey| journey.id);
-            if let Some(attachment) = self.attachments.get_mut(id) {
-                let owner = self.replicated.get(id).map(|node| node.owner());
-                let rival = owner.filter(|owner| *owner != self.connection.me());
-                let verdict = match answer {
-                    Answer::Confirmed => Ok(()),
-                    Answer::Unknown if attachment.logged_hand(self.connection.me()).is_some() => {
-                        Ok(())
-                    }
-                    _ => Err(rival.unwrap_or(PlayerId::SERVER)),
-                };
-                attachment.resolve(seq, verdict);
-            }
+        let changes = pending.as_ref().map_or(&[][..], |pending| &pending.changes);
+        self.tell(News::Decided(seq, answer, changes));
+        for change in changes {
             let node = self.scene.get_mut(change.node());
             if let Some(binding) = node.and_then(SceneNode::binding_mut) {
                 binding.ownership_mut().resolve(seq);
@@ -719,16 +640,8 @@ impl SessionState {
             .replicated
             .iter()
             .filter(|(_, node)| node.scene().is_some());
-        let roots = spawned
-            .filter_map(|(id, _)| self.directory.root(id))
-            .chain(self.travelers.end_session())
-            .collect();
-        self.attachments.end_session(
-            self.connection.me(),
-            self.connection.is_implicit()
-                || has_lost_host
-                || self.authored.stage() == AuthoredStage::Orphaned,
-        );
+        let mut roots = Vec::from_iter(spawned.filter_map(|(id, _)| self.directory.root(id)));
+        roots.extend(self.hooks().end_session(self, has_lost_host));
         for (_, node) in self.scene.iter_mut() {
             node.unbind();
             *node.targets_mut() = None;
@@ -757,8 +670,6 @@ impl SessionState {
         self.levels = LevelState::default();
         (self.pace, self.built) = Default::default();
         self.inherited.clear();
-        self.contacts.clear();
-        self.arbiter = Arbiter::default();
         self.view.end_session();
         self.replicated = ReplicatedNodes::default();
         self.references = NodeReferences::default();

@@ -10,6 +10,7 @@ use synced_capture::{
 };
 use synced_client::TrackerFeed;
 use synced_protocol::input::InputFrame;
+use synced_scene::FrameTime;
 
 use super::{
     device::{DeviceEvent, DeviceHand, Side, Viewer},
@@ -18,7 +19,6 @@ use super::{
     xr_source::XrSource,
     xr_tracker::{RootPose, XrTrackerReader},
 };
-use crate::engine::tick_stamp::FrameTime;
 
 /// The current source of this player's samples, and the thread that samples it.
 #[derive(Debug, Default)]

@@ -16,13 +16,13 @@ use synced_protocol::{
     input::{Detail, InputFrame, Pose, Precision},
     time::Micros,
 };
+use synced_scene::FrameTime;
 use synced_transport::clock;
 
 use super::{
     active_source::ActiveSource, device::DeviceEvent, points::TrackedPoints, root_motion,
     xr_details::DetailCapture, xr_tracker::RootPose,
 };
-use crate::engine::tick_stamp::FrameTime;
 
 /// The time span of the recent samples. Longer than the velocity window of any throw.
 const RECENT: Micros = Micros::from_secs(1);

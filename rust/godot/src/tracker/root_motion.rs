@@ -10,11 +10,9 @@ use synced_protocol::{
     input::{InputFrame, Pose},
     time::Micros,
 };
+use synced_scene::{FrameTime, TickStamp};
 
-use crate::engine::{
-    math, pose, space,
-    tick_stamp::{FrameTime, TickStamp},
-};
+use crate::engine::{math, pose, space};
 
 /// How long a moving node may wait for the next physics tick before it counts as stopped.
 const TICK_WAIT_MAX: Micros = Micros::from_millis(50);

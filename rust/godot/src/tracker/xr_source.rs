@@ -18,13 +18,13 @@ use synced_protocol::{
     input::{Controls, InputFrame},
     time::Micros,
 };
+use synced_scene::FrameTime;
 
 use super::{
     openxr::{self, OpenXrSubscription, Purpose},
     root_motion::{self, NodeMotion},
     xr_tracker::XrTrackerReader,
 };
-use crate::engine::tick_stamp::FrameTime;
 
 /// The capture of one XR device.
 #[derive(Debug)]

@@ -3,6 +3,7 @@
 
 mod geometry;
 mod hold;
+mod motion_history;
 mod role;
 mod state;
 #[cfg(test)]
@@ -10,5 +11,6 @@ mod tests;
 
 pub use geometry::{Blend, Grip, separation_m};
 pub use hold::HoldEvent;
+pub use motion_history::{FrameClocks, MotionHistory};
 pub use role::{Measurement, Role};
 pub use state::{AttachmentState, Outgoing};

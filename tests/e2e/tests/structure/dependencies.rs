@@ -71,7 +71,12 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("synced-physics", &["synced-client", "synced-protocol"]),
     (
         "synced-scene",
-        &["synced-client", "synced-world", "synced-protocol"],
+        &[
+            "synced-physics",
+            "synced-client",
+            "synced-world",
+            "synced-protocol",
+        ],
     ),
     ("synced-posture", &[]),
     (

@@ -7,10 +7,8 @@ use super::SyncedGrab;
 use crate::{
     classes::{context, driver, handles, node::SyncedNode, session::SyncedSession},
     engine::error_log,
-    features::holding::grab,
+    features::holding::{attach, grab, state::attachments, travel::travelers::Trigger},
     scene::report,
-    send::attach,
-    state::Trigger,
 };
 
 #[godot_api(secondary)]
@@ -156,7 +154,7 @@ impl SyncedGrab {
     fn hand(&self) -> Option<Mount> {
         let id = self.id()?;
         context::session().with(|state| {
-            let held = state.attachments.shown(id)?;
+            let held = attachments(state).shown(id)?;
             held.hand_of(state.connection.me())
                 .or(held.hand_of(held.mount.player))
                 .cloned()

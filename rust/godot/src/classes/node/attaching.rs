@@ -9,9 +9,13 @@ use synced_protocol::{
 use super::SyncedNode;
 use crate::{
     classes::context,
-    features::holding::sockets,
-    scene::{attachments::holders, report},
-    send::attach::{self, Caller, Target},
+    features::holding::{
+        attach::{self, Caller, Target},
+        attachments::holders,
+        sockets,
+        state::attachments,
+    },
+    scene::report,
 };
 
 #[godot_api(secondary)]
@@ -103,8 +107,7 @@ impl SyncedNode {
     #[func]
     fn get_holder(&self) -> Option<Gd<Node3D>> {
         context::session().with(|state| {
-            state
-                .attachments
+            attachments(state)
                 .mounted(self.id()?)?
                 .holders
                 .first()?

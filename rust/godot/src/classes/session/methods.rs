@@ -21,6 +21,7 @@ use super::{
 use crate::{
     classes::{context, optional::OptionalDictionary},
     engine::error_log,
+    features::holding::state::drop_provisional,
     receive::lifecycle::{self, Remains},
     scene::{declaration, player_data},
     send::{hand_over, written},
@@ -290,7 +291,7 @@ impl SyncedSession {
             });
         }
         if was_orphaned {
-            session.with(|state| state.attachments.drop_provisional());
+            session.with(drop_provisional);
         }
     }
 }

@@ -28,7 +28,7 @@ use self::{
     },
 };
 use crate::{
-    features::Features,
+    features::{Features, hooks::FeatureHooks},
     session::network_conditions::EmulatedNetwork,
     state::{SessionState, Shared},
 };
@@ -171,7 +171,7 @@ pub(crate) struct SyncedSession {
     #[init(val = SyncedSessionDebug::new_gd())]
     debug: Gd<SyncedSessionDebug>,
 
-    #[init(val = Shared::new(SessionState::new()))]
+    #[init(val = Shared::new(SessionState::new(&FeatureHooks)))]
     state: Shared<SessionState>,
     features: Features,
     emulated_network: EmulatedNetwork,

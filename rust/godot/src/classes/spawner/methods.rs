@@ -8,14 +8,14 @@ use synced_protocol::{
     id::{NodeId, PlayerId, SpawnerId},
     mutation::Mutation,
 };
-use synced_scene::LifeEvent;
-use synced_scene::SessionQueries;
+use synced_scene::{LifeEvent, SessionQueries};
 use synced_server_core::scene_rules::SceneDescription;
 
 use super::SyncedSpawner;
 use crate::{
     classes::{change_type, context, handles, late_setting, optional::OptionalDictionary},
-    scene::{attachments, departure, levels, report},
+    features::holding::attachments,
+    scene::{departure, levels, report},
     send::{
         propose,
         spawn::{self, SpawnFault},

@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use godot::{classes::CollisionObject3D, prelude::*};
+use synced_physics::{ColliderSpec, ColliderState, Favored, ObjectId, Shape};
 use synced_scene::SessionQueries;
 
-use synced_physics::{ColliderSpec, ColliderState, Favored, ObjectId, Shape};
 use synced_protocol::{
     contact::ColliderKind,
     id::{NodeId, PlayerId},
@@ -17,7 +17,7 @@ use synced_protocol::{
 
 use crate::{
     engine::{driven_body::object_id, math, shapes, space},
-    scene::attachments::{holders, sticking},
+    features::holding::attachments::{holders, sticking},
     state::{SceneNode, SessionState},
 };
 
@@ -120,7 +120,10 @@ impl Colliders {
             for collider in &mut watched.colliders {
                 collider.state = collider.read(kind, [player, cause], at);
                 if let Some(read) = collider.state {
-                    state.arbiter().observe(session_time, &collider.spec, read);
+                    state
+                        .features
+                        .arbiter()
+                        .observe(session_time, &collider.spec, read);
                 }
             }
         }
@@ -170,8 +173,13 @@ impl Colliders {
         }
         self.candidates
             .extend(state.scene.trackers().map(|(id, ..)| id));
-        self.candidates
-            .extend(state.attachments.active_shown().map(|(id, _)| id));
+        self.candidates.extend(
+            state
+                .features
+                .attachments()
+                .active_shown()
+                .map(|(id, _)| id),
+        );
         // The newest projectiles are the likeliest to be flying.
         self.candidates.extend(
             self.characters
@@ -218,7 +226,8 @@ pub(super) fn classify(state: &SessionState, id: NodeId) -> Option<(ColliderKind
         return None;
     }
     if let Some(player) = state
-        .attachments
+        .features
+        .attachments()
         .chain(id, &state.replicated)
         .find_map(|(_, held)| {
             if held.mount.is_hand() {

@@ -4,11 +4,10 @@ use godot::prelude::*;
 use synced_physics::Arbiter;
 use synced_transport::clock;
 
-use super::{Colliders, shots};
+use super::{Colliders, shots, signals};
 use crate::{
     engine::{error_log, math, pose, space},
-    scene::{contacts, physics::PhysicsScene},
-    send::attach,
+    features::{holding::attach, physics::scene::PhysicsScene},
     state::{SessionHandle, Shared},
 };
 
@@ -23,7 +22,7 @@ pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
         let now = state.clock.session_time(now);
         Arbiter::run(&mut PhysicsScene::new(state), now)
     });
-    contacts::forecast(session, &news);
+    signals::forecast(session, &news);
     attach::stick(session);
     shots::report_unconfirmed(session);
     report_unopened_level(session);
@@ -33,7 +32,7 @@ pub(crate) fn run(session: &SessionHandle, colliders: &Shared<Colliders>) {
 /// Prints only one error in a session, because a player can invent any number of levels.
 fn report_unopened_level(session: &SessionHandle) {
     let level = session.with(|state| {
-        let level = state.arbiter().poll_unopened_level()?;
+        let level = state.features.arbiter().poll_unopened_level()?;
         error_log::is_first("unopened level").then(|| {
             let players = state.roster.players().values();
             let mut reports = players.filter_map(|player| player.whereabouts.as_deref());
@@ -54,10 +53,13 @@ fn report_unopened_level(session: &SessionHandle) {
 
 /// Moves held things for this step only. They are back in their hands before the frame is drawn.
 fn displace(session: &SessionHandle) {
-    for (id, motion) in session.with(|state| Vec::from_iter(state.arbiter().displacements())) {
+    for (id, motion) in
+        session.with(|state| Vec::from_iter(state.features.arbiter().displacements()))
+    {
         let root = session.with(|state| {
             state
-                .attachments
+                .features
+                .attachments()
                 .mounted(id)
                 .filter(|mounted| {
                     mounted.role.is_placed() && mounted.turns && mounted.root.is_instance_valid()

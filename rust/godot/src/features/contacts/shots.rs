@@ -9,7 +9,10 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::colliders::{self, Colliders};
+use super::{
+    colliders::{self, Colliders},
+    signals,
+};
 use crate::{
     engine::{
         driven_body::object_id,
@@ -18,7 +21,8 @@ use crate::{
         shapes::{self, Ray},
         space,
     },
-    scene::{contacts, physics::PhysicsScene, report},
+    features::physics::scene::PhysicsScene,
+    scene::report,
     state::{SessionHandle, SessionState, Shared},
 };
 
@@ -37,16 +41,19 @@ pub(crate) fn shoot(
         aim(state, id, ray).map(|aimed| cast(state, &colliders.borrow(), ray, aimed))
     })?;
     Ok(claim.map_or_else(VarDictionary::new, |claim| {
-        let contact = session.with(|state| contacts::describe(state, &claim, claim.sides()));
-        contacts::forecast(session, &session.with(|state| state.arbiter().take_news()));
+        let contact = session.with(|state| signals::describe(state, &claim, claim.sides()));
+        signals::forecast(
+            session,
+            &session.with(|state| state.features.arbiter().take_news()),
+        );
         contact
     }))
 }
 
 /// Warns of this player's hits that did not count. A referee announces only those that do.
 pub(super) fn report_unconfirmed(session: &SessionHandle) {
-    while let Some(name) = session.with(|state| state.arbiter().poll_unconfirmed_shot()) {
-        if let Some(ray) = session.with(|state| contacts::find(state, &name)) {
+    while let Some(name) = session.with(|state| state.features.arbiter().poll_unconfirmed_shot()) {
+        if let Some(ray) = session.with(|state| signals::find(state, &name)) {
             report::warning(
                 &ray,
                 "shoot: a predicted hit was not confirmed. The ray and its target must have the \

@@ -5,10 +5,13 @@ use std::collections::BTreeMap;
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
+use super::attachments::{
+    holders,
+    mounted::{Holder, Mounted},
+};
 use crate::{
     features::blocking::Blocks,
-    scene::attachments::holders,
-    state::{Holder, Mounted, SessionHandle, SessionState, Shared},
+    state::{SessionHandle, SessionState, Shared},
 };
 
 /// The roots that this game has hidden with their holders.
@@ -45,10 +48,14 @@ impl HiddenHolders {
                 .scene
                 .get(id)
                 .is_some_and(|node| node.concealment().is_some())
-                || state.attachments.mounted(id).is_some_and(|mounted| {
-                    mounted.root.instance_id_unchecked() == root.instance_id_unchecked()
-                        && is_due(id, mounted)
-                })
+                || state
+                    .features
+                    .attachments()
+                    .mounted(id)
+                    .is_some_and(|mounted| {
+                        mounted.root.instance_id_unchecked() == root.instance_id_unchecked()
+                            && is_due(id, mounted)
+                    })
         };
         let shown = Vec::from_iter(
             self.hidden
@@ -56,12 +63,14 @@ impl HiddenHolders {
                 .filter(|(id, root)| !stays(**id, root))
                 .map(|(id, _)| *id),
         );
-        let hidden = Vec::from_iter(state.attachments.active_mounted().filter(|(id, mounted)| {
-            is_due(*id, mounted)
-                && !self.hidden.contains_key(id)
-                && mounted.root.is_instance_valid()
-                && mounted.root.is_visible()
-        }));
+        let hidden = Vec::from_iter(state.features.attachments().active_mounted().filter(
+            |(id, mounted)| {
+                is_due(*id, mounted)
+                    && !self.hidden.contains_key(id)
+                    && mounted.root.is_instance_valid()
+                    && mounted.root.is_visible()
+            },
+        ));
         let shown = shown
             .iter()
             .filter_map(|id| Some((self.hidden.remove(id)?, true)));

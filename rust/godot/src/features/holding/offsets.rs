@@ -12,9 +12,10 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
+use super::attachments;
 use crate::{
     engine::{error_log, space},
-    scene::{attachments, report},
+    scene::report,
     state::{OptimisticChange, Proposal, SessionState},
 };
 
@@ -23,8 +24,8 @@ const TOLERANCE_M: f32 = 0.0005;
 
 pub(crate) fn run(state: &mut SessionState) {
     let mut last = None;
-    while let Some(id) = state.attachments.next(last) {
-        if state.attachments.shown(id).is_some_and(|held| {
+    while let Some(id) = state.features.attachments().next(last) {
+        if state.features.attachments().shown(id).is_some_and(|held| {
             held.mount.needs_owner() && held.mount.player == state.connection.me()
         }) {
             measure(state, id);
@@ -56,7 +57,8 @@ fn stream(state: &mut SessionState, id: NodeId, at: Micros, offset: Pose) {
 fn measure(state: &mut SessionState, id: NodeId) {
     let frame = state.clock.frame_time(clock::now());
     let mounted = state
-        .attachments
+        .features
+        .attachments_mut()
         .mounted_mut(id)
         .filter(|mounted| !mounted.is_dropped && mounted.root.is_instance_valid());
     let Some((synced, mounted)) = state.scene.alive(id).zip(mounted) else {
@@ -120,7 +122,8 @@ fn measure(state: &mut SessionState, id: NodeId) {
     {
         let rested = (first.mount.offset, state.clock.session_time(frame.now));
         state
-            .attachments
+            .features
+            .attachments_mut()
             .entry(id)
             .adjust(state.connection.me(), |held| {
                 (held.mount.offset, held.mount.since) = rested
@@ -130,7 +133,7 @@ fn measure(state: &mut SessionState, id: NodeId) {
 
 /// An offset has no scale, so a node that a script scales needs its own stream again.
 fn stream_if_scaled(state: &mut SessionState, id: NodeId) {
-    let Some(mounted) = state.attachments.mounted(id).filter(|mounted| {
+    let Some(mounted) = state.features.attachments().mounted(id).filter(|mounted| {
         mounted.role.is_suspended() && !mounted.role.is_seated() && mounted.root.is_instance_valid()
     }) else {
         return;
@@ -143,7 +146,8 @@ fn stream_if_scaled(state: &mut SessionState, id: NodeId) {
             .approx_eq(&mounted.scale)
     {
         state
-            .attachments
+            .features
+            .attachments_mut()
             .entry(id)
             .adjust(state.connection.me(), |held| held.mount.is_streamed = true);
     }
@@ -151,7 +155,7 @@ fn stream_if_scaled(state: &mut SessionState, id: NodeId) {
 
 /// Removes a partner whose hand is not at the node. Servers have no geometry to check that.
 fn shake_off_partner(state: &mut SessionState, node: NodeId) {
-    let mounted = state.attachments.mounted(node);
+    let mounted = state.features.attachments().mounted(node);
     let Some([own, partner]) = mounted.map(|mounted| &mounted.holders[..]) else {
         return;
     };

@@ -9,6 +9,8 @@ use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
 use super::{
+    attach,
+    attachments::{self, Moment, resting},
     grab::{self, GrabPass},
     grip_detection::GripDetector,
     hidden_holders::HiddenHolders,
@@ -20,8 +22,6 @@ use crate::{
         Features,
         xr_tools::{self, XrToolsPass},
     },
-    scene::attachments::{self, Moment, resting},
-    send::attach,
     state::SessionHandle,
 };
 
@@ -92,7 +92,7 @@ impl HoldingPass {
         self.xr_tools
             .run(session, &features.xr_tools, jumps, sockets);
         announce_holds(session, features);
-        session.with(|state| state.attachments.end_frame());
+        session.with(|state| state.features.attachments_mut().end_frame());
         announce_holders(session, features);
         attachments::place(session, Moment::Frame);
         session.with(|state| {
@@ -101,7 +101,7 @@ impl HoldingPass {
                 .with(|mechanisms| mechanisms.record(state))
         });
         self.hidden_holders.run(session, &features.blocks);
-        if session.with(|state| state.attachments.has_resting()) {
+        if session.with(|state| state.features.attachments().has_resting()) {
             transform_listener::after_reports(self.place_woken.get_or_insert_with(|| {
                 let session = session.clone();
                 Callable::from_fn("place", move |_| resting::place_woken(&session))
@@ -120,8 +120,11 @@ impl HoldingPass {
 /// Tells `SyncedGrab` and XR Tools what has become of this player's holds.
 pub(crate) fn announce_holds(session: &SessionHandle, features: &Features) {
     // A handler may grab again whenever it is denied, so new events wait for the next call.
-    let events =
-        session.with(|state| Vec::from_iter(std::iter::from_fn(|| state.attachments.next_event())));
+    let events = session.with(|state| {
+        Vec::from_iter(std::iter::from_fn(|| {
+            state.features.attachments_mut().next_event()
+        }))
+    });
     for (id, event) in events {
         grab::react(session, &features.grabs, id, event);
         xr_tools::react(session, &features.xr_tools, id, event);
@@ -135,7 +138,7 @@ fn change_holders(session: &SessionHandle, features: &Features) {
 
 /// Emits the signals of changed holders. A socket loses its old content before it gets a new one.
 fn announce_holders(session: &SessionHandle, features: &Features) {
-    let changes = session.with(|state| state.attachments.take_changes());
+    let changes = session.with(|state| state.features.holder_changes().take_changes());
     if changes.is_empty() {
         return;
     }

@@ -8,11 +8,17 @@ use synced_protocol::{
     mutation::ParentRef,
 };
 
+use super::{
+    attach::{self, Caller, Target},
+    attachments::{
+        holders,
+        mounted::{Holder, HolderChange},
+    },
+};
 use crate::{
     engine::handle::Handle,
-    scene::{attachments::holders, report},
-    send::attach::{self, Caller, Target},
-    state::{Holder, HolderChange, SessionHandle, SessionQueries, SessionState, Shared},
+    scene::report,
+    state::{SessionHandle, SessionQueries, SessionState, Shared},
 };
 
 /// A `SyncedSocket`.
@@ -75,7 +81,7 @@ impl Sockets {
 
     /// Whether a node is in a socket that does not give it to a hand.
     pub(crate) fn locks(&self, state: &SessionState, id: NodeId) -> bool {
-        let holder = || self.find(state.attachments.mounted(id)?.holders.first()?);
+        let holder = || self.find(state.features.attachments().mounted(id)?.holders.first()?);
         holder().is_some_and(|socket| !socket.class().is_enabled())
     }
 
@@ -90,7 +96,7 @@ impl Sockets {
 
     /// Returns the nearest socket that takes a node from this player's hand.
     fn nearest(&self, state: &SessionState, id: NodeId, occasion: Occasion) -> Option<Gd<Node3D>> {
-        state.attachments.shown(id).filter(|held| {
+        state.features.attachments().shown(id).filter(|held| {
             held.partner.is_none()
                 && held
                     .hand_of(state.connection.me())
@@ -138,7 +144,8 @@ fn distance_within_reach(
 /// Returns the node in a socket.
 pub(crate) fn content(state: &SessionState, socket: &Gd<Node3D>) -> Option<NodeId> {
     state
-        .attachments
+        .features
+        .attachments()
         .content_of(&holders::reference(state, socket)?)
 }
 
@@ -188,7 +195,7 @@ pub(crate) fn run(session: &SessionHandle, sockets: &Shared<Sockets>) {
         })
     });
     let mut last = None;
-    while let Some(id) = session.with(|state| state.attachments.next(last)) {
+    while let Some(id) = session.with(|state| state.features.attachments().next(last)) {
         offer(session, sockets, id, Occasion::Approach);
         last = Some(id);
     }
@@ -208,7 +215,9 @@ fn fill_initially(session: &SessionHandle, sockets: &Shared<Sockets>) {
     }
     let is_connecting =
         session.with(|state| !state.connection.is_idle() && !state.connection.is_joined());
-    if !is_connecting && session.with(|state| state.attachments.just_bound().next().is_none()) {
+    if !is_connecting
+        && session.with(|state| state.features.attachments().just_bound().next().is_none())
+    {
         return;
     }
     let filled: Vec<_> = sockets
@@ -221,13 +230,13 @@ fn fill_initially(session: &SessionHandle, sockets: &Shared<Sockets>) {
                 state.directory.id_of(content).filter(|id| {
                     // Until the session has answered, the request is provisional.
                     let is_new = is_connecting
-                        && state.attachments.get(*id).is_none()
+                        && state.features.attachments().get(*id).is_none()
                         && state
                             .scene
                             .get(*id)
                             .is_some_and(|node| node.binding().is_none() && node.is_attachable());
-                    (is_new || state.attachments.is_created(*id))
-                        && state.attachments.shown(*id).is_none()
+                    (is_new || state.features.attachments().is_created(*id))
+                        && state.features.attachments().shown(*id).is_none()
                 })
             })?;
             Some((socket.clone(), id))

@@ -3,5 +3,6 @@
 mod areas;
 mod pass;
 mod rest;
+pub(crate) mod scene;
 
 pub(crate) use pass::BodyPass;

@@ -4,7 +4,7 @@ use synced_physics::{AreaEntry, Deferred, ObjectId, PhysicsPass, Scene};
 use synced_protocol::{attachment::Attachment, id::NodeId, time::Micros, value::BodyState};
 use synced_transport::clock;
 
-use super::{areas::AreaListener, rest};
+use super::{areas::AreaListener, rest, scene::PhysicsScene};
 use crate::{
     engine::{
         driven_body::node_in_tree,
@@ -12,7 +12,8 @@ use crate::{
         rigid_body::RigidBody,
         space::root::{self, RootPose},
     },
-    scene::{attachments::sticking, last_values, listeners, physics::PhysicsScene, report},
+    features::holding::attachments::sticking,
+    scene::{last_values, listeners, report},
     state::SessionHandle,
 };
 

@@ -9,8 +9,11 @@ use super::{
     pickable::{Pickable, Stage},
 };
 use crate::{
-    scene::travel,
-    state::{OwnHolder, Resumer, SessionHandle, Shared},
+    features::holding::travel::{
+        departure,
+        travelers::{OwnHolder, Resumer},
+    },
+    state::{SessionHandle, Shared},
 };
 
 /// Returns whether the game has built a pickable again for a holder that has brought its own, as
@@ -26,7 +29,7 @@ pub(super) fn refuse(
         return false;
     }
     let kind = OwnHolder::new(NodeId::ROOT, &pickable.node, by.clone()).kind;
-    let journeys = session.with(|state| state.travelers.journeys());
+    let journeys = session.with(|state| state.features.travelers().journeys());
     let traveling = journeys
         .iter()
         .filter_map(|journey| match &journey.resumer {
@@ -43,15 +46,18 @@ pub(super) fn refuse(
     };
     let original = old.held;
     let is_duplicate = session.with(|state| {
-        if state.travelers.journey(original).is_none()
-            && state.attachments.is_in_hand(original)
+        if state.features.travelers().journey(original).is_none()
+            && state.features.attachments().is_in_hand(original)
             && matches!(pickable.stage, Stage::New { .. })
-            && let Some(journey) = travel::plan(state, original, travel::arrived())
+            && let Some(journey) = departure::plan(state, original, departure::arrived())
         {
-            state.travelers.begin(original, journey);
-            state.travelers.resume_with(original, Resumer::Toolkit(old));
+            state.features.travelers_mut().begin(original, journey);
+            state
+                .features
+                .travelers_mut()
+                .resume_with(original, Resumer::Toolkit(old));
         }
-        state.travelers.journey(original).is_some()
+        state.features.travelers().journey(original).is_some()
             && !state.roots.has_home(&Gd::clone(&pickable.node).upcast())
     });
     if is_duplicate {

@@ -14,10 +14,15 @@ use super::{
     script, snap_zones,
 };
 use crate::{
-    features::holding::sockets,
-    scene::attachments,
-    send::attach::{self, Caller},
-    state::{Holder, HolderChange, SessionHandle, Shared},
+    features::holding::{
+        attach::{self, Caller},
+        attachments::{
+            self,
+            mounted::{Holder, HolderChange},
+        },
+        sockets,
+    },
+    state::{SessionHandle, Shared},
 };
 
 /// Applies a change of holders at once, so that a thrown pickable is free when its flight begins.
@@ -44,7 +49,8 @@ pub(super) fn run(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &P
     };
     let wanted = session.with(|state| {
         state
-            .attachments
+            .features
+            .attachments()
             .mounted(id)?
             .holders
             .first()
@@ -107,7 +113,7 @@ fn placeholder(node: &Gd<Node3D>, holder: &Holder) -> Option<Gd<Node3D>> {
 /// Puts a pickable back into its zone if a node that this game lacks has pushed it out.
 fn reclaim(session: &SessionHandle, id: NodeId, node: &Gd<Node3D>, zone: &Gd<Node3D>) -> bool {
     let is_pushed_out = session.with(|state| {
-        state.attachments.shown(id).is_none()
+        state.features.attachments().shown(id).is_none()
             && sockets::content(state, zone)
                 .is_some_and(|content| synced_scene::tree::lacks(state, content))
     });
@@ -214,7 +220,7 @@ pub(super) fn act(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId, 
         return session.with(|state| {
             let logged = state.replicated.get(id).and_then(|node| node.attachment());
             if logged.is_some_and(|held| held.mount.is_hand()) {
-                state.attachments.add_action(id, is_pressed);
+                state.features.attachments().add_action(id, is_pressed);
             }
         });
     }

@@ -68,7 +68,9 @@ impl XrToolsPass {
                     .retain_mut(|withheld| withheld.goes_on(state))
             })
         });
-        for (id, is_pressed) in session.with(|state| state.attachments.take_actions()) {
+        for (id, is_pressed) in
+            session.with(|state| state.features.attachments_mut().take_actions())
+        {
             mirror::act(session, tools, id, is_pressed);
         }
         let is_joined = session.with(|state| state.connection.is_joined());
@@ -130,7 +132,8 @@ impl XrToolsPass {
         session.with(|state| {
             tools.with(|tools| {
                 let mut bound = state
-                    .attachments
+                    .features
+                    .attachments()
                     .just_bound()
                     .filter_map(|id| state.directory.root(id))
                     .peekable();

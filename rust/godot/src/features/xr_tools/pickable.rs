@@ -6,7 +6,7 @@ use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
 use super::{classes::ancestor, script};
-use crate::state::{NodeHandle, OwnHolder};
+use crate::{features::holding::travel::travelers::OwnHolder, state::NodeHandle};
 
 /// A pickable in the scene. Its nodes may have been freed, and only an `Rc` can be cloned then.
 #[derive(Debug, Clone)]

@@ -21,12 +21,14 @@ use super::{
 };
 use crate::{
     engine::math,
-    features::holding::sockets::{self, Occasion, Sockets},
-    scene::attachments::holders,
-    send::attach::{self, Caller},
-    state::{
-        Attachments, Label, OwnHolder, Proposal, Resumer, SessionHandle, SessionState, Shared,
+    features::holding::{
+        attach::{self, Caller},
+        attachments::holders,
+        news::ACTION,
+        sockets::{self, Occasion, Sockets},
+        travel::travelers::{OwnHolder, Resumer},
     },
+    state::{Label, Proposal, SessionHandle, SessionState, Shared},
 };
 
 /// Handles XR Tools picking up a pickable, which it now holds and freezes.
@@ -49,7 +51,7 @@ pub(super) fn picked_up(
         return false;
     };
     tools.with(|tools| tools.set_brought_by(node.instance_id(), None));
-    session.with(|state| state.attachments.set_dropped(id, false));
+    session.with(|state| attachments::set_dropped(state, id, false));
     let target = snap_zones::is_zone(&by).then(|| snap_zones::target(node, &by));
     if let Some(target) = target.filter(|target| {
         !pickable.is_handle
@@ -59,7 +61,7 @@ pub(super) fn picked_up(
     }) {
         if matches!(pickable.stage, Stage::New { .. }) {
             // A zone also takes a pickable that the session has just placed there.
-            if session.with(|state| state.attachments.mounted(id).is_none())
+            if session.with(|state| state.features.attachments().mounted(id).is_none())
                 || !script::get(&by, "initial_object")
                     .try_to::<NodePath>()
                     .unwrap_or_default()
@@ -77,7 +79,7 @@ pub(super) fn picked_up(
     if pickable.is_handle {
         levers::grabbed(session, &pickable);
     } else if let Some(keeper) = session.with(|state| attach::keeper(state, id)) {
-        session.with(|state| state.attachments.entry(id).deny(keeper));
+        session.with(|state| state.features.attachments_mut().entry(id).deny(keeper));
     } else {
         hold(session, tools, &pickable, &holder);
     }
@@ -166,9 +168,11 @@ pub(super) fn dropped(session: &SessionHandle, tools: &Shared<XrTools>, node: &G
     let Some(id) = pickable.id() else {
         return;
     };
-    session.with(|state| state.attachments.set_dropped(id, true));
+    session.with(|state| attachments::set_dropped(state, id, true));
     // XR Tools moves a pickable only in ticks, and games time their zones' animations by that.
-    if let Some(transform) = session.with(|state| state.attachments.mounted(id)?.in_last_tick) {
+    if let Some(transform) =
+        session.with(|state| state.features.attachments().mounted(id)?.in_last_tick)
+    {
         node.clone().set_transform(transform);
     }
     session.with(|state| {
@@ -196,13 +200,14 @@ pub(super) fn acted(
     };
     let call = Mutation::Call {
         node,
-        method: Attachments::ACTION.to_owned(),
+        method: ACTION.to_owned(),
         arguments: vec![Value::Bool(is_pressed)],
         receivers: Receivers::Others,
     };
     session.with(|state| {
         state
-            .attachments
+            .features
+            .attachments()
             .shown(node)?
             .hand_of(state.connection.me())?;
         state.propose(Proposal::labeled(call, Label::Action))
@@ -218,7 +223,7 @@ pub(super) fn follow(
 ) -> bool {
     let now = Engine::singleton().get_process_frames();
     let set_stage = |stage| tools.with(|tools| tools.set_stage(&pickable.node, stage));
-    let is_created = |id| session.with(|state| state.attachments.is_created(id));
+    let is_created = |id| session.with(|state| state.features.attachments().is_created(id));
     match (&pickable.stage, pickable.id()) {
         (Stage::Held(holder), _) => return keep_holding(session, tools, pickable, holder),
         (Stage::Duplicate, _) => duplicates::free(session, tools, pickable),
@@ -226,7 +231,7 @@ pub(super) fn follow(
         (_, None) => set_stage(Stage::Mirrored),
         (&Stage::Dropped(frame), _) if frame == now => return true,
         (Stage::Dropped(_), Some(id)) => {
-            session.with(|state| state.attachments.set_dropped(id, false));
+            session.with(|state| attachments::set_dropped(state, id, false));
             set_stage(Stage::Mirrored);
             if !sockets::offer(session, sockets, id, Occasion::Release) {
                 attach::detach(session, id, Caller::Addon);
@@ -248,7 +253,7 @@ pub(super) fn follow(
             }
             let (is_free, is_bound) = session.with(|state| {
                 (
-                    state.attachments.shown(id).is_none(),
+                    state.features.attachments().shown(id).is_none(),
                     state
                         .scene
                         .get(id)
@@ -315,7 +320,8 @@ fn keep_holding(
 fn sends_on_journey(session: &SessionHandle, holder: &OwnHolder) -> bool {
     session.with(|state| {
         state
-            .travelers
+            .features
+            .travelers_mut()
             .resume_with(holder.held, Resumer::Toolkit(holder.clone()))
     })
 }
@@ -329,7 +335,7 @@ fn give_up(session: &SessionHandle, tools: &Shared<XrTools>, pickable: &Pickable
 pub(super) fn ended(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId, rival: PlayerId) {
     let held = tools.borrow().held(id);
     let Some((pickable, holder)) =
-        held.filter(|_| !session.with(|state| state.attachments.is_in_hand(id)))
+        held.filter(|_| !session.with(|state| state.features.attachments().is_in_hand(id)))
     else {
         return;
     };
@@ -337,7 +343,8 @@ pub(super) fn ended(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId
         let is_own = state.replicated.is_owned_by(id, state.connection.me())
             || !state.connection.is_joined();
         let machine = state
-            .attachments
+            .features
+            .attachments()
             .get(id)
             .filter(|machine| machine.is_pending());
         (
@@ -370,7 +377,8 @@ pub(super) fn reach_over(
 ) {
     let is_any_held = session.with(|state| {
         state
-            .attachments
+            .features
+            .attachments()
             .active_shown()
             .any(|(_, held)| held.mount.is_hand())
     });
@@ -395,11 +403,15 @@ pub(super) fn reach_over(
             .distance_to(hand.get_global_position())
     };
     let nearest = session.with(|state| {
-        let open = state.attachments.active_shown().filter(|(id, held)| {
-            held.mount.is_hand()
-                && held.hand_of(state.connection.me()).is_none()
-                && attach::keeper(state, *id).is_none()
-        });
+        let open = state
+            .features
+            .attachments()
+            .active_shown()
+            .filter(|(id, held)| {
+                held.mount.is_hand()
+                    && held.hand_of(state.connection.me()).is_none()
+                    && attach::keeper(state, *id).is_none()
+            });
         let roots = open
             .filter_map(|(id, _)| holders::root(state, id))
             .filter(|root| Companion::REMOTE_HAND.get(root).is_some());

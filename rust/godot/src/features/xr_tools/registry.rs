@@ -13,7 +13,7 @@ use super::{
     pickable::{Pickable, Stage},
     snap_zones::Withheld,
 };
-use crate::state::OwnHolder;
+use crate::features::holding::travel::travelers::OwnHolder;
 
 /// The XR Tools nodes that are synchronized.
 #[derive(Debug, Default)]

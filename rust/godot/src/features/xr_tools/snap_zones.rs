@@ -10,9 +10,11 @@ use synced_protocol::attachment::{Coupling, HolderKind};
 use super::script;
 use crate::{
     engine::math,
-    scene::attachments::holders,
-    send::attach::Target,
-    state::{Holder, SessionState},
+    features::holding::{
+        attach::Target,
+        attachments::{holders, mounted::Holder},
+    },
+    state::SessionState,
 };
 
 /// An area reports that a body has left it within this many physics ticks.

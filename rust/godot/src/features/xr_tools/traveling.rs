@@ -5,16 +5,21 @@ use synced_protocol::id::NodeId;
 
 use super::{XrTools, mirror, pickables};
 use crate::{
-    scene::attachments::holders,
-    state::{OwnHolder, Resumer, SessionHandle, Shared},
+    features::holding::{
+        attachments::holders,
+        travel::travelers::{OwnHolder, Resumer},
+    },
+    state::{SessionHandle, Shared},
 };
 
 /// Gives a pickable that has arrived back to its holder, once that exists.
 pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId) {
-    let found = session.with(|state| match &state.travelers.journey(id)?.resumer {
-        Some(Resumer::Toolkit(old)) => holders::root(state, id).zip(successor(tools, old)),
-        _ => None,
-    });
+    let found = session.with(
+        |state| match &state.features.travelers().journey(id)?.resumer {
+            Some(Resumer::Toolkit(old)) => holders::root(state, id).zip(successor(tools, old)),
+            _ => None,
+        },
+    );
     let Some((mut root, holder)) = found else {
         return;
     };
@@ -23,7 +28,7 @@ pub(super) fn take_back(session: &SessionHandle, tools: &Shared<XrTools>, id: No
     mirror::drop(session, tools, &root);
     mirror::pick_up(session, tools, &root, &holder);
     if pickables::picked_up(session, tools, &root) {
-        session.with(|state| state.travelers.finish(id));
+        session.with(|state| state.features.travelers_mut().finish(id));
         tools.with(|tools| tools.set_brought_by(root.instance_id_unchecked(), Some(now)));
     }
 }

@@ -1,7 +1,6 @@
 //! The nodes of the local scene.
 
 pub(super) mod arrivals;
-pub(super) mod attachments;
 pub(super) mod authored;
 pub(super) mod built;
 pub(super) mod handles;
@@ -11,6 +10,5 @@ pub(super) mod scene_node;
 pub(super) mod shared_body;
 pub(super) mod snapshot;
 pub(super) mod transitions;
-pub(super) mod travelers;
 pub(super) mod view;
 pub(super) mod watch_list;

@@ -1,13 +1,10 @@
 //! A live property: streamed while its owner changes it, and confirmed when it comes to rest.
 
 use synced_protocol::{id::LogIndex, time::Micros};
+use synced_scene::{FrameTime, TickStamp};
 use synced_transport::clock;
 
-use crate::engine::{
-    raw::EngineValue,
-    tick_stamp::{FrameTime, TickStamp},
-    variant,
-};
+use crate::engine::{raw::EngineValue, variant};
 
 /// The physics server writes a body's transform back, rounded, a tick or two after it was set.
 /// After each such change, the property is watched for this many more frames.

@@ -1,4 +1,4 @@
-//! Puts balls into hands and takes them out, as `rust/godot/src/scene/attachments` does.
+//! Puts balls into hands and takes them out, as `rust/godot/src/features/holding` does.
 
 use glam::Vec3;
 use synced_physics::{Blend, BodyEvent, Command, EngineBody, Mover, Role, Scene};

@@ -12,13 +12,18 @@ use super::{
     throw::{self, Throw},
 };
 use crate::{
-    features::holding::sockets::{self, Occasion, Sockets},
-    scene::{
-        attachments::{self, Moment},
-        deferred, shift, tree, view,
+    features::holding::{
+        attach,
+        attachments::{
+            self, Moment,
+            mounted::{Holder, HolderChange},
+        },
+        sockets::{self, Occasion, Sockets},
+        travel::travelers::Trigger,
     },
-    send::{attach, propose},
-    state::{Holder, HolderChange, NodeHandle, SessionHandle, SessionState, Shared, Trigger},
+    scene::{deferred, shift, tree, view},
+    send::propose,
+    state::{NodeHandle, SessionHandle, SessionState, Shared},
 };
 
 /// Puts a node into a hand. Returns false if another player owns the node and the session would
@@ -97,7 +102,7 @@ fn take(session: &SessionHandle, grabs: &Shared<Grabs>, mut hold: Hold, status: 
     grabs.with(|grabs| grabs.add(hold));
     show_grab(session, grabs, &grab, &hand);
     let is_granted = session.with(|state| {
-        let machine = state.attachments.get_mut(id);
+        let machine = state.features.attachments_mut().get_mut(id);
         status == OwnershipStatus::Mine && machine.is_some_and(AttachmentState::grant)
     });
     if is_granted && grab.is_instance_valid() {
@@ -202,7 +207,8 @@ pub(super) fn release(session: &SessionHandle, hold: &Hold, throw: Throw) {
     );
     // That reads the synced properties, and a getter may free any node.
     if let Some(mut body) = body().filter(|_| {
-        !hold.is_pulled() && session.with(|state| state.attachments.shown(hold.id()).is_none())
+        !hold.is_pulled()
+            && session.with(|state| state.features.attachments().shown(hold.id()).is_none())
     }) {
         body.set_linear_velocity(throw.linear);
         body.set_angular_velocity(throw.angular);

@@ -5,9 +5,9 @@ use synced_protocol::id::NodeId;
 
 use super::{actions, grabs::Grabs, grip_points, handle::GrabHandle};
 use crate::{
-    features::holding::sockets::Sockets,
+    features::holding::{sockets::Sockets, travel::travelers::Trigger},
     scene::{report, tree},
-    state::{NodeHandle, SessionHandle, SessionState, Shared, Trigger},
+    state::{NodeHandle, SessionHandle, SessionState, Shared},
     tracker::TrackerTarget,
 };
 

@@ -6,8 +6,8 @@ use synced_protocol::id::NodeId;
 
 use super::{actions, grabs::Grabs, throw::Throw};
 use crate::{
-    scene::attachments::holders,
-    state::{Resumer, SessionHandle, Shared},
+    features::holding::{attachments::holders, travel::travelers::Resumer},
+    state::{SessionHandle, Shared},
 };
 
 /// Emits the signals of an event, or takes a node back after its journey. Runs scripts.
@@ -20,10 +20,10 @@ pub(crate) fn react(session: &SessionHandle, grabs: &Shared<Grabs>, id: NodeId, 
     // A script may have grabbed the node again since.
     let take = || {
         session.with(|state| {
-            let hold = (!state.attachments.is_in_hand(id))
+            let hold = (!state.features.attachments().is_in_hand(id))
                 .then(|| grabs.with(|grabs| grabs.remove_node(id)))??;
             let resumer = Resumer::Grab(hold.leading().trigger());
-            (!state.travelers.resume_with(id, resumer)).then_some(hold)
+            (!state.features.travelers_mut().resume_with(id, resumer)).then_some(hold)
         })
     };
     match event {
@@ -42,14 +42,17 @@ pub(crate) fn react(session: &SessionHandle, grabs: &Shared<Grabs>, id: NodeId, 
 /// Grabs a node that has arrived in a level or a session, once its hand exists there.
 fn resume(session: &SessionHandle, grabs: &Shared<Grabs>, id: NodeId) {
     let found = session.with(|state| {
-        let (root, journey) = (holders::root(state, id)?, state.travelers.journey(id)?);
+        let (root, journey) = (
+            holders::root(state, id)?,
+            state.features.travelers().journey(id)?,
+        );
         let Some(Resumer::Grab(trigger)) = journey.resumer else {
             return None;
         };
         let hand = holders::find(state, journey.key.as_ref()?)?;
         let pose =
             holders::pose(&holders::root(state, hand)?) * journey.attachment.mount.offset.into();
-        state.travelers.finish(id);
+        state.features.travelers_mut().finish(id);
         Some((root, state.synced_node(hand)?, pose, trigger))
     });
     let Some((mut root, hand, pose, trigger)) = found else {

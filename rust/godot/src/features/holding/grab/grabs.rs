@@ -5,8 +5,8 @@ use synced_protocol::{id::NodeId, time::Micros};
 
 use super::{handle::GrabHandle, hold::Hold, holding_hand::HoldingHand};
 use crate::{
-    features::jumps::Jumps,
-    state::{NodeHandle, Resumer, SessionState},
+    features::{holding::travel::travelers::Resumer, jumps::Jumps},
+    state::{NodeHandle, SessionState},
 };
 
 /// Every `SyncedGrab` in the scene, and which of them are held.
@@ -148,7 +148,11 @@ impl Grabs {
                         .then(|| HoldUpdate::Attach(hold.grab().clone())),
                 );
                 self.holds.push(hold);
-            } else if !state.travelers.resume_with(hold.id(), resumer) {
+            } else if !state
+                .features
+                .travelers_mut()
+                .resume_with(hold.id(), resumer)
+            {
                 updates.push(HoldUpdate::Drop(Box::new(hold)));
             }
         }

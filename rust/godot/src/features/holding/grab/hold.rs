@@ -13,9 +13,11 @@ use synced_protocol::{
 use super::{handle::GrabHandle, holding_hand::HoldingHand};
 use crate::{
     engine::{joints, math},
-    features::{holding::mechanisms, jumps::Jumps},
-    scene::attachments::holders,
-    state::{NodeHandle, SessionState, Trigger},
+    features::{
+        holding::{attachments::holders, mechanisms, travel::travelers::Trigger},
+        jumps::Jumps,
+    },
+    state::{NodeHandle, SessionState},
 };
 
 /// A script can add or free a joint during a hold, for which there is no signal.

@@ -1,19 +1,14 @@
 //! One of the hands that hold a node.
 
 use godot::{classes::Engine, classes::Node3D, prelude::*};
-use synced_physics::Grip;
+use synced_physics::{FrameClocks, Grip, MotionHistory};
 use synced_protocol::{attachment::MAX_REACH_M, input::Pose, time::Micros};
 
-use super::{
-    grip_points,
-    handle::GrabHandle,
-    motion_history::{FrameClocks, MotionHistory},
-};
+use super::{grip_points, handle::GrabHandle};
 use crate::{
-    engine::raw::tick_length,
-    engine::{math, pose, space},
-    features::jumps::Jumps,
-    state::{NodeHandle, SessionState, Trigger},
+    engine::{math, pose, raw::tick_length, space},
+    features::{holding::travel::travelers::Trigger, jumps::Jumps},
+    state::{NodeHandle, SessionState},
     tracker::TrackerTarget,
 };
 
@@ -211,7 +206,7 @@ impl HoldingHand {
             simulated: Micros(engine.get_physics_frames() * tick_length().0),
             delta: Micros((delta_s * 1e6) as u64),
         };
-        self.history.record(clocks, &hand);
-        self.parent_history.record(clocks, &parent);
+        self.history.record(clocks, math::pose(hand));
+        self.parent_history.record(clocks, math::pose(parent));
     }
 }

@@ -11,7 +11,6 @@ mod grip_points;
 mod handle;
 mod hold;
 mod holding_hand;
-mod motion_history;
 mod ownership_status;
 mod pass;
 mod throw;

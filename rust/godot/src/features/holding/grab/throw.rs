@@ -5,9 +5,10 @@ use godot::{
     prelude::*,
 };
 use synced_client::playout::{FittedVelocity, fit_velocity};
+use synced_physics::MotionHistory;
 use synced_protocol::{input::InputFrame, time::Micros};
 
-use super::{hold::Hold, motion_history::MotionHistory};
+use super::hold::Hold;
 use crate::engine::{
     math::{unscaled, vec3, vector3},
     space::root,

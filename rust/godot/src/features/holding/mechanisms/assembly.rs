@@ -21,7 +21,7 @@ pub(super) struct Assembly {
 impl Assembly {
     pub(super) fn around(state: &SessionState, body: &Gd<RigidBody3D>) -> Self {
         let id = |part: &Gd<RigidBody3D>| state.directory.id_of(part.instance_id());
-        let mounted = |part: &Gd<RigidBody3D>| state.attachments.mounted(id(part)?);
+        let mounted = |part: &Gd<RigidBody3D>| state.features.attachments().mounted(id(part)?);
         let is_fixed = |part: &Gd<RigidBody3D>| {
             part.is_freeze_enabled()
                 || mounted(part)

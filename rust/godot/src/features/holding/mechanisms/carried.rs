@@ -26,12 +26,14 @@ impl CarriedParts {
         std::mem::swap(&mut self.now, &mut self.before);
         self.now.clear();
         let dragging = state
-            .attachments
+            .features
+            .attachments()
             .active_mounted()
             .filter(|(_, mounted)| !mounted.dragged.parts().is_empty());
         for (id, mounted) in dragging {
             let held = state
-                .attachments
+                .features
+                .attachments()
                 .shown(id)
                 .filter(|held| held.mount.is_hand() || held.travels);
             let Some(mount) = held
@@ -45,7 +47,7 @@ impl CarriedParts {
                 .parts()
                 .iter()
                 .filter_map(|part| state.directory.id_of(part.instance_id_unchecked()));
-            let is_loose = |id: &NodeId| state.attachments.mounted(*id).is_none();
+            let is_loose = |id: &NodeId| state.features.attachments().mounted(*id).is_none();
             self.now
                 .extend(parts.filter(is_loose).map(|part| (part, id, mount.player)));
         }

@@ -7,7 +7,7 @@ use synced_protocol::{id::NodeId, simulation::SimulationClaim};
 use synced_transport::clock;
 
 use super::assembly::Assembly;
-use crate::{scene::physics::PhysicsScene, state::SessionState};
+use crate::{features::physics::scene::PhysicsScene, state::SessionState};
 
 /// Leaves a part to this game's engine. A new binding undoes that.
 pub(super) fn seat(state: &mut SessionState, id: NodeId) {
@@ -22,7 +22,7 @@ pub(super) fn claim(state: &mut SessionState, parts: &[NodeId]) {
     let since = state.replicated.log_index();
     let is_free = |id: &NodeId| {
         let node = state.scene.get(*id).filter(|node| node.body().is_some());
-        state.attachments.shown(*id).is_none()
+        state.features.attachments().shown(*id).is_none()
             && node.is_some_and(|node| node.ownership().is_some())
     };
     let free = Vec::from_iter(parts.iter().copied().filter(is_free));
@@ -66,7 +66,8 @@ pub(crate) fn rest_together(state: &mut SessionState, rested: &mut Vec<NodeId>) 
 /// Undoes [`seat`], unless an attachment places the part.
 pub(super) fn unseat(state: &mut SessionState, id: NodeId) {
     if state
-        .attachments
+        .features
+        .attachments()
         .mounted(id)
         .is_some_and(|mounted| mounted.role.is_seated())
     {

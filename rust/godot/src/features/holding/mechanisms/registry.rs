@@ -13,8 +13,12 @@ use super::{
 };
 use crate::{
     engine::{error_log, joints, raw::tick_length},
-    scene::{attachments, report},
-    state::{Holder, HolderChange, SessionHandle, SessionState},
+    features::holding::attachments::{
+        self,
+        mounted::{Holder, HolderChange},
+    },
+    scene::report,
+    state::{SessionHandle, SessionState},
 };
 
 /// Jolt begins a step with the impulses of the last one. Without the hand, a joint's limit would
@@ -114,7 +118,7 @@ impl Mechanisms {
 
     fn find_hands(&mut self, state: &SessionState) {
         self.found.clear();
-        for (held, mounted) in state.attachments.active_mounted() {
+        for (held, mounted) in state.features.attachments().active_mounted() {
             let root = &mounted.root;
             let is_simulated = || {
                 root.clone()

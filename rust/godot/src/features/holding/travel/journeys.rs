@@ -4,11 +4,18 @@ use godot::prelude::*;
 use synced_protocol::{id::NodeId, mutation::ParentRef};
 use synced_transport::clock;
 
+use super::{
+    departure,
+    travelers::{Journey, Origin, Stage},
+};
 use crate::{
     engine::{hierarchy, viewpoint},
-    scene::{attachments::holders, parts::SyncedParts, travel, tree},
-    send::attach::{self, Caller, Target},
-    state::{Journey, Origin, SessionHandle, SessionState, Stage},
+    features::holding::{
+        attach::{self, Caller, Target},
+        attachments::holders,
+    },
+    scene::{parts::SyncedParts, tree},
+    state::{SessionHandle, SessionState},
 };
 
 /// Where a node without a holder is dropped, relative to the head, in meters.
@@ -16,7 +23,7 @@ const DROP_OFFSET: Vector3 = Vector3::new(0.0, -0.3, -0.4);
 
 /// Runs once per frame. The feature that has held a node takes it back once it has arrived.
 pub(crate) fn advance(session: &SessionHandle) {
-    for journey in session.with(|state| state.travelers.journeys()) {
+    for journey in session.with(|state| state.features.travelers().journeys()) {
         let id = journey.id;
         let end = match &journey.stage {
             Stage::ChangingRoom => None,
@@ -25,20 +32,30 @@ pub(crate) fn advance(session: &SessionHandle) {
                 None
             }
             // Other games show the whole only once its part is back in its holder.
-            Stage::Arrived(_) if let Some(part) = journey.lead => {
-                session.with(|state| state.travelers.journey(part).is_none().then_some(id))
-            }
+            Stage::Arrived(_) if let Some(part) = journey.lead => session.with(|state| {
+                state
+                    .features
+                    .travelers()
+                    .journey(part)
+                    .is_none()
+                    .then_some(id)
+            }),
             // The next avatar is spawned only in the session.
             Stage::Arrived(_)
                 if session
                     .with(|state| !state.connection.is_idle() && !state.connection.is_joined()) =>
             {
-                session.with(|state| state.travelers.advance(id, travel::arrived()));
+                session.with(|state| {
+                    state
+                        .features
+                        .travelers_mut()
+                        .advance(id, departure::arrived())
+                });
                 None
             }
             Stage::Arrived(until) => {
                 if put_back(session, id, &journey) {
-                    session.with(|state| state.travelers.finish(id));
+                    session.with(|state| state.features.travelers_mut().finish(id));
                     continue;
                 }
                 (clock::now() >= *until).then_some(id)
@@ -55,7 +72,7 @@ pub(crate) fn advance(session: &SessionHandle) {
             }
 
             session.with(|state| {
-                state.travelers.finish(id);
+                state.features.travelers_mut().finish(id);
                 state.inherit(now);
                 state.scene.changed(now);
             });
@@ -68,8 +85,17 @@ pub(crate) fn advance(session: &SessionHandle) {
 fn follow_whole(state: &mut SessionState, part: NodeId) {
     let is_under_way =
         |whole: &Journey| whole.lead == Some(part) && !matches!(whole.stage, Stage::Arrived(_));
-    if !state.travelers.journeys().iter().any(is_under_way) {
-        state.travelers.advance(part, travel::arrived());
+    if !state
+        .features
+        .travelers()
+        .journeys()
+        .iter()
+        .any(is_under_way)
+    {
+        state
+            .features
+            .travelers_mut()
+            .advance(part, departure::arrived());
     }
 }
 
@@ -90,7 +116,7 @@ fn proceed(
     stage: &Stage,
     destination: Option<Gd<Node>>,
 ) -> bool {
-    if !state.attachments.is_in_hand(id) {
+    if !state.features.attachments().is_in_hand(id) {
         return false;
     }
     // An authored node gets its new id with the answer.
@@ -98,11 +124,11 @@ fn proceed(
         return true;
     }
     if let Some(parent) = destination
-        && let Some(place) = travel::origin(state, &parent)
+        && let Some(place) = departure::origin(state, &parent)
     {
         // An anchor could end with the level's round, or fail to be declared.
         let path = state.roots.to_session(&hierarchy::path_from_root(&parent));
-        travel::reparent(
+        departure::reparent(
             state,
             id,
             ParentRef {
@@ -110,7 +136,10 @@ fn proceed(
                 path,
             },
         );
-        state.travelers.advance(id, Stage::Entering(place.into()));
+        state
+            .features
+            .travelers_mut()
+            .advance(id, Stage::Entering(place.into()));
     }
     if state.proposals.has_node(id) {
         return true;
@@ -125,7 +154,10 @@ fn proceed(
             .alive(id)
             .is_some_and(|node| node.binding().is_some())
     {
-        state.travelers.advance(id, travel::arrived());
+        state
+            .features
+            .travelers_mut()
+            .advance(id, departure::arrived());
         return true;
     }
     is_in_transit == matches!(stage, Stage::InTransit(_))
@@ -161,7 +193,7 @@ fn destination(session: &SessionHandle, origin: &Origin) -> Option<Gd<Node>> {
 fn put_back(session: &SessionHandle, id: NodeId, journey: &Journey) -> bool {
     let mount = &journey.attachment.mount;
     if mount.is_hand() {
-        session.with(|state| state.attachments.entry(id).arrived());
+        session.with(|state| state.features.attachments_mut().entry(id).arrived());
         return false;
     }
     let Some(holder) = session.with(|state| {

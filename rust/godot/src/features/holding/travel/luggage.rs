@@ -3,10 +3,8 @@
 use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
-use crate::{
-    scene::{attachments::whole, travel},
-    state::{SessionState, Stage},
-};
+use super::{departure, travelers::Stage};
+use crate::{features::holding::attachments::whole, state::SessionState};
 
 /// The attached nodes of the latest room change.
 #[derive(Debug, Default)]
@@ -39,13 +37,18 @@ impl Luggage {
                     .is_some_and(|spawner| spawner.class().assigned_id().is_none())
         };
         let must_stay =
-            |id| (state.directory.root(id)).is_some_and(|root| travel::must_stay(&root));
-        while let Some(id) = state.attachments.all_shown().find_map(|(id, held)| {
-            let is_held = adds_held && held.travels && held.mount.player == me;
-            let follows = is_held || is_moved(scenes, held.mount.holder.anchor);
-            let whole = (follows && !must_stay(id)).then(|| whole::of(state, id))??;
-            (!is_moved(scenes, whole) && can_move(whole)).then_some(whole)
-        }) {
+            |id| (state.directory.root(id)).is_some_and(|root| departure::must_stay(&root));
+        while let Some(id) = state
+            .features
+            .attachments()
+            .all_shown()
+            .find_map(|(id, held)| {
+                let is_held = adds_held && held.travels && held.mount.player == me;
+                let follows = is_held || is_moved(scenes, held.mount.holder.anchor);
+                let whole = (follows && !must_stay(id)).then(|| whole::of(state, id))??;
+                (!is_moved(scenes, whole) && can_move(whole)).then_some(whole)
+            })
+        {
             scenes.push(id);
         }
     }
@@ -65,8 +68,8 @@ impl Luggage {
             }));
         }
         for &(id, ..) in &self.nodes {
-            if let Some(journey) = travel::plan(state, id, Stage::ChangingRoom) {
-                state.travelers.begin(id, journey);
+            if let Some(journey) = departure::plan(state, id, Stage::ChangingRoom) {
+                state.features.travelers_mut().begin(id, journey);
             }
         }
     }
@@ -84,8 +87,8 @@ impl Luggage {
             )
         };
         for &(id, ..) in &nodes {
-            let journey = state.travelers.journey(id).cloned();
-            state.travelers.finish(id); // The player has taken the contents only for the transfer.
+            let journey = state.features.travelers().journey(id).cloned();
+            state.features.travelers_mut().finish(id); // The player has taken the contents only for the transfer.
             if arrived.is_empty()
                 && journey
                     .as_ref()
@@ -103,8 +106,8 @@ impl Luggage {
                 None if journey.key.is_none() && !journey.attachment.mount.is_hand() => continue,
                 None => {}
             }
-            (journey.id, journey.stage) = (now, travel::arrived());
-            state.travelers.begin(id, journey);
+            (journey.id, journey.stage) = (now, departure::arrived());
+            state.features.travelers_mut().begin(id, journey);
         }
     }
 }

@@ -1,8 +1,10 @@
 //! Takes held nodes into the next level or room, and shows those that other players have brought.
 
+pub(crate) mod departure;
 mod journeys;
 mod luggage;
 mod search;
+pub(crate) mod travelers;
 
 pub(crate) use journeys::advance;
 pub(crate) use luggage::Luggage;

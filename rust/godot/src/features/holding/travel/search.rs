@@ -12,9 +12,10 @@ use synced_protocol::{
 };
 use synced_scene::LifeEvent;
 
+use super::departure;
 use crate::{
     engine::{background_load, hierarchy, level_list},
-    scene::{report, travel},
+    scene::report,
     state::{SessionHandle, SessionState},
 };
 
@@ -64,7 +65,7 @@ impl LevelSearch {
             );
         }
         session.with(|state| {
-            self.wanted = std::mem::take(state.travelers.sought());
+            self.wanted = std::mem::take(state.features.travelers_mut().sought());
             self.wanted.retain(|id| {
                 !(self.failed.contains(id)
                     || state.scene.contains(*id)
@@ -114,8 +115,9 @@ impl LevelSearch {
                             .and_then(|node| node.scene())
                             .is_none_or(|(other, _)| other != id)
                     });
-                    if self.wanted.len() < count && state.travelers.spawner(id).is_none() {
-                        state.travelers.add_spawner(id, spawner);
+                    if self.wanted.len() < count && state.features.travelers().spawner(id).is_none()
+                    {
+                        state.features.travelers_mut().add_spawner(id, spawner);
                         hierarchy::note_new_path();
                         taken.push(node);
                     }
@@ -143,7 +145,7 @@ impl LevelSearch {
                 // Each round of the level can have yielded another scene.
                 self.files
                     .extend(wanted.first().map(|_| scene.get_path().to_string()));
-                session.with(|state| travel::keep_ids(state, id, &root, &path_of(&root)));
+                session.with(|state| departure::keep_ids(state, id, &root, &path_of(&root)));
                 taken.push(root.clone());
                 found.push(LifeEvent::Found {
                     id,

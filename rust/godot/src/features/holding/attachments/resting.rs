@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     engine::transform_listener::TransformListener,
+    features::holding::state::wake,
     scene::listeners,
     state::{SessionHandle, SessionState},
 };
@@ -25,7 +26,7 @@ const RESTS_PER_FRAME_MAX: usize = 16;
 
 /// Moves the nodes whose holders have begun to move after the last placement. May run scripts.
 pub(crate) fn place_woken(session: &SessionHandle) {
-    if session.with(SessionState::wake_attachments) {
+    if session.with(wake) {
         placement::place(session, Moment::Frame);
     }
 }
@@ -33,7 +34,7 @@ pub(crate) fn place_woken(session: &SessionHandle) {
 /// Runs once per frame, after the last placement. May run scripts.
 pub(crate) fn run(session: &SessionHandle) {
     let (mut last, mut rests) = (None, 0);
-    while let Some(id) = session.with(|state| state.attachments.next(last))
+    while let Some(id) = session.with(|state| state.features.attachments().next(last))
         && rests < RESTS_PER_FRAME_MAX
     {
         if let Some(holder) = session.with(|state| still_holder(state, id)) {
@@ -46,7 +47,7 @@ pub(crate) fn run(session: &SessionHandle) {
 
 /// Counts a frame. Returns the holder of a node that may rest.
 fn still_holder(state: &mut SessionState, id: NodeId) -> Option<InstanceId> {
-    let mounted = state.attachments.mounted_mut(id)?;
+    let mounted = state.features.attachments_mut().mounted_mut(id)?;
     mounted.still_frames = (mounted.still_frames + 1) % STILL_FRAMES;
     let is_still = mounted.still_frames == 0
         && matches!(mounted.role, Role::Placed { received: None })
@@ -54,10 +55,14 @@ fn still_holder(state: &mut SessionState, id: NodeId) -> Option<InstanceId> {
         && mounted.dragged.parts().is_empty()
         && mounted.blend.is_over(clock::now());
     let holder = mounted.holders.first().filter(|_| is_still)?;
-    let (holder, machine) = (holder.frame()?.instance_id(), state.attachments.get(id)?);
+    let (holder, machine) = (
+        holder.frame()?.instance_id(),
+        state.features.attachments().get(id)?,
+    );
     // The passes of contacts and of hidden players visit what a player holds or wears.
     let is_with_player = state
-        .attachments
+        .features
+        .attachments()
         .chain(id, &state.replicated)
         .any(|(_, held)| {
             held.mount.needs_owner() || holders::wearer(state, &held.mount.holder).is_some()
@@ -67,23 +72,32 @@ fn still_holder(state: &mut SessionState, id: NodeId) -> Option<InstanceId> {
 }
 
 fn rest(session: &SessionHandle, id: NodeId, holder: InstanceId) {
-    let known = session.with(|state| state.attachments.mounted_mut(id)?.listener.take());
+    let known = session.with(|state| {
+        state
+            .features
+            .attachments_mut()
+            .mounted_mut(id)?
+            .listener
+            .take()
+    });
     let listener = known
         .filter(TransformListener::arm)
         .or_else(|| TransformListener::attach(holder, id));
     listeners::arm(session, id);
     session.with(|state| {
         let is_settled = state
-            .attachments
+            .features
+            .attachments()
             .get(id)
             .is_some_and(|machine| machine.is_settled());
         if let Some(mounted) = state
-            .attachments
+            .features
+            .attachments_mut()
             .mounted_mut(id)
             .filter(|_| is_settled && listener.is_some())
         {
             mounted.listener = listener;
-            state.attachments.rest(id);
+            state.features.attachments_mut().rest(id);
             state.scene.watch_for_disturbance(id);
         }
     });

@@ -11,7 +11,8 @@ const PAUSES_MIN: u8 = 2;
 
 /// The local times of a frame.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct FrameTime {
+pub struct FrameTime {
+    /// The time of the observation.
     pub now: Micros,
     /// When the last physics tick of this frame was due; `None` if the frame had none.
     pub tick: Option<Micros>,
@@ -19,14 +20,14 @@ pub(crate) struct FrameTime {
 
 /// Detects whether a property changes only in physics ticks.
 #[derive(Debug, Default)]
-pub(crate) struct TickStamp {
+pub struct TickStamp {
     has_changed: bool,
     pauses: u8,
 }
 
 impl TickStamp {
     /// Records whether the property has changed in a frame. Returns the local time of the change.
-    pub(crate) fn observe(&mut self, has_changed: bool, frame: FrameTime) -> Micros {
+    pub fn observe(&mut self, has_changed: bool, frame: FrameTime) -> Micros {
         let had_changed = std::mem::replace(&mut self.has_changed, has_changed);
         match frame.tick {
             Some(tick) if self.pauses >= PAUSES_MIN => return tick,

@@ -13,7 +13,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use crate::engine::tick_stamp::FrameTime;
+use crate::tick_stamp::FrameTime;
 
 /// A player's first playout delay is adopted at once if it exceeds the initial one by this much.
 const FIRST_SLEW_MAX: Micros = Micros::from_millis(60);
@@ -33,7 +33,7 @@ const DISPLAY_DELAY_MAX: Micros = Micros::from_millis(100);
 
 /// Session time and each player's playout time. Advances once per frame.
 #[derive(Debug, Default)]
-pub(crate) struct SessionClock {
+pub struct SessionClock {
     estimate: ClockEstimate,
     now: Micros,
     /// The time between the last frame's start and this one's.
@@ -71,8 +71,10 @@ struct RecordedTime {
 
 /// The session times that are shown of one player. That of trackers is never the earlier one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct PlayoutTimes {
+pub struct PlayoutTimes {
+    /// That of the head, the hands and what they hold.
     pub trackers: Micros,
+    /// That of all other live values.
     pub values: Micros,
 }
 
@@ -119,7 +121,7 @@ impl Release {
 
 impl SessionClock {
     /// Resets the clock for a new session.
-    pub(crate) fn begin(&mut self, initial_delay: Micros) {
+    pub fn begin(&mut self, initial_delay: Micros) {
         self.now = Micros::ZERO;
         self.initial_delay = initial_delay;
         self.players.clear();
@@ -128,21 +130,22 @@ impl SessionClock {
     }
 
     /// Sets how far trackers may be predicted beyond their playout time.
-    pub(crate) const fn set_prediction_max(&mut self, limit: Micros) {
+    pub const fn set_prediction_max(&mut self, limit: Micros) {
         self.prediction_max = limit;
     }
 
     /// Sets the time from this frame's start until its display.
-    pub(crate) fn set_display_delay(&mut self, delay: Micros) {
+    pub fn set_display_delay(&mut self, delay: Micros) {
         self.display_delay = delay.min(DISPLAY_DELAY_MAX);
     }
 
-    pub(crate) const fn display_delay(&self) -> Micros {
+    /// See [`Self::set_display_delay`].
+    pub const fn display_delay(&self) -> Micros {
         self.display_delay
     }
 
     /// The session time for which a player's trackers are displayed in this frame.
-    pub(crate) fn predicted_at(&self, player: PlayerId) -> Micros {
+    pub fn predicted_at(&self, player: PlayerId) -> Micros {
         let shown_at = self.shown_at(player).trackers;
         match self.recorded {
             Some(_) => shown_at,
@@ -151,26 +154,27 @@ impl SessionClock {
     }
 
     /// Follows a recording, from the session time `at` and without any measured playout delay.
-    pub(crate) fn jump_to_recorded(&mut self, at: Micros) {
+    pub fn jump_to_recorded(&mut self, at: Micros) {
         self.players.clear();
         self.now = at;
         self.set_recorded(at);
     }
 
     /// Sets the session time that a recording has reached.
-    pub(crate) fn set_recorded(&mut self, at: Micros) {
+    pub fn set_recorded(&mut self, at: Micros) {
         self.recorded.get_or_insert_default().at = at;
     }
 
     /// Records the speed of a recording, and how long ago the last physics tick was due.
-    pub(crate) const fn set_recorded_pace(&mut self, speed: f64, since_tick: Micros, tick: Micros) {
+    pub const fn set_recorded_pace(&mut self, speed: f64, since_tick: Micros, tick: Micros) {
         if let Some(recorded) = &mut self.recorded {
             recorded.speed = speed;
             recorded.ticks = (since_tick, tick);
         }
     }
 
-    pub(crate) fn set_estimate(&mut self, estimate: ClockEstimate) {
+    /// Adopts the latest measurement of the server's clock.
+    pub fn set_estimate(&mut self, estimate: ClockEstimate) {
         if estimate.offset_us.abs_diff(self.estimate.offset_us) > OFFSET_STEP_MIN.0 {
             self.ticks = SmoothTickClock::default();
         }
@@ -178,16 +182,17 @@ impl SessionClock {
     }
 
     /// How far the leader's clock is ahead of this process's, in microseconds.
-    pub(crate) const fn offset_us(&self) -> i64 {
+    pub const fn offset_us(&self) -> i64 {
         self.estimate.offset_us
     }
 
-    pub(crate) const fn round_trip(&self) -> Micros {
+    /// The measured round trip to the server.
+    pub const fn round_trip(&self) -> Micros {
         self.estimate.round_trip
     }
 
     /// Converts a local time to session time.
-    pub(crate) const fn session_time(&self, local: Micros) -> Micros {
+    pub const fn session_time(&self, local: Micros) -> Micros {
         match self.recorded {
             Some(recorded) => recorded.at,
             None => local.shifted(self.estimate.offset_us),
@@ -195,7 +200,7 @@ impl SessionClock {
     }
 
     /// Sets the playout delays that a player's streams need.
-    pub(crate) fn set_playout_delay(&mut self, player: PlayerId, delay: PlayoutDelays) {
+    pub fn set_playout_delay(&mut self, player: PlayerId, delay: PlayoutDelays) {
         let (now, initial) = (self.now, self.initial_delay);
         // A distant player needs so long a delay that slewing to it would stutter for seconds.
         let first = |delay| {
@@ -213,19 +218,19 @@ impl SessionClock {
     }
 
     /// Records that this frame shows how another player's hand lets a node go.
-    pub(crate) fn released(&mut self, node: NodeId, player: PlayerId) {
+    pub fn released(&mut self, node: NodeId, player: PlayerId) {
         let at = self.shown_at(player).trackers;
         self.releases.retain(|release| release.node != node);
         self.releases.push(Release { node, player, at });
     }
 
     /// Removes a player who has left the session.
-    pub(crate) fn remove_player(&mut self, player: PlayerId) {
+    pub fn remove_player(&mut self, player: PlayerId) {
         self.players.remove(&player);
     }
 
     /// Starts a frame at the local time `local`.
-    pub(crate) fn begin_frame(&mut self, local: Micros) {
+    pub fn begin_frame(&mut self, local: Micros) {
         let now = monotonic(self.now, self.session_time(local));
         self.elapsed = now.since(std::mem::replace(&mut self.now, now));
         for playout in self.players.values_mut() {
@@ -245,7 +250,7 @@ impl SessionClock {
     }
 
     /// Records a frame's last physics tick, which was due at the local time `due_at`.
-    pub(crate) fn ticks_done(&mut self, tick: u64, due_at: Micros, length: Micros) {
+    pub fn ticks_done(&mut self, tick: u64, due_at: Micros, length: Micros) {
         let due = due_at.shifted(self.estimate.offset_us);
         self.ticks.measure(tick, due, length);
         let has_ticked = std::mem::replace(&mut self.last_tick, tick) != tick;
@@ -260,13 +265,13 @@ impl SessionClock {
 
     /// The timestamps for this frame's live values. `now` is the local time at which its scripts
     /// finished.
-    pub(crate) const fn frame_time(&self, now: Micros) -> FrameTime {
+    pub const fn frame_time(&self, now: Micros) -> FrameTime {
         let tick = self.ticked_at;
         FrameTime { now, tick }
     }
 
     /// The session time of the physics tick with this number. `None` before the first frame.
-    pub(crate) fn tick_time(&self, tick: u64) -> Option<Micros> {
+    pub fn tick_time(&self, tick: u64) -> Option<Micros> {
         let Some(RecordedTime { at, speed, ticks }) = self.recorded else {
             return self.ticks.time(tick);
         };
@@ -276,22 +281,22 @@ impl SessionClock {
     }
 
     /// A player's playout times in the given physics tick.
-    pub(crate) fn shown_in_tick(&self, player: PlayerId, tick: u64) -> PlayoutTimes {
+    pub fn shown_in_tick(&self, player: PlayerId, tick: u64) -> PlayoutTimes {
         self.delayed(player, self.tick_time(tick).unwrap_or(self.now))
     }
 
     /// The session time of this frame.
-    pub(crate) const fn now(&self) -> Micros {
+    pub const fn now(&self) -> Micros {
         self.now
     }
 
     /// Whether everything jumps in this frame, because the last one was long.
-    pub(crate) fn follows_long_frame(&self) -> bool {
+    pub fn follows_long_frame(&self) -> bool {
         self.elapsed >= LONG_FRAME
     }
 
     /// A player's playout times in this frame.
-    pub(crate) fn shown_at(&self, player: PlayerId) -> PlayoutTimes {
+    pub fn shown_at(&self, player: PlayerId) -> PlayoutTimes {
         let known = self.players.get(&player);
         known.map_or(
             PlayoutTimes::both(self.now - self.initial_delay),
@@ -300,12 +305,12 @@ impl SessionClock {
     }
 
     /// A player's playout times at the local time `local`, which must be close to this frame.
-    pub(crate) fn shown_at_time(&self, player: PlayerId, local: Micros) -> PlayoutTimes {
+    pub fn shown_at_time(&self, player: PlayerId, local: Micros) -> PlayoutTimes {
         self.delayed(player, self.session_time(local))
     }
 
     /// The time at which a node's own streams are played, given the `times` of their sender.
-    pub(crate) fn stream_time(&self, node: NodeId, times: PlayoutTimes) -> Micros {
+    pub fn stream_time(&self, node: NodeId, times: PlayoutTimes) -> Micros {
         let release = self.releases.iter().find(|release| release.node == node);
         release.map_or(times.values, |release| release.shown_at(times))
     }
@@ -318,7 +323,7 @@ impl SessionClock {
     }
 
     /// The longest playout delay of any player, or zero if there are none.
-    pub(crate) fn delay_max(&self) -> Micros {
+    pub fn delay_max(&self) -> Micros {
         let shown = self.players.values().map(|playout| playout.shown_at.values);
         shown.map(|at| self.now - at).max().unwrap_or_default()
     }

@@ -1,12 +1,12 @@
-//! A node's transforms over recent frames, for computing its velocity.
+//! A node's poses over recent frames, for computing its velocity.
 
 use std::collections::VecDeque;
 
-use godot::prelude::*;
 use synced_client::playout::{FittedVelocity, fit_velocity};
-use synced_protocol::{input::InputFrame, time::Micros};
-
-use crate::engine::math;
+use synced_protocol::{
+    input::{InputFrame, Pose},
+    time::Micros,
+};
 
 /// The number of frames kept. Covers the velocity window of a throw at 240 fps.
 const FRAMES: usize = 64;
@@ -20,7 +20,8 @@ const EVENNESS_FACTOR: f32 = 2.0;
 /// The clocks of one frame. A script may move a node by any of them, and they disagree while Godot
 /// catches up after a long frame.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct FrameClocks {
+pub struct FrameClocks {
+    /// The local time.
     pub real: Micros,
     /// The time that physics has simulated so far.
     pub simulated: Micros,
@@ -28,18 +29,20 @@ pub(crate) struct FrameClocks {
     pub delta: Micros,
 }
 
-/// The most recent transforms of one node, in shared space.
+/// The most recent poses of one node, in shared space.
 #[derive(Debug, Default)]
-pub(crate) struct MotionHistory {
+pub struct MotionHistory {
     frames: VecDeque<(InputFrame, FrameClocks)>,
 }
 
 impl MotionHistory {
-    pub(crate) fn clear(&mut self) {
+    /// Forgets all frames, because the node has jumped.
+    pub fn clear(&mut self) {
         self.frames.clear();
     }
 
-    pub(crate) fn record(&mut self, clocks: FrameClocks, transform: &Transform3D) {
+    /// Adds the pose at the end of a frame.
+    pub fn record(&mut self, clocks: FrameClocks, pose: Pose) {
         if self
             .frames
             .back()
@@ -50,7 +53,6 @@ impl MotionHistory {
         if self.frames.len() == FRAMES {
             self.frames.pop_front();
         }
-        let pose = math::pose(*transform);
         let frame = InputFrame {
             position: pose.position,
             orientation: pose.orientation,
@@ -92,7 +94,7 @@ impl MotionHistory {
     }
 
     /// The node's velocity, fitted over `window` but over at least two frames. Zero after a jump.
-    pub(crate) fn motion(&self, window: Micros) -> FittedVelocity {
+    pub fn motion(&self, window: Micros) -> FittedVelocity {
         let frames = self.dated_frames();
         let mut times = frames.iter().rev().map(|frame| frame.sampled_at);
         let step = times
@@ -142,12 +144,18 @@ fn unevenness(frames: &[InputFrame]) -> f32 {
 mod tests {
     use super::*;
 
+    fn on_axis(x: f32) -> Pose {
+        Pose {
+            position: glam::Vec3::X * x,
+            ..Pose::default()
+        }
+    }
+
     fn history(step_ms: u64, positions: &[f32]) -> MotionHistory {
         let mut history = MotionHistory::default();
         for (number, x) in (0..).zip(positions) {
-            let transform = Transform3D::new(Basis::IDENTITY, Vector3::new(*x, 0.0, 0.0));
             let at = Micros::from_millis(1_000 + step_ms * number);
-            history.record(clocks(at, Micros::from_millis(step_ms)), &transform);
+            history.record(clocks(at, Micros::from_millis(step_ms)), on_axis(*x));
         }
         history
     }
@@ -173,8 +181,7 @@ mod tests {
             let (mut history, mut now, mut x) = (MotionHistory::default(), Micros::ZERO, 0.0);
             for (number, frame) in frames.clone().enumerate() {
                 (now, x) = (now + Micros(frame[0]), x + 5e-6 * frame[moved_by] as f32);
-                let transform = Transform3D::new(Basis::IDENTITY, Vector3::RIGHT * x);
-                history.record(clocks(now, Micros(frame[1])), &transform);
+                history.record(clocks(now, Micros(frame[1])), on_axis(x));
                 let speed = history.motion(Micros::from_millis(50)).linear.x;
                 assert!(
                     number < 3 || (speed - 5.0).abs() < 0.05,

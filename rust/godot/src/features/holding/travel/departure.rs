@@ -13,10 +13,11 @@ use synced_protocol::{
 use synced_scene::LifeEvent;
 use synced_transport::clock;
 
-use super::attachments::{self, holders, whole};
+use super::travelers::{Journey, Origin, Stage};
 use crate::{
     engine::hierarchy::{self, path_from_root, self_and_ancestors},
-    state::{Journey, OptimisticChange, Origin, Proposal, SessionHandle, SessionState, Stage},
+    features::holding::attachments::{self, holders, whole},
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// How long a node waits for its holder. It is then released, so that other players can take it.
@@ -26,7 +27,8 @@ const HOLDER_TIME_MAX: Micros = Micros::from_secs(5);
 pub(crate) fn followed_player(state: &SessionState, id: NodeId) -> Option<PlayerId> {
     let top_of = |id| {
         state
-            .attachments
+            .features
+            .attachments()
             .chain(id, &state.replicated)
             .find(|(_, held)| held.travels)
     };
@@ -34,7 +36,7 @@ pub(crate) fn followed_player(state: &SessionState, id: NodeId) -> Option<Player
         let spawner = state.replicated.get(id).and_then(|node| node.scene());
         !id.is_part() && spawner.is_none_or(|(spawner, _)| spawner.within == NodeId::ROOT)
     };
-    let lead = match state.attachments.shown(id) {
+    let lead = match state.features.attachments().shown(id) {
         Some(_) => (whole::of(state, id)? == id).then_some(id)?,
         None => whole::lead(state, id)?,
     };
@@ -105,7 +107,8 @@ pub(super) fn prepare(
         return None;
     }
     let is_own = followed_player(state, id) == Some(state.connection.me());
-    let lead = whole::lead(state, id).filter(|_| is_own && state.attachments.shown(id).is_none());
+    let lead = whole::lead(state, id)
+        .filter(|_| is_own && state.features.attachments().shown(id).is_none());
     let held = lead.unwrap_or(id);
     let stage = origin(state, &root.get_parent()?).map(|origin| Stage::Leaving(origin.into()));
     let journeys = stage.and_then(|stage| match lead {
@@ -122,7 +125,11 @@ pub(super) fn prepare(
         }
     });
     let (home, root) = (state.roots.to_session(&path_from_root(root)), root.clone());
-    let held_root = state.attachments.mounted(held).filter(|_| held != id);
+    let held_root = state
+        .features
+        .attachments()
+        .mounted(held)
+        .filter(|_| held != id);
     let is_left = is_own
         && must_stay(&held_root.map_or_else(|| root.clone(), |part| part.root.clone().upcast()));
     Some(move |state: &mut SessionState| {
@@ -132,7 +139,7 @@ pub(super) fn prepare(
             root: root.clone().into(),
         });
         if is_left {
-            state.attachments.entry(held).take_off(true);
+            state.features.attachments_mut().entry(held).take_off(true);
             attachments::send(state, &[held], Proposal::default());
         } else if let Some(journeys) = &journeys {
             let ids = Vec::from_iter(journeys.iter().map(|journey| journey.id));
@@ -165,8 +172,8 @@ pub(crate) fn origin(state: &SessionState, parent: &Gd<Node>) -> Option<Origin> 
 
 /// Returns the journey of a node that this player holds or wears.
 pub(crate) fn plan(state: &SessionState, id: NodeId, stage: Stage) -> Option<Journey> {
-    let (machine, me) = (state.attachments.get(id)?, state.connection.me());
-    if let Some(journey) = state.travelers.journey(id) {
+    let (machine, me) = (state.features.attachments().get(id)?, state.connection.me());
+    if let Some(journey) = state.features.travelers().journey(id) {
         return Some(Journey {
             stage,
             ..journey.clone()
@@ -179,7 +186,7 @@ pub(crate) fn plan(state: &SessionState, id: NodeId, stage: Stage) -> Option<Jou
     Some(Journey {
         id,
         attachment: machine.shown().filter(is_carried)?.clone(),
-        key: state.attachments.mounted(id)?.key.clone(),
+        key: state.features.attachments().mounted(id)?.key.clone(),
         resumer: None,
         lead: None,
         stage,
@@ -198,7 +205,8 @@ pub(crate) fn await_next_hands(state: &mut SessionState) {
     };
     for id in Vec::from_iter(
         state
-            .attachments
+            .features
+            .attachments()
             .active_shown()
             .filter(is_kept)
             .map(|(id, _)| id),
@@ -213,7 +221,8 @@ pub(crate) fn await_next_hands(state: &mut SessionState) {
                 },
             );
             state
-                .attachments
+                .features
+                .attachments_mut()
                 .show(id, |machine| machine.advance(me, me, false, |_, _| true));
         }
     }
@@ -230,13 +239,17 @@ fn stow(state: &mut SessionState, id: NodeId, journey: Journey) {
         travels: true,
         ..Attachment::new(holders::in_hand(state, id, NodeId::ROOT, Pose::default()))
     };
-    state.attachments.entry(id).attach(attachment, false, true);
-    state.travelers.begin(id, journey);
+    state
+        .features
+        .attachments_mut()
+        .entry(id)
+        .attach(attachment, false, true);
+    state.features.travelers_mut().begin(id, journey);
 }
 
 /// Takes this player's nodes out of the levels that it has left. A restart resets them instead.
 pub(super) fn depart(state: &mut SessionState) {
-    for Journey { id, stage, .. } in state.travelers.journeys() {
+    for Journey { id, stage, .. } in state.features.travelers().journeys() {
         let is_in_tree = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
         let origin = match stage {
             Stage::Leaving(origin) => origin,
@@ -250,7 +263,10 @@ pub(super) fn depart(state: &mut SessionState) {
         let is_replaced = state.lives.is_ending(id) || is_open && state.scene.contains(id);
         if !(may_reload || restarts || is_replaced) {
             reparent(state, id, ParentRef::transit(&origin.level_name));
-            state.travelers.advance(id, Stage::InTransit(origin));
+            state
+                .features
+                .travelers_mut()
+                .advance(id, Stage::InTransit(origin));
         }
     }
 }

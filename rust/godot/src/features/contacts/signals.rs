@@ -8,9 +8,9 @@ use synced_protocol::{
     mutation::ParentRef,
 };
 
-use super::tree;
 use crate::{
     engine::{math, space},
+    scene::tree,
     state::{SessionHandle, SessionState},
 };
 
@@ -21,7 +21,7 @@ pub(crate) fn forecast(session: &SessionHandle, news: &[(Forecast, ContactClaim)
             Forecast::Predicted => "contact_predicted",
             Forecast::Failed => "contact_failed",
         };
-        let is_refereed = session.with(|state| state.arbiter().is_refereed(claim));
+        let is_refereed = session.with(|state| state.features.arbiter().is_refereed(claim));
         announce(session, signal, claim, is_refereed);
     }
 }

@@ -12,7 +12,7 @@ use crate::{
 /// Returns the node that an attached one takes along, which is itself unless it has jointed
 /// siblings. Returns `None` if the node around those has other bodies too, or is a level.
 pub(crate) fn of(state: &SessionState, id: NodeId) -> Option<NodeId> {
-    let Some(mounted) = state.attachments.mounted(id) else {
+    let Some(mounted) = state.features.attachments().mounted(id) else {
         return Some(id);
     };
     let parts = mounted.dragged.parts().iter();
@@ -26,7 +26,7 @@ pub(crate) fn of(state: &SessionState, id: NodeId) -> Option<NodeId> {
     let top = mounted.root.get_parent()?;
     let is_attached = |child: &Gd<Node>| {
         let child = state.directory.id_of(child.instance_id());
-        child.is_some_and(|child| state.attachments.shown(child).is_some())
+        child.is_some_and(|child| state.features.attachments().shown(child).is_some())
     };
     let belongs = |child: Gd<Node>| {
         let is_part = |part: &Gd<RigidBody3D>| part.instance_id() == child.instance_id();
@@ -48,8 +48,8 @@ pub(crate) fn of(state: &SessionState, id: NodeId) -> Option<NodeId> {
 /// Returns the attached part with which a node moves. A parked node has no joints in effect.
 pub(crate) fn lead(state: &SessionState, whole: NodeId) -> Option<NodeId> {
     state.replicated.children(whole).find(|&part| {
-        let mut holders = state.attachments.chain(part, &state.replicated);
-        state.attachments.shown(part).is_some()
+        let mut holders = state.features.attachments().chain(part, &state.replicated);
+        state.features.attachments().shown(part).is_some()
             && (of(state, part) == Some(whole) || state.lives.is_parked(whole))
             && holders.any(|(_, held)| held.travels)
     })

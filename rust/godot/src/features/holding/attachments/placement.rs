@@ -17,10 +17,14 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::holders;
+use super::{
+    holders,
+    mounted::{Holder, Mounted},
+};
 use crate::{
     engine::{hierarchy::self_and_ancestors, joints, math, physics_interpolation, pose, variant},
-    state::{Holder, Mounted, PropertyKey, SessionHandle, SessionState},
+    features::holding::state::{pull, wake},
+    state::{PropertyKey, SessionHandle, SessionState},
 };
 
 /// A node that is this close to its place is not moved, in meters.
@@ -46,10 +50,11 @@ pub(crate) enum Moment {
 /// Moves all attached nodes that do not rest, holders first. May run scripts.
 pub(crate) fn place(session: &SessionHandle, moment: Moment) {
     let is_rearranged = session.with(|state| {
-        state.wake_attachments();
-        state.attachments.sort(&state.replicated)
+        wake(state);
+        state.features.attachments_mut().sort(&state.replicated)
     });
-    for id in (0..).map_while(|index| session.with(|state| state.attachments.nth(index))) {
+    for id in (0..).map_while(|index| session.with(|state| state.features.attachments().nth(index)))
+    {
         place_one(session, id, moment, is_rearranged);
     }
 }
@@ -65,7 +70,7 @@ pub(crate) fn place_node(session: &SessionHandle, id: NodeId) {
             Vec::from_iter(
                 nodes
                     .iter()
-                    .flat_map(|id| state.attachments.mounted_on(*id)),
+                    .flat_map(|id| state.features.attachments().mounted_on(*id)),
             )
         });
     }
@@ -78,11 +83,12 @@ fn place_one(session: &SessionHandle, id: NodeId, moment: Moment, is_rearranged:
         }
         let stays = moment == Moment::Change
             && state
-                .attachments
+                .features
+                .attachments()
                 .get(id)
                 .is_some_and(AttachmentState::is_ending);
         let moved = if stays { None } else { target(state, id) };
-        let mounted = state.attachments.mounted(id);
+        let mounted = state.features.attachments().mounted(id);
         let parts = mounted
             .filter(|_| moment == Moment::Frame)
             .map(|mounted| mounted.dragged.drawn(moved.as_ref().map(|(_, to)| *to)));
@@ -104,7 +110,7 @@ fn place_one(session: &SessionHandle, id: NodeId, moment: Moment, is_rearranged:
 }
 
 fn note_tick(state: &mut SessionState, id: NodeId) {
-    let Some(mounted) = state.attachments.mounted_mut(id) else {
+    let Some(mounted) = state.features.attachments_mut().mounted_mut(id) else {
         return;
     };
     mounted.sleepers.wake(&mounted.root, clock::now());
@@ -118,12 +124,16 @@ fn note_tick(state: &mut SessionState, id: NodeId) {
 
 /// Returns a node that has to move, with its new global transform.
 fn target(state: &mut SessionState, id: NodeId) -> Option<(Gd<Node3D>, Transform3D)> {
-    let mounted = state.attachments.mounted_mut(id).filter(|mounted| {
-        mounted.role.is_placed()
-            && !mounted.is_dropped
-            && mounted.root.is_instance_valid()
-            && mounted.root.is_inside_tree()
-    })?;
+    let mounted = state
+        .features
+        .attachments_mut()
+        .mounted_mut(id)
+        .filter(|mounted| {
+            mounted.role.is_placed()
+                && !mounted.is_dropped
+                && mounted.root.is_instance_valid()
+                && mounted.root.is_inside_tree()
+        })?;
     if let Role::Placed {
         received: Some(stream),
     } = &mut mounted.role
@@ -228,7 +238,7 @@ pub(crate) fn receive(
     value: &Value,
 ) -> bool {
     let offset = Offset::from_value(value);
-    let is_concerned = offset.is_some() || state.attachments.get(at.node).is_some();
+    let is_concerned = offset.is_some() || state.features.attachments().get(at.node).is_some();
     if !is_concerned
         || !state
             .scene
@@ -237,10 +247,10 @@ pub(crate) fn receive(
     {
         return false;
     }
-    state.pull_attachments();
+    pull(state);
     if let Some(offset) = offset {
-        state.attachments.activate(at.node);
-        if let Some(mounted) = state.attachments.mounted_mut(at.node)
+        state.features.attachments_mut().activate(at.node);
+        if let Some(mounted) = state.features.attachments_mut().mounted_mut(at.node)
             && let Role::Placed { received } = &mut mounted.role
             && mounted.holders.first().is_some_and(|Holder { mount, .. }| {
                 mount.is_loose() && stamp > mount.since && offset.is_within(mount.reach_m())
@@ -267,7 +277,7 @@ pub(crate) fn receive(
                 Micros::ZERO
             };
             let now = state.clock.now();
-            !(state.attachments.entry(at.node)).streamed(stamp.since(lead), now)
+            !(state.features.attachments_mut().entry(at.node)).streamed(stamp.since(lead), now)
         }
         // This is no throw, and may only precede an entry that changes the kind of the mount.
         _ => state
@@ -281,9 +291,10 @@ pub(crate) fn receive(
 /// Keeps a node from colliding with the bodies that carry it. It would push them forever.
 fn ignore_holders(state: &mut SessionState, id: NodeId) {
     let chain = state
-        .attachments
+        .features
+        .attachments()
         .chain(id, &state.replicated)
-        .filter_map(|(link, _)| state.attachments.mounted(link));
+        .filter_map(|(link, _)| state.features.attachments().mounted(link));
     let frames = chain
         .flat_map(|link| &link.holders)
         .filter_map(Holder::frame);
@@ -291,7 +302,7 @@ fn ignore_holders(state: &mut SessionState, id: NodeId) {
     let bodies = above
         .filter_map(|node| Some(node.try_cast::<PhysicsBody3D>().ok()?.get_rid()))
         .collect();
-    if let Some(mounted) = state.attachments.mounted_mut(id)
+    if let Some(mounted) = state.features.attachments_mut().mounted_mut(id)
         && mounted.role.is_placed()
     {
         set_ignored(mounted, bodies);

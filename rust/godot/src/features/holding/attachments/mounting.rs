@@ -9,11 +9,16 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::{holders, placement};
+use super::{
+    holders,
+    mounted::{Holder, HolderChange, Mounted},
+    placement,
+};
 use crate::{
     engine::{joints::Dragged, math, rigid_body::RigidBody, sleepers::Sleepers, space},
-    scene::{confirm, report, tree},
-    state::{Holder, HolderChange, Mounted, PropertyKey, SceneNode, SessionHandle, SessionState},
+    features::holding::state::{pull, wake},
+    scene::{confirm, dropping, report, tree},
+    state::{PropertyKey, SceneNode, SessionHandle, SessionState},
 };
 
 /// An older change has happened before this player joined or arrived, and is not animated.
@@ -35,15 +40,15 @@ enum Sequel {
 /// Applies the changes that are due. Runs setters, but emits no signal.
 pub(crate) fn update(session: &SessionHandle) {
     session.with(|state| {
-        state.wake_attachments();
-        state.pull_attachments();
+        wake(state);
+        pull(state);
     });
     // A blend must begin from holders that are in their places.
-    if session.with(|state| state.attachments.has_due()) {
+    if session.with(|state| state.features.attachments().has_due()) {
         placement::place(session, placement::Moment::Change);
     }
     let mut last = None;
-    while let Some(id) = session.with(|state| state.attachments.next(last)) {
+    while let Some(id) = session.with(|state| state.features.attachments().next(last)) {
         update_node(session, id);
         last = Some(id);
     }
@@ -54,7 +59,7 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
     match session.with(|state| step(state, id)) {
         Some(Sequel::Return(mounted)) => show_confirmed_pose(session, id, *mounted),
         Some(Sequel::Arrive) => apply_confirmed_pose(session, id),
-        Some(Sequel::Stay) => super::dropping::detach(session, id, || {}),
+        Some(Sequel::Stay) => dropping::detach(session, id, || {}),
         Some(Sequel::ReportMissing) => report::remote_error(
             session,
             id,
@@ -65,7 +70,10 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
     }
     session.with(|state| {
         let has_instance = state.scene.contains(id) || state.lives.is_parked(id);
-        state.attachments.deactivate_if_idle(id, has_instance);
+        state
+            .features
+            .attachments_mut()
+            .deactivate_if_idle(id, has_instance);
     });
 }
 
@@ -74,7 +82,8 @@ pub(crate) fn update_node(session: &SessionHandle, id: NodeId) {
 pub(crate) fn drop_from_hand(session: &SessionHandle, id: NodeId) {
     let pose = session.with(|state| {
         let machine = state
-            .attachments
+            .features
+            .attachments()
             .get(id)
             .filter(|machine| !machine.is_pending())?;
         machine.shown().filter(|shown| !shown.mount.is_hand())?;
@@ -85,6 +94,15 @@ pub(crate) fn drop_from_hand(session: &SessionHandle, id: NodeId) {
     update_node(session, id);
     if let Some(mut root) = session.with(|state| holders::root(state, id)) {
         holders::move_to(&mut root, pose);
+    }
+}
+
+/// Sets whether a toolkit has dropped a node, which may still get another holder in this frame.
+pub(crate) fn set_dropped(state: &mut SessionState, id: NodeId, is_dropped: bool) {
+    let attachments = state.features.attachments_mut();
+    attachments.activate(id);
+    if let Some(mounted) = attachments.mounted_mut(id) {
+        mounted.is_dropped = is_dropped;
     }
 }
 
@@ -105,10 +123,10 @@ fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
         .replicated
         .get(id)
         .map_or(PlayerId::SERVER, |node| node.owner());
-    state.attachments.get_mut(id)?.rename(me);
+    state.features.attachments_mut().get_mut(id)?.rename(me);
     let is_shown =
         |player, at| !is_live || state.clock.shown_at_time(player, clock::now()).trackers >= at;
-    Some(state.attachments.show(id, |machine| {
+    Some(state.features.attachments_mut().show(id, |machine| {
         machine.advance(me, owner, is_flying, is_shown)
     }))
 }
@@ -116,22 +134,25 @@ fn advance(state: &mut SessionState, id: NodeId) -> Option<bool> {
 fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
     let (me, was_pending) = (
         state.connection.me(),
-        state.attachments.get(id)?.is_pending(),
+        state.features.attachments().get(id)?.is_pending(),
     );
     let has_changed = advance(state, id)?;
     if !has_changed && is_current(state, id) {
         maintain(state, id);
         return None;
     }
-    let (root, shown) = (instance(state, id), state.attachments.shown(id).cloned());
-    let mut old = state.attachments.take_mounted(id);
+    let (root, shown) = (
+        instance(state, id),
+        state.features.attachments().shown(id).cloned(),
+    );
+    let mut old = state.features.attachments_mut().take_mounted(id);
     let is_replaced = |old: &mut Mounted| {
         root.as_ref()
             .is_none_or(|root| root.instance_id() != old.root.instance_id_unchecked())
     };
     if let Some(mut gone) = old.take_if(is_replaced) {
         set_role(state, None, &mut gone, Role::default());
-        state.attachments.announce(HolderChange {
+        state.features.holder_changes().announce(HolderChange {
             id,
             root: gone.root,
             before: gone.holders,
@@ -143,7 +164,11 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
         (Some(root), Some(shown)) => {
             let is_witnessed = has_changed
                 && !was_pending
-                && state.attachments.just_bound().all(|bound| bound != id);
+                && state
+                    .features
+                    .attachments()
+                    .just_bound()
+                    .all(|bound| bound != id);
             let holders = find_holders(state, &root, &shown, old.as_ref(), is_witnessed);
             mount(state, id, root, (&shown, holders), old, was_pending);
             None
@@ -158,11 +183,12 @@ fn step(state: &mut SessionState, id: NodeId) -> Option<Sequel> {
 /// which is known only once the instance is bound.
 fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
     let root = holders::root(state, id)?;
-    let is_requested =
-        state.attachments.get(id)?.is_pending() && state.travelers.journey(id).is_none();
+    let is_requested = state.features.attachments().get(id)?.is_pending()
+        && state.features.travelers().journey(id).is_none();
     let is_known = state.scene.get(id)?.binding().is_some()
         || state
-            .attachments
+            .features
+            .attachments()
             .mounted(id)
             .is_some_and(|mounted| mounted.root.instance_id_unchecked() == root.instance_id());
     (is_requested || is_known && !state.lives.is_ending(id)).then_some(root)
@@ -171,7 +197,7 @@ fn instance(state: &SessionState, id: NodeId) -> Option<Gd<Node3D>> {
 /// Whether a body is about to reach the place at which it has stuck in another game. The log is
 /// ahead of the stream that moves it here.
 fn flies_to_hit(state: &SessionState, id: NodeId) -> Option<bool> {
-    let mount = &state.attachments.get(id)?.upcoming()?.mount;
+    let mount = &state.features.attachments().get(id)?.upcoming()?.mount;
     let node = state
         .scene
         .get(id)
@@ -183,7 +209,7 @@ fn flies_to_hit(state: &SessionState, id: NodeId) -> Option<bool> {
 
 /// Steers a body that another player has caught. Returns whether it is still flying here.
 fn approach(state: &mut SessionState, id: NodeId) -> Option<bool> {
-    let mount = &state.attachments.get(id)?.upcoming()?.mount;
+    let mount = &state.features.attachments().get(id)?.upcoming()?.mount;
     if mount.is_pulled() {
         state.scene.get_mut(id)?.tell_body(BodyEvent::Jointed);
         return None;
@@ -209,8 +235,8 @@ fn approach(state: &mut SessionState, id: NodeId) -> Option<bool> {
 
 /// Whether the node and its holders still have the instances that were found for them.
 fn is_current(state: &SessionState, id: NodeId) -> bool {
-    let Some(mounted) = state.attachments.mounted(id) else {
-        return state.attachments.shown(id).is_none() || instance(state, id).is_none();
+    let Some(mounted) = state.features.attachments().mounted(id) else {
+        return state.features.attachments().shown(id).is_none() || instance(state, id).is_none();
     };
     let is_found = |holder: &Holder| match holder.node {
         Some(_) => holder
@@ -336,14 +362,14 @@ fn mount(
     }
     set_role(state, Some(id), &mut mounted, role);
     let before = old.map(|old| old.holders).unwrap_or_default();
-    state.attachments.announce(HolderChange {
+    state.features.holder_changes().announce(HolderChange {
         id,
         root,
         before,
         now,
         is_requested: is_own,
     });
-    state.attachments.put_mounted(id, mounted);
+    state.features.attachments_mut().put_mounted(id, mounted);
     maintain(state, id);
 }
 
@@ -370,7 +396,7 @@ fn unmount(state: &mut SessionState, id: NodeId, mut old: Mounted, is_own: bool)
         let anchor = holder.mount.holder.anchor;
         anchor == NodeId::ROOT || state.replicated.contains(anchor)
     });
-    state.attachments.announce(HolderChange {
+    state.features.holder_changes().announce(HolderChange {
         id,
         root: old.root.clone(),
         before,
@@ -423,7 +449,7 @@ fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted,
     }
     if let Some(id) = id
         && let Some(node) = state.scene.get_mut(id)
-        && let Some(attachment) = state.attachments.get(id)
+        && let Some(attachment) = state.features.attachments().get(id)
     {
         let mover = node.mover(me).unwrap_or(Mover::Nobody);
         if let Some(body) = node.body_mut() {
@@ -434,7 +460,7 @@ fn set_role(state: &mut SessionState, id: Option<NodeId>, mounted: &mut Mounted,
 
 /// Puts the role into effect. A new binding and a change of owner undo that.
 fn maintain(state: &mut SessionState, id: NodeId) {
-    let Some(mounted) = state.attachments.mounted_mut(id) else {
+    let Some(mounted) = state.features.attachments_mut().mounted_mut(id) else {
         return;
     };
     let (is_seated, is_suspended) = (mounted.role.is_seated(), mounted.role.is_suspended());
@@ -492,7 +518,7 @@ fn show_confirmed_pose(session: &SessionHandle, id: NodeId, mut mounted: Mounted
             to: math::pose(mounted.root.get_transform()),
         };
         mounted.blend = Blend::new(from, to, clock::now());
-        state.attachments.put_mounted(id, mounted);
+        state.features.attachments_mut().put_mounted(id, mounted);
         maintain(state, id);
     });
 }

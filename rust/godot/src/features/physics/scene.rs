@@ -22,12 +22,13 @@ use synced_protocol::{
 };
 use synced_scene::{PropertyKey, SessionQueries};
 
-use super::tree;
 use crate::{
     engine::{
         driven_body::{node_in_tree, object_id},
         math, shapes, space, viewpoint,
     },
+    features::contacts::signals,
+    scene::tree,
     state::{Label, OptimisticChange, Proposal, SessionState, SyncedProperty},
 };
 
@@ -112,7 +113,7 @@ impl Jurisdiction for PhysicsScene<'_> {
 
     fn is_scenery(&self, name: &ParentRef) -> bool {
         let is_unowned = self.state.accepted_owner(name.anchor).is_none();
-        super::contacts::find(self.state, name).map_or(is_unowned, |node| {
+        signals::find(self.state, name).map_or(is_unowned, |node| {
             let solids = ["CollisionObject3D", "CSGShape3D", "GridMap"];
             tree::parent_ref(self.state, &node.clone().into()) == *name
                 && (is_unowned || solids.iter().any(|class| node.is_class(*class)))
@@ -267,7 +268,16 @@ impl Scene for PhysicsScene<'_> {
     }
 
     fn cause(&self, id: NodeId, mover: PlayerId) -> PlayerId {
-        self.state.cause(id, mover)
+        let Some(node) = self.state.replicated.get(id) else {
+            return mover;
+        };
+        let logged = NodeOwnership::new(node.owner(), node.simulator()).sender();
+        let records = self.state.features.contact_records();
+        if records.has_touched(id, [self.me(), mover, logged]) {
+            return mover;
+        }
+        let owner = self.state.accepted_owner(id).unwrap_or(PlayerId::SERVER);
+        synced_protocol::contact::cause(id, owner, node.last_toucher())
     }
 
     fn is_at_edge(&self, id: NodeId) -> bool {
@@ -303,11 +313,11 @@ impl Scene for PhysicsScene<'_> {
     }
 
     fn records(&mut self) -> &mut ContactRecords {
-        self.state.contacts()
+        self.state.features.contact_records_mut()
     }
 
     fn arbiter(&mut self) -> &mut Arbiter {
-        self.state.arbiter()
+        self.state.features.arbiter()
     }
 
     fn send(&mut self, request: Request) {

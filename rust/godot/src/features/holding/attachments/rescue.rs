@@ -14,7 +14,8 @@ use crate::{
         hierarchy::{self_and_ancestors, take_out},
         pose::GlobalPose,
     },
-    scene::{confirm, report, travel},
+    features::holding::travel::departure,
+    scene::{confirm, report},
     state::SessionHandle,
 };
 
@@ -28,7 +29,7 @@ pub(crate) fn prepare(
 ) -> bool {
     let handle = session.clone();
     if let Some((park, parent)) = session
-        .with(|state| travel::prepare(state, id, root))
+        .with(|state| departure::prepare(state, id, root))
         .zip(root.get_parent())
     {
         confirm_pose(session, id);
@@ -38,7 +39,8 @@ pub(crate) fn prepare(
         });
         return true;
     }
-    if session.with(|state| state.attachments.is_in_hand(id) && whole::of(state, id).is_none())
+    if session
+        .with(|state| state.features.attachments().is_in_hand(id) && whole::of(state, id).is_none())
         && !root.is_queued_for_deletion()
     {
         let message = "this held body stays in its level, because it is jointed to others. To take \
@@ -84,7 +86,7 @@ fn confirm_pose(session: &SessionHandle, id: NodeId) {
                 .is_some_and(|node| node.config().is_pose(property.0.into()))
         });
         if !state.lives.is_ending(id)
-            && travel::followed_player(state, id) == Some(state.connection.me())
+            && departure::followed_player(state, id) == Some(state.connection.me())
         {
             confirm::propose_settled(
                 state,

@@ -11,8 +11,9 @@ use synced_transport::clock;
 
 use crate::{
     engine::{hierarchy::self_and_ancestors, math, space},
+    features::holding::travel::travelers::HolderKey,
     scene::tree,
-    state::{HolderKey, SceneNode, SessionState},
+    state::{SceneNode, SessionState},
     tracker::Tracker,
 };
 

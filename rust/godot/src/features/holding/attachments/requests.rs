@@ -18,8 +18,8 @@ pub(crate) fn send(
     let later = std::mem::take(&mut proposal.transaction.steps);
     for &id in nodes {
         // A session may have begun in this frame.
-        state.attachments.get_mut(id)?.rename(me);
-        let outgoing = state.attachments.get(id)?.outgoing(id, me)?;
+        state.features.attachments_mut().get_mut(id)?.rename(me);
+        let outgoing = state.features.attachments().get(id)?.outgoing(id, me)?;
         let is_known = |step: &Mutation| match step {
             Mutation::Attach { attachment, .. } => {
                 let anchor = attachment.mount.holder.anchor;
@@ -57,7 +57,7 @@ pub(crate) fn send(
     proposal.transaction.steps.extend(later);
     let seq = state.propose(proposal)?;
     for &id in nodes {
-        state.attachments.entry(id).sent(seq);
+        state.features.attachments_mut().entry(id).sent(seq);
     }
     for node in released {
         state.propose(Proposal::new(

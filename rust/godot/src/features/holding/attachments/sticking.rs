@@ -14,20 +14,22 @@ use synced_protocol::{
     input::Pose,
     mutation::ParentRef,
 };
+use synced_scene::Hit;
 use synced_transport::clock;
 
 use super::{holders, mounting};
 use crate::{
     engine::{driven_body::node_in_tree, hierarchy::self_and_ancestors, space},
     scene::tree,
-    state::{Hit, SessionHandle, SessionState},
+    state::{SessionHandle, SessionState},
 };
 
 /// Whether a body is shown in something that it has hit.
 pub(crate) fn is_stuck(state: &SessionState, id: NodeId) -> bool {
     sticks(state, id)
         && state
-            .attachments
+            .features
+            .attachments()
             .shown(id)
             .is_some_and(|held| held.mount.is_fixed_to_node())
 }
@@ -55,7 +57,13 @@ pub(crate) fn here(
 pub(crate) fn predict(session: &SessionHandle, id: NodeId, attachment: Attachment) {
     session.with(|state| {
         // The verdict may have overtaken the copy.
-        if state.attachments.entry(id).foreseen().is_none() {
+        if state
+            .features
+            .attachments_mut()
+            .entry(id)
+            .foreseen()
+            .is_none()
+        {
             foresee(state, id, attachment, false);
         }
     });
@@ -89,7 +97,7 @@ fn sticks(state: &SessionState, id: NodeId) -> bool {
 
 fn foresee(state: &mut SessionState, id: NodeId, attachment: Attachment, is_confirmed: bool) {
     let until = clock::now() + STICKING_TIME_MAX;
-    state.attachments.foresee(
+    state.features.attachments_mut().foresee(
         id,
         attachment,
         Hit {

@@ -12,8 +12,7 @@ use synced_protocol::{
     time::Micros,
 };
 
-use super::handles::SpawnerHandle;
-use crate::tracker::TrackerTarget;
+use crate::{state::SpawnerHandle, tracker::TrackerTarget};
 
 /// Recognizes one of this player's holders among new instances.
 #[derive(Debug, Clone, PartialEq, Eq)]

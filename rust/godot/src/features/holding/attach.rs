@@ -12,15 +12,18 @@ use synced_protocol::{
 use synced_scene::SessionQueries;
 use synced_transport::clock;
 
-use super::{propose, written};
+use super::attachments::{
+    self, holders,
+    mounted::{Holder, HolderChange},
+};
 use crate::{
+    features::physics::scene::PhysicsScene,
     scene::{
         advice::{self, Goal},
-        attachments::{self, holders},
-        physics::PhysicsScene,
         report, tree, view,
     },
-    state::{Holder, HolderChange, OptimisticChange, Proposal, SessionHandle, SessionState},
+    send::{propose, written},
+    state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 
 /// Where a node is to be attached, other than in a hand.
@@ -47,7 +50,8 @@ pub(crate) fn keeper(state: &SessionState, id: NodeId) -> Option<PlayerId> {
     let is_open = match node.config().policy.transfer {
         Transfer::Always => true,
         Transfer::WhenFree => state
-            .attachments
+            .features
+            .attachments()
             .shown(id)
             .is_some_and(|held| held.has_room_for(me)),
         Transfer::ByOwner | Transfer::Role(_) => false,
@@ -58,7 +62,7 @@ pub(crate) fn keeper(state: &SessionState, id: NodeId) -> Option<PlayerId> {
 
 /// Explains that only other players' hands hold a node, if that is so.
 pub(crate) fn foreign_hold(state: &SessionState, id: NodeId) -> Option<String> {
-    let held = state.attachments.shown(id)?;
+    let held = state.features.attachments().shown(id)?;
     (held.mount.is_hand()
         && held.hand_of(state.connection.me()).is_none()
         && !state.is_left_behind(id))
@@ -84,7 +88,8 @@ pub(crate) fn to_hand(
             .is_some_and(|node| node.config().policy.transfer != Transfer::Always)
             && !state.is_left_behind(id);
         state
-            .attachments
+            .features
+            .attachments_mut()
             .entry(id)
             .attach(attachment, may_join, is_borrowed);
     });
@@ -129,15 +134,22 @@ pub(crate) fn to_node(
     let nodes = session.with(|state| {
         let mount = check(state, id, target)?;
         let replaced = state
-            .attachments
+            .features
+            .attachments()
             .content_of(&mount.holder)
             .filter(|content| mount.kind == HolderKind::Socket && *content != id)
             // The log itself takes an absent player out of a seat.
             .filter(|content| !state.yields_seat(*content));
-        replaced.inspect(|content| state.attachments.entry(*content).take_off(true));
+        replaced.inspect(|content| {
+            state
+                .features
+                .attachments_mut()
+                .entry(*content)
+                .take_off(true)
+        });
         let travels = holders::wearer(state, &mount.holder) == Some(mount.player);
         let is_borrowed = !travels && is_borrowed(state, id);
-        state.attachments.entry(id).attach(
+        state.features.attachments_mut().entry(id).attach(
             Attachment {
                 travels,
                 ..Attachment::new(mount)
@@ -152,7 +164,11 @@ pub(crate) fn to_node(
                 .get(id)
                 .is_some_and(|node| node.binding().is_none())
         {
-            state.attachments.entry(id).make_provisional();
+            state
+                .features
+                .attachments_mut()
+                .entry(id)
+                .make_provisional();
         }
         Ok(Vec::from_iter(replaced.into_iter().chain([id])))
     })?;
@@ -163,7 +179,12 @@ pub(crate) fn to_node(
 
 /// Attaches the bodies whose hits are confirmed, if this player moves them. Runs scripts.
 pub(crate) fn stick(session: &SessionHandle) {
-    for (id, attachment) in session.with(|state| state.attachments.confirmed_hits(clock::now())) {
+    for (id, attachment) in session.with(|state| {
+        state
+            .features
+            .attachments_mut()
+            .confirmed_hits(clock::now())
+    }) {
         let is_due = session.with(|state| {
             match state
                 .scene
@@ -171,7 +192,7 @@ pub(crate) fn stick(session: &SessionHandle) {
                 .and_then(|node| node.mover(state.connection.me()))
             {
                 // A request is shown at once, and the copy may still be on its way to the hit.
-                _ if state.attachments.shown(id).is_none() => false,
+                _ if state.features.attachments().shown(id).is_none() => false,
                 Some(Mover::Nobody) => state.is_first_choice(id),
                 mover => mover == Some(Mover::Me),
             }
@@ -181,7 +202,8 @@ pub(crate) fn stick(session: &SessionHandle) {
             session.with(|state| {
                 let is_borrowed = is_borrowed(state, id);
                 state
-                    .attachments
+                    .features
+                    .attachments_mut()
                     .entry(id)
                     .attach(attachment, false, is_borrowed);
             });
@@ -213,7 +235,8 @@ pub(crate) fn check(
     let is_within = |node: &Gd<Node3D>| *node == root || root.is_ancestor_of(node);
     if is_within(&target.holder)
         || state
-            .attachments
+            .features
+            .attachments()
             .chain(holder.anchor, &state.replicated)
             .any(|(link, held)| {
                 let anchor = held.mount.holder.anchor;
@@ -244,7 +267,8 @@ fn is_borrowed(state: &SessionState, id: NodeId) -> bool {
         node.is_claimed_by(state.connection.me()) && !node.config().is_grabbable
     });
     let grip = state
-        .attachments
+        .features
+        .attachments()
         .get(id)
         .and_then(|machine| machine.is_borrowed());
     grip.unwrap_or_else(|| !is_own || state.proposals.has(&OptimisticChange::Return(id)))
@@ -255,7 +279,8 @@ pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
     if session
         .with(|state| {
             state
-                .attachments
+                .features
+                .attachments_mut()
                 .get_mut(id)
                 .map(|machine| machine.let_go(releases))
         })
@@ -266,7 +291,7 @@ pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
     // The attachment may have ended with the hand, which leaves the ownership.
     let is_left = |state: &mut SessionState| {
         state.replicated.is_owned_by(id, state.connection.me())
-            && state.attachments.shown(id).is_none()
+            && state.features.attachments().shown(id).is_none()
             && !state.proposals.may_transfer(id)
     };
     if releases && session.with(is_left) {
@@ -277,9 +302,9 @@ pub(crate) fn let_go(session: &SessionHandle, id: NodeId, releases: bool) {
 /// Takes a node off its holder, unless that is another player's hand. Runs scripts.
 pub(crate) fn detach(session: &SessionHandle, id: NodeId, caller: Caller) -> Option<ClientSeq> {
     session.with(|state| {
-        state.attachments.get(id)?;
+        state.features.attachments().get(id)?;
         let releases = is_borrowed(state, id);
-        let machine = state.attachments.entry(id);
+        let machine = state.features.attachments_mut().entry(id);
         machine.foresee(None);
         if machine.shown()?.mount.is_hand() {
             machine.let_go(releases)
