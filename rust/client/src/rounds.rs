@@ -40,6 +40,8 @@ struct Visit {
     /// The round for which the game has loaded its instance. It is lower after a restart that the
     /// game has followed without reloading.
     loaded_for: u64,
+    /// The last round whose end the game has proposed, or [`Round::UNKNOWN`].
+    ended: u64,
 }
 
 /// One game's rounds, in one session.
@@ -71,6 +73,14 @@ impl Rounds {
             current if own < current => Standing::Outdated,
             _ => Standing::Current,
         })
+    }
+
+    /// Whether a round has ended in the log, or this game has restarted its level ahead of the log.
+    #[must_use]
+    pub fn is_over(&self, round: Round) -> bool {
+        let visit = self.visits.get(&round.level);
+        round.number < self.current(round.level)
+            || visit.is_some_and(|visit| (1..=visit.ended).contains(&round.number))
     }
 
     /// Whether a node of this round may end while this game's own round goes on. The game declares
@@ -123,7 +133,7 @@ impl Rounds {
                 load == Load::Reload && ordered.is_none() && visit.loaded_for == current;
             visit.advance(current + u64::from(goes_ahead));
         }
-        match ordered {
+        let end = match ordered {
             Some(round) => {
                 self.proposed = round;
                 (1..=round.number).contains(&current).then_some(round)
@@ -132,12 +142,21 @@ impl Rounds {
                 level,
                 number: Round::UNKNOWN,
             }),
+        };
+        if let Some(end) = end {
+            visit.ended = visit.round.max(end.number);
         }
+        end
     }
 
-    /// Records that the room has refused to end a round.
-    pub fn refused(&mut self) {
-        self.proposed = Round::default();
+    /// Records that the room has refused to end a round of a level.
+    pub fn refused(&mut self, level: SceneKey) {
+        if self.proposed.level == level {
+            self.proposed = Round::default();
+        }
+        if let Some(visit) = self.visits.get_mut(&level) {
+            visit.ended = Round::UNKNOWN;
+        }
     }
 
     /// Fills in the rounds of a report, and forgets the levels that it lacks.

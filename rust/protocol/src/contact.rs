@@ -10,6 +10,8 @@ use crate::{
     limits::{MAX_COORDINATE_M, MAX_NAME_BYTES},
     parent_ref::ParentRef,
     time::Micros,
+    versions::Since,
+    whereabouts::Round,
 };
 
 /// What has happened in a contact.
@@ -96,6 +98,10 @@ pub struct ContactClaim {
     pub position: [f32; 3],
     /// Whether the striker stays in the target, at the offset between their poses.
     pub sticks: bool,
+    /// The round in which the game has seen the contact, which counts in no other. Its level is
+    /// [`SceneKey::NONE`](crate::whereabouts::SceneKey::NONE) outside of all levels.
+    #[serde(with = "Since::<24>")]
+    pub round: Round,
 }
 
 impl ContactClaim {

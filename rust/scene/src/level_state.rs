@@ -183,9 +183,9 @@ impl LevelState {
 
     /// Withdraws the order to restart a level, which a late joiner would otherwise carry out.
     pub fn end_refused(&mut self, level: SceneKey) {
+        self.rounds.refused(level);
         if self.destination.ends.level == level {
             self.destination.ends = Round::default();
-            self.rounds.refused();
             self.outdate_report();
         }
     }

@@ -277,6 +277,7 @@ pub fn contact(
         target: side(target, ColliderKind::Body),
         position: [0.0; 3],
         sticks: false,
+        round: Round::default(),
     };
     Mutation::Contact(Box::new(Contact { claim, witness }))
 }

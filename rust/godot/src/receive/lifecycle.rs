@@ -25,7 +25,7 @@ use crate::{
     engine::{error_log, game_server, hierarchy, room},
     scene::{advice, arrival, authored, binding, levels, player_data, report},
     state::{
-        ChangeStage, Chore, EndedSession, LostSession, News, PeerEnding, SessionHandle,
+        ChangeStage, Chore, EndedSession, LostSession, PeerEnding, SessionHandle,
         SessionState, Urgency,
     },
 };
@@ -380,7 +380,6 @@ pub(super) fn player_moved(session: &SessionHandle, player: PlayerId, to: Box<Wh
             .whereabouts(player)
             .cloned()
             .unwrap_or_default();
-        state.tell(News::PlayerMoved(player, from, &to));
         let is_other = from.level != to.level || from.levels().ne(to.levels());
         state
             .levels

@@ -9,7 +9,6 @@ use synced_protocol::{
     id::{ClientSeq, LogIndex, NodeId, PlayerId, SpawnerId},
     time::Micros,
     value::Value,
-    whereabouts::Whereabouts,
 };
 use synced_scene::{Answer, OptimisticChange, PropertyKey};
 
@@ -36,8 +35,6 @@ pub(crate) enum News<'a> {
     CommitsSkipped,
     /// This player is about to report its whereabouts.
     Reporting,
-    /// A player's former whereabouts, and its new ones.
-    PlayerMoved(PlayerId, &'a Whereabouts, &'a Whereabouts),
     PlayerRestarted(PlayerId),
     /// A message about a body or a contact.
     Touch(&'a ReceivedMessage),

@@ -42,18 +42,10 @@ struct Case {
     /// The referee when this game last looked.
     referee: Option<PlayerId>,
     opened_at: Micros,
-    receipt: Receipt,
+    /// For how long a stall of this game may have kept the report waiting.
+    waited: Micros,
     /// The referee waits no longer for a view or for a trajectory.
     deadline: Micros,
-}
-
-/// The circumstances in which a report has reached this game.
-#[derive(Debug, Default, Clone, Copy)]
-pub(super) struct Receipt {
-    /// See [`referee::round`].
-    pub(super) round: Option<u64>,
-    /// For how long a stall of this game may have kept the report waiting.
-    pub(super) waited: Micros,
 }
 
 /// The cases that one tick has ended.
@@ -235,7 +227,7 @@ impl Case {
     }
 
     fn is_timely(&self) -> bool {
-        let arrived_at = self.opened_at.since(self.receipt.waited);
+        let arrived_at = self.opened_at.since(self.waited);
         self.claim
             .sides()
             .iter()
@@ -250,7 +242,7 @@ impl Cases {
         claim: &ContactClaim,
         reporter: PlayerId,
         now: Micros,
-        receipt: Receipt,
+        waited: Micros,
     ) -> bool {
         if let Some(case) = self.find(claim, reporter) {
             if reporter != case.reporter && case.second.is_none() {
@@ -287,7 +279,7 @@ impl Cases {
                 stage: Stage::Reported,
                 referee: None,
                 opened_at: now,
-                receipt,
+                waited,
                 deadline,
             },
         );
@@ -315,7 +307,7 @@ impl Cases {
 
     /// Like [`Self::close`], and also keeps a later report of the contact from opening a case.
     pub(super) fn preclude(&mut self, claim: &ContactClaim, now: Micros) {
-        self.report(claim, PlayerId::SERVER, now, Receipt::default());
+        self.report(claim, PlayerId::SERVER, now, Micros::ZERO);
         self.close(claim);
     }
 
@@ -331,11 +323,11 @@ impl Cases {
         confirmed.map(|case| &case.claim)
     }
 
-    /// Ends the undecided cases that were not opened in the present round of their level.
+    /// Ends the undecided cases whose round is over.
     pub(super) fn void_past_rounds(&mut self, scene: &impl Jurisdiction) {
         for case in &mut self.0 {
             if !matches!(case.stage, Stage::Confirmed | Stage::Void)
-                && !referee::is_in_round(scene, &case.claim, case.receipt.round)
+                && scene.is_over(case.claim.round)
             {
                 case.stage = Stage::Void;
             }

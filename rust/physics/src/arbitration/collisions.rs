@@ -9,6 +9,7 @@ use synced_protocol::{
     id::PlayerId,
     input::Pose,
     value::BodyState,
+    whereabouts::Round,
 };
 
 use super::{
@@ -161,6 +162,7 @@ impl Arbiter {
                 },
                 position: collision.position.into(),
                 sticks: collision.sticks,
+                round: Round::default(),
             },
         );
     }

@@ -21,8 +21,8 @@ use crate::thresholds::{PREDICTION_LIFETIME, PREDICTIONS_MAX, REFEREE_SILENCE_MA
 #[derive(Debug, Default)]
 pub(super) struct Deputy {
     cases: Cases,
-    /// The verdicts that nobody has answered, each with its time and its round.
-    verdicts: Vec<(Contact, Micros, Option<u64>)>,
+    /// The verdicts that nobody has answered, each with its time.
+    verdicts: Vec<(Contact, Micros)>,
 }
 
 impl Deputy {
@@ -35,7 +35,7 @@ impl Deputy {
     pub(super) fn close(&mut self, claim: &ContactClaim, now: Micros) {
         self.cases.preclude(claim, now);
         self.verdicts
-            .retain(|(verdict, ..)| !cases::describe_one_contact(&verdict.claim, claim));
+            .retain(|(verdict, _)| !cases::describe_one_contact(&verdict.claim, claim));
     }
 
     /// Returns the verdicts to propose, because this player has become their referee. `own` has its
@@ -54,23 +54,21 @@ impl Deputy {
             .cases
             .decide(tracks, scene, now, |claim| !is_referee(claim));
         for verdict in decided.verdicts {
-            let round = referee::round(scene, &verdict.claim);
             if self.verdicts.len() < PREDICTIONS_MAX {
-                self.verdicts.push((verdict, now, round));
+                self.verdicts.push((verdict, now));
             }
         }
         for claim in self.cases.confirmed().filter(|claim| is_referee(claim)) {
             own.close(claim);
         }
         self.cases.expire(now, PlayerId::SERVER, |_| ());
-        self.verdicts.retain(|(verdict, at, round)| {
-            now.since(*at) < REFEREE_SILENCE_MAX
-                && referee::is_in_round(scene, &verdict.claim, *round)
+        self.verdicts.retain(|(verdict, at)| {
+            now.since(*at) < REFEREE_SILENCE_MAX && !scene.is_over(verdict.claim.round)
         });
         let due = self
             .verdicts
-            .extract_if(.., |(verdict, ..)| is_referee(&verdict.claim));
-        due.map(|(verdict, ..)| verdict).collect()
+            .extract_if(.., |(verdict, _)| is_referee(&verdict.claim));
+        due.map(|(verdict, _)| verdict).collect()
     }
 }
 
@@ -82,7 +80,6 @@ pub(super) struct Unanswered(Vec<Waiting>);
 struct Waiting {
     claim: ContactClaim,
     referee: Option<PlayerId>,
-    round: Option<u64>,
     /// The session time at which the wait ends.
     until: Micros,
     /// Whether the claim's case has ended without a verdict.
@@ -95,7 +92,6 @@ impl Unanswered {
             self.0.push(Waiting {
                 claim: claim.clone(),
                 referee: referee::of(scene, claim),
-                round: referee::round(scene, claim),
                 until: now + REFEREE_SILENCE_MAX,
                 is_overdue: false,
             });
@@ -133,7 +129,7 @@ impl Unanswered {
         mut failed: impl FnMut(ContactClaim),
     ) {
         for waiting in &mut self.0 {
-            if !referee::is_in_round(scene, &waiting.claim, waiting.round) {
+            if scene.is_over(waiting.claim.round) {
                 waiting.until = now;
             } else if referee::of(scene, &waiting.claim) != waiting.referee {
                 waiting.until = waiting.until.min(now + PREDICTION_LIFETIME);

@@ -7,6 +7,7 @@ use synced_protocol::{
     contact::{ColliderKind, ContactClaim, ContactKind},
     id::PlayerId,
     time::Micros,
+    whereabouts::Round,
 };
 
 use super::track::{ColliderState, Track, Tracks};
@@ -74,7 +75,8 @@ impl Detection {
             .map(|(pair, _)| *pair)
     }
 
-    /// Returns the new contacts, earliest first. Between other players, only held things are swept.
+    /// Returns the new contacts, earliest first and without their rounds. Between other players,
+    /// only held things are swept.
     pub(super) fn run(&mut self, tracks: &Tracks, me: PlayerId, now: Micros) -> Vec<ContactClaim> {
         let mut found = Vec::new();
         for (pair, claim) in self.claims.drain(..) {
@@ -174,5 +176,6 @@ fn claim(striker: &Track, target: &Track, share: f32) -> ContactClaim {
         target: other,
         position: gap.position.into(),
         sticks: striker.sticks_in(target, way.length() / striker.step_s()),
+        round: Round::default(),
     }
 }

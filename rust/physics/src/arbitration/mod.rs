@@ -26,7 +26,7 @@ mod shape;
 mod tests;
 mod track;
 
-use std::{collections::BTreeMap, rc::Rc};
+use std::rc::Rc;
 
 use glam::Vec3;
 use synced_protocol::{
@@ -37,12 +37,11 @@ use synced_protocol::{
     mutation::ParentRef,
     services::ContactMessage,
     time::Micros,
-    whereabouts::{SceneKey, Whereabouts},
+    whereabouts::SceneKey,
 };
 
-pub(crate) use self::collisions::Collision;
 use self::{
-    cases::{Cases, Receipt},
+    cases::Cases,
     deputy::{Deputy, Unanswered},
     detection::Detection,
     outbox::Outbox,
@@ -50,6 +49,7 @@ use self::{
     restraints::Restraints,
     track::{Track, Tracks},
 };
+pub(crate) use self::{collisions::Collision, referee::round_of};
 pub use self::{
     predictions::Forecast,
     referee::{ContactNode, Jurisdiction},
@@ -59,7 +59,7 @@ pub use self::{
 use crate::{
     engine::ObjectId,
     flight::Meetings,
-    thresholds::{NOTICE_TICKS, REACH_M, STALL_MIN},
+    thresholds::{REACH_M, STALL_MIN},
 };
 
 /// One game's part in deciding contacts: as a player, and possibly as the referee.
@@ -76,9 +76,6 @@ pub struct Arbiter {
     cases: Cases,
     deputy: Deputy,
     unanswered: Unanswered,
-    /// The players who have just followed a restart, each with the number of ticks in which its
-    /// claims from the former round can still arrive.
-    restarted: BTreeMap<PlayerId, u8>,
     restraints: Restraints,
     outbox: Outbox,
     predictions: Predictions,
@@ -106,17 +103,6 @@ impl Arbiter {
     pub fn observe(&mut self, now: Micros, spec: &Rc<ColliderSpec>, state: ColliderState) {
         if state.pose.position.is_finite() {
             self.tracks.observe(now, spec, state);
-        }
-    }
-
-    /// Takes a player's change of whereabouts from the log. It can overtake that player's claims.
-    pub fn follow_report(&mut self, player: PlayerId, from: &Whereabouts, to: &Whereabouts) {
-        let mut rounds = to.scenes.iter().map(|scene| scene.round);
-        if rounds.any(|now| {
-            from.scene(now.level)
-                .is_some_and(|old| old.round.number < now.number)
-        }) {
-            self.restarted.insert(player, 2 * NOTICE_TICKS);
         }
     }
 
@@ -148,18 +134,15 @@ impl Arbiter {
     ) -> bool {
         let (began_at, ended_at) = self.stall;
         let is_resuming = reporter != scene.me() && now.since(ended_at) < STALL_MIN;
-        let receipt = Receipt {
-            round: referee::round(scene, claim).filter(|_| !self.restarted.contains_key(&reporter)),
-            waited: now.since(if is_resuming {
-                began_at
-            } else {
-                self.now.min(now)
-            }),
-        };
+        let waited = now.since(if is_resuming {
+            began_at
+        } else {
+            self.now.min(now)
+        });
         if referee::deputy(scene, claim) == Some(scene.me()) {
-            self.deputy.cases().report(claim, reporter, now, receipt);
+            self.deputy.cases().report(claim, reporter, now, waited);
         }
-        self.cases.report(claim, reporter, now, receipt)
+        self.cases.report(claim, reporter, now, waited)
     }
 
     /// Whether a referee would decide a contact of a body with this collider, because the collider

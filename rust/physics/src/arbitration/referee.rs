@@ -9,7 +9,7 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     message::PlayerEntry,
     mutation::ParentRef,
-    whereabouts::{LevelEntry, SceneKey, Whereabouts},
+    whereabouts::{LevelEntry, Round, SceneKey, Whereabouts},
 };
 
 use crate::{engine::ObjectId, ownership::NodeOwnership};
@@ -28,8 +28,8 @@ pub trait Jurisdiction {
     fn level(&self, level: SceneKey) -> Option<LevelEntry>;
     /// Returns `None` unless the node is in this player's view.
     fn contact_node(&self, id: NodeId) -> Option<ContactNode>;
-    /// Whether this player has proposed the end of the node's round, and the log has yet to follow.
-    fn is_ending(&self, id: NodeId) -> bool;
+    /// Whether the log has ended a round, or this player has restarted its level ahead of the log.
+    fn is_over(&self, round: Round) -> bool;
     /// Whether every player sees the node.
     fn is_public(&self, id: NodeId) -> bool;
     /// Whether a shot may name a collider that has no track. The name must be the collider's own
@@ -170,36 +170,25 @@ pub(super) fn deputy(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<
     })
 }
 
-/// Returns the number of the round to which a contact belongs, or zero outside of all levels. It is
-/// `None` while its referee or one of its players has yet to follow a restart.
-pub(super) fn round(scene: &impl Jurisdiction, claim: &ContactClaim) -> Option<u64> {
-    let level = level_of(scene, claim.sides().map(|seen| Side::of(scene, seen)));
-    let Some((level, entry)) = level.and_then(|level| Some((level, scene.level(level)?))) else {
-        return Some(0);
+/// Returns the round of a contact that this player has just seen. It is the former one while the
+/// referee or one of the players has yet to follow a restart.
+pub(crate) fn round_of(scene: &impl Jurisdiction, claim: &ContactClaim) -> Round {
+    let Some(own) = whereabouts(scene, scene.me()) else {
+        return Round::default();
+    };
+    // Avatars may be in the scene around the levels, which no restart replaces.
+    let level = level_of(scene, claim.sides().map(|seen| Side::of(scene, seen)))
+        .filter(|level| own.scene(*level).is_some_and(|open| open.is_level))
+        .unwrap_or(own.level);
+    let Some(entry) = scene.level(level) else {
+        return Round::default();
     };
     let players = claim.sides().map(|side| side.player).into_iter();
-    players
+    let number = players
         .chain(of(scene, claim))
         .filter_map(|player| whereabouts(scene, player)?.scene(level))
-        .all(|open| open.round.number >= entry.round)
-        .then_some(entry.round)
-}
-
-/// Whether this player has restarted a contact's level, and the log has yet to follow.
-pub(super) fn is_ending(scene: &impl Jurisdiction, claim: &ContactClaim) -> bool {
-    let mut sides = claim.sides().into_iter();
-    sides.any(|side| scene.is_ending(side.collider.anchor))
-}
-
-/// Whether a contact still belongs to the [`round`] that it had `then`.
-pub(super) fn is_in_round(
-    scene: &impl Jurisdiction,
-    claim: &ContactClaim,
-    then: Option<u64>,
-) -> bool {
-    // The level of a node that has been despawned is unknown.
-    then.zip(round(scene, claim))
-        .is_some_and(|(then, now)| then == now || then.min(now) == 0)
+        .fold(entry.round, |least, open| least.min(open.round.number));
+    Round { level, number }
 }
 
 /// Returns the level of a contact if the room's game server has not opened it. The game server

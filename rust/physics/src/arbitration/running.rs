@@ -9,6 +9,7 @@ use synced_protocol::{
     mutation::Mutation,
     services::ContactMessage,
     time::Micros,
+    whereabouts::Round,
 };
 
 use super::{
@@ -30,7 +31,8 @@ impl Arbiter {
             this.stall = (this.now, now);
         }
         this.now = now;
-        for claim in &this.detection.run(&this.tracks, me, now) {
+        for claim in &mut this.detection.run(&this.tracks, me, now) {
+            claim.round = referee::round_of(scene, claim);
             this.restraints.begin(&this.tracks, claim, me, now);
             // Other games have decided the flight that a stall has delayed here.
             let is_stale = (claim.striker.kind, claim.striker.player) == (ColliderKind::Free, me)
@@ -99,7 +101,7 @@ impl Arbiter {
             let wall = Sighting::of_scenery(collider, shot.ray.at, bullet.to.into());
             (1.0, wall)
         });
-        let claim = hits
+        let mut claim = hits
             .chain(scenery)
             .min_by(|one, other| one.0.total_cmp(&other.0))
             .map(|(share, target)| ContactClaim {
@@ -108,8 +110,10 @@ impl Arbiter {
                 target,
                 position: bullet.from.position.lerp(shot.end, share).into(),
                 sticks: false,
+                round: Round::default(),
             });
-        if let Some(claim) = &claim {
+        if let Some(claim) = &mut claim {
+            claim.round = referee::round_of(scene, claim);
             this.predictions.predict(claim, claim.striker.at);
             if !this.claim(scene, claim) {
                 this.unconfirmed_shots.push(claim.striker.collider.clone());
@@ -130,7 +134,7 @@ impl Arbiter {
     pub fn admit(scene: &mut impl Scene, confirmed: &ConfirmedContact) -> bool {
         let (claim, me) = (&confirmed.contact.claim, scene.me());
         let is_new = match confirmed.contact.witness {
-            _ if referee::round(scene, claim).is_none() => false,
+            _ if scene.is_over(claim.round) => false,
             Witness::Mover { seen } => {
                 let body = scene.contact_node(claim.striker.collider.anchor);
                 let id = claim.target.collider.anchor;
@@ -179,7 +183,7 @@ impl Arbiter {
                 && claim.sides().iter().any(|side| side.player == me);
             this.predictions.confirm(claim, is_own, this.now);
         }
-        is_new && !referee::is_ending(scene, claim)
+        is_new
     }
 
     /// Returns `false` if the claim repeats a case, or exceeds the limit of cases.
@@ -211,10 +215,7 @@ impl Arbiter {
             }
         }
         for verdict in kept.into_iter().chain(decided.verdicts) {
-            // In the log, it would follow this player's own restart, and count in the new round.
-            if !referee::is_ending(scene, &verdict.claim) {
-                scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
-            }
+            scene.send(Request::Report(vec![Mutation::Contact(Box::new(verdict))]));
         }
     }
 
@@ -225,10 +226,6 @@ impl Arbiter {
                 .extend(is_shot.then_some(claim.striker.collider));
         };
         self.tracks.expire(self.now);
-        self.restarted.retain(|_, ticks| {
-            *ticks -= 1;
-            *ticks > 0
-        });
         self.cases.expire(self.now, scene.me(), |claim| {
             if !self.unanswered.outlasts_case(&claim) {
                 fail(claim);

@@ -102,7 +102,7 @@ impl Jurisdiction for Room {
         })
     }
 
-    fn is_ending(&self, _: NodeId) -> bool {
+    fn is_over(&self, _: Round) -> bool {
         false
     }
 
@@ -139,6 +139,7 @@ fn contact(striker: PlayerId, kind: ColliderKind, target: PlayerId) -> ContactCl
         target: seen(target, Body, 0.1),
         position: [0.0; 3],
         sticks: false,
+        round: Round::default(),
     }
 }
 

@@ -10,10 +10,12 @@ use synced_protocol::{
     mutation::{ParentRef, Transfer},
     services::ContactMessage,
     time::Micros,
+    whereabouts::Round,
 };
 
 use super::{PhysicsPass, SensedBody, SweptCollision};
 use crate::{
+    arbitration,
     contacts::Contact,
     flight::Projectile,
     outcomes::Onset,
@@ -210,7 +212,7 @@ fn describe(
     let swept = swept
         .iter()
         .find(|swept| (swept.node, Some(swept.other)) == (id, object));
-    let claim = ContactClaim {
+    let mut claim = ContactClaim {
         kind,
         striker: Sighting {
             collider: ParentRef::at(id),
@@ -227,6 +229,8 @@ fn describe(
         ),
         position: swept.map_or(position, |swept| swept.position.into()),
         sticks: swept.is_some_and(|swept| swept.sticks),
+        round: Round::default(),
     };
+    claim.round = arbitration::round_of(scene, &claim);
     claim.is_well_formed().then_some(claim)
 }

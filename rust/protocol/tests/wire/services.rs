@@ -10,6 +10,7 @@ use synced_protocol::{
     time::Micros,
     update::{Cause, ViewChange},
     value::Value,
+    whereabouts::{Round, SceneKey},
 };
 
 use crate::{
@@ -65,13 +66,17 @@ fn messages_about_contacts_name_both_colliders() {
         pose: Pose::default().into(),
     };
     let side = "07 00 01 02 03 09  00000000 00000000 00000000  00000000 00000000 00000000 0000803f";
-    let bytes = ["00", side, side, "0000003f 00000000 00000000 01"].join(" ");
+    let bytes = ["00", side, side, "0000003f 00000000 00000000 01  0b 0c"].join(" ");
     let claim = ContactClaim {
         kind: Default::default(),
         striker: seen.clone(),
         target: seen,
         position: [0.5, 0.0, 0.0],
         sticks: true,
+        round: Round {
+            level: SceneKey(11),
+            number: 12,
+        },
     };
     assert_frame(
         &ContactMessage::Claim(claim.clone()),

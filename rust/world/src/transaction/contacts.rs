@@ -10,13 +10,20 @@ use super::TransactionExecutor;
 use crate::{effect::Effect, permissions::not_owner, tree::Tree};
 
 impl TransactionExecutor<'_> {
-    /// Checks that the proposer moves the striker, or can be a referee. Which referee decides
-    /// depends on the scene too, so each game checks that.
+    /// Checks that the contact's round goes on, and that the proposer moves the striker, or can be
+    /// a referee. Which referee decides depends on the scene too, so each game checks that.
     pub(super) fn authorize_contact(&self, contact: &Contact) -> Result<(), Rejection> {
         let (claim, player) = (&contact.claim, self.proposer.player);
         let striker = claim.striker.collider.anchor;
         if self.proposer.is_deferred || !claim.is_well_formed() {
             return Err(Rejection::OutOfReach(striker));
+        }
+        // A leader that still appends an earlier format knows a round that its followers lack.
+        let level = self.levels.get(&claim.round.level);
+        if self.tree.format().includes(24)
+            && level.is_some_and(|level| level.round != claim.round.number)
+        {
+            return Err(Rejection::RoundEnded(striker));
         }
         if let Witness::Referee { .. } = contact.witness {
             let is_referee = [self.host, claim.target.player].contains(&player)

@@ -205,6 +205,7 @@ impl Forgery {
             target,
             position: position.into(),
             sticks: false,
+            round: Round::default(),
         }
     }
 

@@ -16,7 +16,6 @@ impl Contacts {
             News::Forgotten(id) => self.records.forget(id),
             News::CommitEnded(index) => self.records.commit_ended(index),
             News::CommitsSkipped => self.records.clear(),
-            News::PlayerMoved(player, from, to) => self.arbiter.follow_report(player, from, to),
             _ => {}
         }
     }

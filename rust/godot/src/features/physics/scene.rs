@@ -18,7 +18,7 @@ use synced_protocol::{
     simulation::SimulationClaim,
     time::Micros,
     value::Value,
-    whereabouts::{LevelEntry, SceneKey},
+    whereabouts::{LevelEntry, Round, SceneKey},
 };
 use synced_scene::{PropertyKey, SessionQueries};
 
@@ -103,8 +103,8 @@ impl Jurisdiction for PhysicsScene<'_> {
         })
     }
 
-    fn is_ending(&self, id: NodeId) -> bool {
-        self.state.lives.is_ending(id)
+    fn is_over(&self, round: Round) -> bool {
+        self.state.levels.rounds().is_over(round)
     }
 
     fn is_public(&self, id: NodeId) -> bool {

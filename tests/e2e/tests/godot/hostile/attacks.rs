@@ -8,7 +8,7 @@ use synced_protocol::{
     message::Change,
     mutation::{Mutation, ParentRef, Spawn, Transaction},
     value::Value,
-    whereabouts::{Destination, LevelText, Whereabouts},
+    whereabouts::{Destination, LevelText, Round, Whereabouts},
 };
 use synced_testbed::builders::attach;
 
@@ -350,6 +350,7 @@ fn a_verdict_names_no_collider_through_the_anchor_of_another_node() -> Outcome {
                 target: side(scene_node(anchor), path, ColliderKind::Body),
                 position: [0.0; 3],
                 sticks: false,
+                round: Round::default(),
             },
             witness: Witness::Referee {
                 is_repetition: false,

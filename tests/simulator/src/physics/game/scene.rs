@@ -13,7 +13,7 @@ use synced_protocol::{
     mutation::{Mutation, ParentRef, Policy},
     time::Micros,
     value::Value,
-    whereabouts::{LevelEntry, SceneKey},
+    whereabouts::{LevelEntry, Round, SceneKey},
 };
 use synced_scene::Game as _;
 use synced_scene::PropertyKey;
@@ -62,7 +62,7 @@ impl Jurisdiction for Game {
         })
     }
 
-    fn is_ending(&self, _: NodeId) -> bool {
+    fn is_over(&self, _: Round) -> bool {
         false
     }
 
