@@ -398,6 +398,8 @@ pub(crate) const PREDICTION_LIFETIME: Micros = Micros::from_secs(1);
 pub(crate) const REFEREE_SILENCE_MAX: Micros = Micros::from_secs(8);
 /// A game has stalled if its ticks are this far apart. Messages have waited meanwhile.
 pub(crate) const STALL_MIN: Micros = Micros::from_millis(60);
+/// Ticks within this time belong to one frame.
+pub(crate) const SAME_FRAME: Micros = Micros::from_millis(4);
 /// A player runs if it has moved for this long, with this share of its way in each half.
 pub(crate) const RUN_TIME: Micros = Micros::from_millis(300);
 pub(crate) const RUN_HALF_SHARE: f32 = 0.3;

@@ -56,6 +56,8 @@ pub enum ContactMessage {
     Meeting(Meeting),
     /// The sender has deflected a body that the receiver owns.
     Deflection(TouchNotice),
+    /// The sender has seen this hit on itself while it ran. It counts only with the attacker's claim.
+    Consent(ContactClaim),
 }
 
 impl ContactMessage {

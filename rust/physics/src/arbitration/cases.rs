@@ -7,6 +7,7 @@ use synced_protocol::{
 };
 
 use super::{
+    course::Run,
     evidence,
     referee::{self, Jurisdiction},
     track::Tracks,
@@ -41,6 +42,8 @@ struct Case {
     stage: Stage,
     /// The referee when this game last looked.
     referee: Option<PlayerId>,
+    /// Whether this player, as the target, has kept its course, and therefore reports no miss.
+    is_conceded: bool,
     opened_at: Micros,
     /// For how long a stall of this game may have kept the report waiting.
     waited: Micros,
@@ -167,10 +170,6 @@ impl Case {
                     .any(|(reporter, claim)| is_borne_out(tracks, scene, reporter, claim));
                 (counts || is_due).then_some(counts)
             }
-            // A runner is hit where the attacker sees it. Both views would make a wider target.
-            _ if admits_hit && evidence::run_of_target(tracks, claim).is_some() => {
-                is_due.then_some(false)
-            }
             _ if admits_hit || judge.is_none_or(|judge| judge == self.reporter) => {
                 if is_supported() {
                     Some(true)
@@ -182,11 +181,21 @@ impl Case {
             Stage::Denied(at) => (is_shown(claim.target.player, at + DODGE_TIME + VIEW_MARGIN)
                 || now >= self.deadline + DEFENSE_WAIT_MAX)
                 .then(|| {
+                    let is_kept = |run: Run| run.lasts_until(at) == Some(true);
                     is_supported()
                         && (evidence::refutes_miss(tracks, claim, at)
-                            || evidence::keeps_course(tracks, claim, at))
+                            || Run::of(tracks, claim).is_some_and(is_kept))
                 }),
-            _ => is_due.then(is_supported),
+            _ => is_due.then(|| {
+                // A long frame may hold back the answer of a runner who has turned. It sees the
+                // attacker about as late as the attacker sees it.
+                let at = claim.striker.at + claim.striker.at.since(claim.target.at);
+                let has_turned = |run: Run| run.has_turned_by(at);
+                is_supported()
+                    && (self.is_conceded
+                        || !Run::of(tracks, claim).is_some_and(has_turned)
+                        || evidence::refutes_miss(tracks, claim, at))
+            }),
         }
     }
 
@@ -278,12 +287,23 @@ impl Cases {
                 second: None,
                 stage: Stage::Reported,
                 referee: None,
+                is_conceded: false,
                 opened_at: now,
                 waited,
                 deadline,
             },
         );
         true
+    }
+
+    /// Lets a hit that only its target has reported wait for the attacker's report.
+    pub(super) fn suspend(&mut self, claim: &ContactClaim) {
+        if let Some(case) = self
+            .find(claim, claim.target.player)
+            .filter(|case| case.stage == Stage::Reported && case.reporter == claim.target.player)
+        {
+            case.stage = Stage::Dismissed;
+        }
     }
 
     /// Records that the defender has seen a miss. It cannot choose a time beyond the bounds.
@@ -368,8 +388,8 @@ impl Cases {
             .for_each(failed);
     }
 
-    /// Denies the reported hits on this player whose moment its screen has shown without a contact.
-    /// Returns them, each with the time at which it did.
+    /// Denies the reported hits on this player whose moment its screen has shown without a contact,
+    /// unless it has only run on. Returns them, each with the time at which it did.
     pub(super) fn take_misses(
         &mut self,
         tracks: &Tracks,
@@ -378,11 +398,13 @@ impl Cases {
     ) -> Vec<(ContactClaim, Micros)> {
         let asked = self.0.iter_mut().filter(|case| {
             case.stage == Stage::Reported
+                && !case.is_conceded
                 && case.reporter != me
                 && case.claim.defender() == Some(me)
         });
         asked
-            .filter_map(|Case { claim, stage, .. }| {
+            .filter_map(|case| {
+                let claim = &case.claim;
                 let [striker, target] = tracks.of(claim.sides())?;
                 let can_see = (target.latest().layer, target.latest().mask) != (0, 0);
                 let seen_at = striker.locate(&claim.striker, CLAIM_TIME_ERROR)?.tick_at;
@@ -391,8 +413,13 @@ impl Cases {
                 } else {
                     striker.latest().at >= claim.striker.at + VIEW_MARGIN
                 };
-                (can_see && has_passed).then(|| {
-                    *stage = Stage::Denied(seen_at);
+                if !(can_see && has_passed) {
+                    return None;
+                }
+                case.is_conceded =
+                    Run::of(tracks, claim).map_or(Some(false), |run| run.lasts_until(seen_at))?;
+                (!case.is_conceded).then(|| {
+                    case.stage = Stage::Denied(seen_at);
                     (claim.clone(), seen_at)
                 })
             })

@@ -15,8 +15,8 @@ use super::{
 };
 use crate::thresholds::{
     BLOCK_TIME_MAX, CLAIM_ERROR_M, CLAIM_TIME_ERROR, CORE_SHARE, DODGE_TIME, LONG_REACH_M,
-    PARTING_M, PAUSE_SHARE, PREDICTION_ERROR_M, PREDICTION_TIME_MAX, REWIND_MAX, RUN_HALF_SHARE,
-    RUN_TIME, SLOW_M_S, STRAIGHT_SHARE, SWERVE_M, SWERVE_S, UNNOTICED_M,
+    PARTING_M, PAUSE_SHARE, PREDICTION_ERROR_M, PREDICTION_TIME_MAX, REWIND_MAX, STRAIGHT_SHARE,
+    UNNOTICED_M,
 };
 
 /// Whether both colliders were where a claim says, and touch there.
@@ -134,37 +134,6 @@ pub(super) fn refutes_miss(tracks: &Tracks, claim: &ContactClaim, seen_at: Micro
             .into_iter()
             .all(|at| hits(start.at, at))
     })
-}
-
-/// Returns the velocity in m/s of a player at whom another one strikes, if it is running steadily.
-pub(super) fn run_of_target(tracks: &Tracks, claim: &ContactClaim) -> Option<Vec3> {
-    let ContactClaim {
-        striker, target, ..
-    } = claim;
-    let is_stroke = (striker.kind, target.kind) == (ColliderKind::Held, ColliderKind::Body)
-        && striker.player != PlayerId::SERVER;
-    let track = tracks.find(&target.collider).filter(|_| is_stroke)?;
-    let [start, middle, end] = [RUN_TIME, Micros(RUN_TIME.0 / 2), Micros::ZERO]
-        .map(|ago| track.pose_at(target.at.since(ago)).position);
-    let way = end - start;
-    let velocity = way / RUN_TIME.as_secs_f64() as f32;
-    let is_even = |half: &Vec3| half.dot(way) > RUN_HALF_SHARE * way.length_squared();
-    (velocity.length() > SLOW_M_S && [middle - start, end - middle].iter().all(is_even))
-        .then_some(velocity)
-}
-
-/// Whether a runner has kept its course until `seen_at`, when its screen showed the stroke. It was
-/// then only ahead of the attacker's picture, and has not evaded anything.
-pub(super) fn keeps_course(tracks: &Tracks, claim: &ContactClaim, seen_at: Micros) -> bool {
-    let target = tracks.find(&claim.target.collider);
-    let Some((target, velocity)) = target.zip(run_of_target(tracks, claim)) else {
-        return false;
-    };
-    let (from, to) = (claim.target.at, seen_at.max(claim.target.at + DODGE_TIME));
-    let to = to.min(target.latest().at);
-    let way = velocity * to.since(from).as_secs_f64() as f32;
-    let swerve_m = (target.pose_at(from).position + way).distance(target.pose_at(to).position);
-    swerve_m < (SWERVE_M + SWERVE_S * velocity.length()).min(way.length() / 2.0)
 }
 
 /// Whether a hit only continues a stroke that its target has blocked. Nothing stops a real hand.

@@ -59,6 +59,10 @@ pub(crate) fn receive(scene: &mut impl Scene, from: PlayerId, bytes: &[u8], now:
                     .add(Recipients::One(defender), &ContactMessage::Question(claim));
             }
         }
+        ContactMessage::Consent(claim) if is_valid(&claim) && claim.defender() == Some(from) => {
+            report(scene, &claim, from, now);
+            scene.arbiter().suspend(&claim);
+        }
         // A question about this player's own stroke would pass for its own report.
         ContactMessage::Question(claim)
             if is_valid(&claim)

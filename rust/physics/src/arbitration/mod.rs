@@ -10,6 +10,7 @@
 
 mod cases;
 mod collisions;
+mod course;
 mod deputy;
 mod detection;
 mod evidence;
@@ -143,6 +144,13 @@ impl Arbiter {
             self.deputy.cases().report(claim, reporter, now, waited);
         }
         self.cases.report(claim, reporter, now, waited)
+    }
+
+    /// Takes a runner's report of a hit on itself as mere consent. A runner is hit where the
+    /// attacker sees it, because both views together would make a wider target.
+    fn suspend(&mut self, claim: &ContactClaim) {
+        self.cases.suspend(claim);
+        self.deputy.cases().suspend(claim);
     }
 
     /// Whether a referee would decide a contact of a body with this collider, because the collider

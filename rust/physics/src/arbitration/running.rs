@@ -13,7 +13,9 @@ use synced_protocol::{
 };
 
 use super::{
-    Arbiter, Forecast, Shot, messages, referee,
+    Arbiter, Forecast, Shot,
+    course::Run,
+    messages, referee,
     shape::{Shape, Sweep, at_point},
     track::ColliderSpec,
 };
@@ -188,13 +190,22 @@ impl Arbiter {
 
     /// Returns `false` if the claim repeats a case, or exceeds the limit of cases.
     fn claim(&mut self, scene: &impl Scene, claim: &ContactClaim) -> bool {
-        self.outbox
-            .add_for(scene, claim, &ContactMessage::Claim(claim.clone()));
+        let is_fleeing =
+            claim.target.player == scene.me() && Run::of(&self.tracks, claim).is_some();
+        let message = if is_fleeing {
+            ContactMessage::Consent
+        } else {
+            ContactMessage::Claim
+        };
+        self.outbox.add_for(scene, claim, &message(claim.clone()));
         if let Some(level) = referee::unopened_level(scene, claim) {
             self.unopened_level = Some(level);
             return true;
         }
         let opens = self.report(scene, claim, scene.me(), self.now);
+        if is_fleeing {
+            self.suspend(claim);
+        }
         let is_guest = referee::of(scene, claim) != Some(scene.me());
         if self.cases.is_pending(claim) && is_guest && referee::deputy(scene, claim).is_some() {
             self.unanswered.add(scene, claim, self.now);

@@ -1,5 +1,7 @@
 //! Attacks on the choice of a referee and on its evidence.
 
+use std::ops::Range;
+
 use synced_protocol::{
     contact::{
         ColliderKind::{Body, Free, Held, Ray},
@@ -11,7 +13,7 @@ use synced_protocol::{
     whereabouts::{LevelEntry, OpenScene, Round, Whereabouts},
 };
 
-use super::*;
+use super::{course::Run, *};
 use crate::{NodeOwnership, thresholds::CASES_PER_PLAYER_MAX};
 
 const HOST: PlayerId = PlayerId(1);
@@ -20,6 +22,7 @@ const VICTIM: PlayerId = PlayerId(3);
 const ATTACKER: PlayerId = PlayerId(4);
 const PUPPET: PlayerId = PlayerId(5);
 const CONTACT_AT: Micros = Micros::from_secs(1);
+const RUN: Vec3 = Vec3::new(0.0, 0.0, -5.0);
 
 /// Each player has one node, in its level. All but the victim's are weapons.
 struct Room {
@@ -471,4 +474,80 @@ fn each_prediction_is_confirmed_or_fails_once() {
         predictions.take_news(at(6_020), |_| false),
         [(Forecast::Predicted, hit)]
     );
+}
+
+/// What the victim's own game makes of a stroke that it shows 0.2 s late. The victim runs at 5 m/s,
+/// and at the velocity `then` from the stroke on. Its game plays 0.1 s of the `long_frame` at most.
+fn keeps_course(frame_ms: u64, long_frame: Range<u64>, then: Vec3) -> Option<bool> {
+    let (claim, mut tracks) = (contact(ATTACKER, Held, VICTIM), Tracks::default());
+    let spec = Rc::new(ColliderSpec {
+        object: ObjectId(1),
+        name: claim.target.collider.clone(),
+        shape: Shape::point(),
+        is_area: false,
+        stick_mask: 0,
+        favors: None,
+    });
+    let (mut now_ms, mut position, mut way) = (0, Vec3::ZERO, Vec3::ZERO);
+    loop {
+        let is_long = (now_ms..now_ms + frame_ms).contains(&long_frame.start);
+        let span_ms = frame_ms.max(u64::from(is_long) * (long_frame.end - long_frame.start));
+        now_ms += span_ms;
+        let now = Micros::from_millis(now_ms);
+        let velocity = if now > CONTACT_AT { then } else { RUN };
+        position += std::mem::replace(&mut way, velocity * span_ms.min(100) as f32 / 1e3);
+        let state = ColliderState {
+            kind: Body,
+            player: VICTIM,
+            cause: VICTIM,
+            at: now,
+            pose: shape::at_point(position),
+            layer: 1,
+            mask: 1,
+        };
+        tracks.observe(now, &spec, state);
+        if now_ms >= 1_200 {
+            let run = Run::of(&tracks, &claim)?;
+            if let Some(is_kept) = run.lasts_until(Micros::from_millis(1_200)) {
+                return Some(is_kept);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_long_frame_neither_ends_a_run_nor_hides_a_change_of_course() {
+    for frame_ms in [11, 14, 28] {
+        for length_ms in [0, 50, 120, 300] {
+            for start_ms in (500..1_200).step_by(20) {
+                let long_frame = start_ms..start_ms + length_ms;
+                let judge = |then| keeps_course(frame_ms, long_frame.clone(), then);
+                let case = format!("{long_frame:?} among frames of {frame_ms} ms");
+                assert_eq!(judge(RUN), Some(true), "{case}");
+                for then in [Vec3::ZERO, -RUN, 2.0 * RUN, RUN + 5.0 * Vec3::X] {
+                    assert_eq!(judge(then), Some(false), "{then} with {case}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_runners_consent_counts_only_with_the_attackers_claim() {
+    let (room, hit) = (Room::new(["Arena"; 5]), contact(ATTACKER, Held, VICTIM));
+    for is_claimed in [false, true] {
+        let (mut arbiter, mut verdicts) = (Arbiter::default(), 0);
+        for now in (0..=1_500).step_by(10).map(Micros::from_millis) {
+            STROKE.observe(&mut arbiter, now);
+            if now == CONTACT_AT {
+                arbiter.report(&room, &hit, VICTIM, now);
+                arbiter.suspend(&hit);
+            } else if is_claimed && now == CONTACT_AT + Micros::from_millis(100) {
+                arbiter.report(&room, &hit, ATTACKER, now);
+            }
+            let decided = arbiter.cases.decide(&arbiter.tracks, &room, now, |_| true);
+            verdicts += decided.verdicts.len();
+        }
+        assert_eq!(verdicts, usize::from(is_claimed));
+    }
 }

@@ -453,7 +453,8 @@ impl Track {
         })
     }
 
-    fn steps(&self) -> impl Iterator<Item = (Micros, &ColliderState, &ColliderState)> {
+    /// Each tick with its session time, and the states before and after it.
+    pub(super) fn steps(&self) -> impl Iterator<Item = (Micros, &ColliderState, &ColliderState)> {
         self.states
             .iter()
             .zip(self.states.iter().skip(1))

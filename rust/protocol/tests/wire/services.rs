@@ -90,6 +90,10 @@ fn messages_about_contacts_name_both_colliders() {
         &ContactMessage::Miss(claim.clone(), Micros(5)),
         &format!("02 {bytes} 05"),
     );
+    assert_frame(
+        &ContactMessage::Consent(claim.clone()),
+        &format!("05 {bytes}"),
+    );
     let contact = Contact {
         claim,
         witness: Witness::Referee {
@@ -124,5 +128,5 @@ fn messages_about_contacts_name_both_colliders() {
         &ContactMessage::Meeting(meeting),
         "03 07 08  00000000 00000000 00000000  00000000 00000000 00000000  09 05",
     );
-    assert_no_tag::<ContactMessage>("05");
+    assert_no_tag::<ContactMessage>("06");
 }
