@@ -1,6 +1,7 @@
 //! Casts an instant shot against what this player sees.
 
 use godot::{classes::Engine, prelude::*};
+use synced_client::rounds::Standing;
 use synced_physics::{Arbiter, ColliderSpec, Scene, Shot};
 use synced_protocol::{
     contact::{ColliderKind, ContactClaim, Sighting},
@@ -38,7 +39,7 @@ pub(crate) fn shoot(
 ) -> Result<VarDictionary, &'static str> {
     session.ensure();
     let claim = session.with(|state| {
-        aim(state, id, ray).map(|aimed| cast(state, &colliders.borrow(), ray, aimed))
+        aim(state, id, ray).map(|aimed| cast(state, &colliders.borrow(), ray, aimed?))
     })?;
     Ok(claim.map_or_else(VarDictionary::new, |claim| {
         let contact = session.with(|state| signals::describe(state, &claim, claim.sides()));
@@ -65,7 +66,12 @@ pub(super) fn report_unconfirmed(session: &SessionHandle) {
     }
 }
 
-fn aim(state: &SessionState, id: NodeId, ray: &Gd<Node3D>) -> Result<Sighting, &'static str> {
+/// Returns `None` if the shooter may have lost the node with its round, which is no script's fault.
+fn aim(
+    state: &SessionState,
+    id: NodeId,
+    ray: &Gd<Node3D>,
+) -> Result<Option<Sighting>, &'static str> {
     let node = state
         .scene
         .alive(id)
@@ -85,20 +91,25 @@ fn aim(state: &SessionState, id: NodeId, ray: &Gd<Node3D>) -> Result<Sighting, &
             "the ray must be a named RayCast3D below this node's root, and below no other \
              synced node",
         )?;
-    let (_, player) = colliders::classify(state, id)
-        .filter(|(_, player)| *player == state.connection.me())
-        .ok_or(
-            "this player neither holds nor owns the node. Shoot only in the game of the \
-             player who does",
-        )?;
-    Ok(Sighting {
+    let player = state.connection.me();
+    if colliders::classify(state, id).is_none_or(|(_, mover)| mover != player) {
+        let restarted = state.levels.destination().ends.level;
+        return match state.levels.rounds().standing(restarted) {
+            Some(Standing::Outdated) => Ok(None),
+            _ => Err(
+                "this player neither holds nor owns the node. Shoot only in the game of the \
+                 player who does",
+            ),
+        };
+    }
+    Ok(Some(Sighting {
         collider,
         kind: ColliderKind::Ray,
         player,
         cause: player,
         at: state.clock.session_time(clock::now()),
         pose: space::root::shared_pose(ray).into(),
-    })
+    }))
 }
 
 fn cast(
