@@ -12,11 +12,15 @@ use synced_protocol::{
     mutation::{Lane, Mutation, OnOwnerLeft, Policy, Rejection},
     simulation::SimulationClaim,
     value::{BodyState, Value},
+    whereabouts::{Round, SceneKey},
 };
 use synced_testbed::builders::{contact, property};
 use synced_world::Effect;
 
-use crate::common::{A, B, HOST, OWNED, SERVER, Session, despawn, give, instance, steps, under};
+use crate::{
+    common::{A, B, HOST, OWNED, SERVER, Session, despawn, give, instance, steps, under},
+    levels::{restart, yard_with},
+};
 
 const BALL: NodeId = NodeId::spawned(HOST, 1);
 const MOVER: Witness = Witness::Mover {
@@ -61,6 +65,27 @@ fn a_hit_names_the_last_toucher_whoever_simulates_the_body() {
     simulate(&mut session, B);
     session.must(B, report(Hit, B, MOVER));
     assert_eq!(session.effects, [Effect::Contacted { node, cause: A }]);
+}
+
+#[test]
+fn a_contact_counts_only_in_the_round_that_it_names() {
+    let (mut session, level) = (yard_with(&[HOST, A], &[]), SceneKey::of("Yard"));
+    let shot = |number| {
+        let mut step = report(Shot, A, REFEREE);
+        if let Mutation::Contact(contact) = &mut step {
+            contact.claim.round = Round { level, number };
+        }
+        step
+    };
+    let (old, ended) = (
+        session.world.level(level).unwrap().round,
+        Err(Rejection::RoundEnded(BALL)),
+    );
+    session.must(HOST, shot(old));
+    assert_eq!(session.propose(HOST, shot(old + 1)), ended);
+    session.must(HOST, restart("Yard"));
+    assert_eq!(session.propose(HOST, shot(old)), ended);
+    session.must(HOST, shot(old + 1));
 }
 
 #[test]

@@ -7,6 +7,17 @@ use crate::{
     testing::avatar_project,
 };
 
+fn play_with_hitches(script: &str, options: &[&str]) -> Outcome {
+    let name = format!("combat-hitches-{script}{}", options.concat());
+    let options = Vec::from_iter(["--hitches"].iter().chain(options).map(|&text| text.into()));
+    play_with(
+        &avatar_project(&name)?,
+        "tests/godot/combat",
+        script,
+        &options,
+    )
+}
+
 #[test]
 fn every_player_gets_the_same_hits_and_blocks() -> Outcome {
     in_lockstep();
@@ -41,6 +52,31 @@ fn a_runner_is_tagged_unless_it_swerves() -> Outcome {
         "tests/godot/combat",
         "chase",
     )
+}
+
+#[test]
+fn a_runner_is_tagged_despite_long_frames() -> Outcome {
+    in_lockstep();
+    play_with_hitches("hitching_chase", &[])
+}
+
+#[test]
+fn a_runner_is_tagged_despite_long_frames_on_a_slow_headset_and_connection() -> Outcome {
+    in_lockstep();
+    play_with_hitches("hitching_chase", &["--fps=36", "--round-trip=150"])
+}
+
+#[test]
+fn a_shot_between_avatars_around_the_level_does_not_count_in_the_next_round() -> Outcome {
+    in_lockstep();
+    play_with_hitches("avatar_rounds", &[])?;
+    play_with_hitches("avatar_rounds", &["--fps=90", "--round-trip=0"])
+}
+
+#[test]
+fn a_shot_between_the_end_of_a_round_and_the_reload_is_no_error() -> Outcome {
+    in_lockstep();
+    play_with_hitches("rounds", &["--seed=3"])
 }
 
 #[test]
