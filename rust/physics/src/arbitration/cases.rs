@@ -51,6 +51,14 @@ struct Case {
     deadline: Micros,
 }
 
+/// The session times of a tick that decides cases.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Moment {
+    pub(super) now: Micros,
+    /// Later answers may still be waiting, because this game has stalled. No wait ends before them.
+    pub(super) heard_until: Micros,
+}
+
 /// The cases that one tick has ended.
 #[derive(Debug, Default)]
 pub(super) struct Decided {
@@ -134,8 +142,9 @@ impl Case {
     }
 
     /// Returns whether the contact counts by itself, or `None` while that is unknown.
-    fn judge(&self, tracks: &Tracks, scene: &impl Jurisdiction, now: Micros) -> Option<bool> {
-        let (claim, is_due) = (&self.claim, now >= self.deadline);
+    fn judge(&self, tracks: &Tracks, scene: &impl Jurisdiction, time: Moment) -> Option<bool> {
+        let Moment { now, heard_until } = time;
+        let (claim, is_due) = (&self.claim, heard_until >= self.deadline);
         let is_shown = |player, at| {
             player == scene.me()
                 || tracks
@@ -179,7 +188,7 @@ impl Case {
             }
             _ if judge != claim.defender() => Some(false),
             Stage::Denied(at) => (is_shown(claim.target.player, at + DODGE_TIME + VIEW_MARGIN)
-                || now >= self.deadline + DEFENSE_WAIT_MAX)
+                || heard_until >= self.deadline + DEFENSE_WAIT_MAX)
                 .then(|| {
                     let is_kept = |run: Run| run.lasts_until(at) == Some(true);
                     is_supported()
@@ -451,7 +460,7 @@ impl Cases {
         &mut self,
         tracks: &Tracks,
         scene: &impl Jurisdiction,
-        now: Micros,
+        time: Moment,
         judges: impl Fn(&ContactClaim) -> bool,
     ) -> Decided {
         let mut decided = Decided::default();
@@ -460,13 +469,13 @@ impl Cases {
             let is_own =
                 (case.is_open() || matches!(case.stage, Stage::Denied(_))) && judges(&case.claim);
             let is_next = || {
-                now >= case.deadline
+                time.heard_until >= case.deadline
                     || !self.0[..index]
                         .iter()
                         .any(|earlier| earlier.is_open() && earlier.shares_player(case))
             };
             let Some(counts) = (is_own && is_next())
-                .then(|| case.judge(tracks, scene, now))
+                .then(|| case.judge(tracks, scene, time))
                 .flatten()
             else {
                 continue;

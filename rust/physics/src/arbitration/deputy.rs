@@ -11,7 +11,7 @@ use synced_protocol::{
 };
 
 use super::{
-    cases::{self, Cases},
+    cases::{self, Cases, Moment},
     referee::{self, Jurisdiction},
     track::Tracks,
 };
@@ -45,14 +45,14 @@ impl Deputy {
         own: &mut Cases,
         tracks: &Tracks,
         scene: &impl Jurisdiction,
-        now: Micros,
+        time: Moment,
     ) -> Vec<Contact> {
-        let me = Some(scene.me());
+        let (me, now) = (Some(scene.me()), time.now);
         let is_referee = |claim: &ContactClaim| referee::of(scene, claim) == me;
         self.cases.void_past_rounds(scene);
         let decided = self
             .cases
-            .decide(tracks, scene, now, |claim| !is_referee(claim));
+            .decide(tracks, scene, time, |claim| !is_referee(claim));
         for verdict in decided.verdicts {
             if self.verdicts.len() < PREDICTIONS_MAX {
                 self.verdicts.push((verdict, now));

@@ -42,7 +42,7 @@ use synced_protocol::{
 };
 
 use self::{
-    cases::Cases,
+    cases::{Cases, Moment},
     deputy::{Deputy, Unanswered},
     detection::Detection,
     outbox::Outbox,
@@ -125,6 +125,21 @@ impl Arbiter {
         self.restraints.displacements(&self.tracks)
     }
 
+    fn begin_tick(&mut self, now: Micros) {
+        if now.since(self.now) >= STALL_MIN {
+            self.stall = (self.now, now);
+        }
+        self.now = now;
+    }
+
+    /// The ticks after a stall run before the game has read what has arrived meanwhile.
+    fn moment(&self, now: Micros) -> Moment {
+        let (began_at, ended_at) = self.stall;
+        let is_resuming = now.since(ended_at) < STALL_MIN;
+        let heard_until = if is_resuming { began_at } else { now };
+        Moment { now, heard_until }
+    }
+
     /// Records a player's report at `now`. Returns whether it opens a case.
     fn report(
         &mut self,
@@ -133,13 +148,12 @@ impl Arbiter {
         reporter: PlayerId,
         now: Micros,
     ) -> bool {
-        let (began_at, ended_at) = self.stall;
-        let is_resuming = reporter != scene.me() && now.since(ended_at) < STALL_MIN;
-        let waited = now.since(if is_resuming {
-            began_at
+        let heard_until = if reporter == scene.me() {
+            now
         } else {
-            self.now.min(now)
-        });
+            self.moment(now).heard_until
+        };
+        let waited = now.since(heard_until.min(self.now));
         if referee::deputy(scene, claim) == Some(scene.me()) {
             self.deputy.cases().report(claim, reporter, now, waited);
         }

@@ -19,20 +19,14 @@ use super::{
     shape::{Shape, Sweep, at_point},
     track::ColliderSpec,
 };
-use crate::{
-    scene::{Request, Scene},
-    thresholds::STALL_MIN,
-};
+use crate::scene::{Request, Scene};
 
 impl Arbiter {
     /// Ends the tick at `now`. Returns the contacts that this game has newly seen, and those of its
     /// predictions that have failed.
     pub fn run(scene: &mut impl Scene, now: Micros) -> Vec<(Forecast, ContactClaim)> {
         let (mut this, me) = (mem::take(scene.arbiter()), scene.me());
-        if now.since(this.now) >= STALL_MIN {
-            this.stall = (this.now, now);
-        }
-        this.now = now;
+        this.begin_tick(now);
         for claim in &mut this.detection.run(&this.tracks, me, now) {
             claim.round = referee::round_of(scene, claim);
             this.restraints.begin(&this.tracks, claim, me, now);
@@ -215,10 +209,10 @@ impl Arbiter {
 
     /// Proposes this game's verdicts, and tells the deputy and the players of its refusals.
     fn decide(&mut self, scene: &mut impl Scene) {
-        let (me, now) = (Some(scene.me()), self.now);
-        let kept = self.deputy.run(&mut self.cases, &self.tracks, scene, now);
+        let (me, now, time) = (Some(scene.me()), self.now, self.moment(self.now));
+        let kept = self.deputy.run(&mut self.cases, &self.tracks, scene, time);
         let is_referee = |claim: &ContactClaim| referee::of(scene, claim) == me;
-        let decided = self.cases.decide(&self.tracks, scene, now, is_referee);
+        let decided = self.cases.decide(&self.tracks, scene, time, is_referee);
         for claim in decided.refused {
             if referee::deputy(scene, &claim).is_some() {
                 self.outbox

@@ -207,7 +207,8 @@ impl Streams {
             for (reporter, claim) in reports.iter().filter(|_| now == CONTACT_AT) {
                 arbiter.report(&room, claim, *reporter, now);
             }
-            let decided = arbiter.cases.decide(&arbiter.tracks, &room, now, |_| true);
+            let time = arbiter.moment(now);
+            let decided = arbiter.cases.decide(&arbiter.tracks, &room, time, |_| true);
             verdicts.extend(decided.verdicts);
         }
         verdicts.into_iter().map(|verdict| verdict.claim).collect()
@@ -545,9 +546,32 @@ fn a_runners_consent_counts_only_with_the_attackers_claim() {
             } else if is_claimed && now == CONTACT_AT + Micros::from_millis(100) {
                 arbiter.report(&room, &hit, ATTACKER, now);
             }
-            let decided = arbiter.cases.decide(&arbiter.tracks, &room, now, |_| true);
+            let time = arbiter.moment(now);
+            let decided = arbiter.cases.decide(&arbiter.tracks, &room, time, |_| true);
             verdicts += decided.verdicts.len();
         }
         assert_eq!(verdicts, usize::from(is_claimed));
+    }
+}
+
+#[test]
+fn a_referee_reads_the_answer_that_its_own_stall_has_kept_waiting() {
+    let (room, hit) = (Room::new(["Arena"; 5]), contact(ATTACKER, Held, VICTIM));
+    for is_denied in [false, true] {
+        let (mut arbiter, mut verdicts) = (Arbiter::default(), 0);
+        let ticks = (0..=1_050).chain(1_350..1_800).filter(|ms| ms % 10 == 0);
+        for now in ticks.map(Micros::from_millis) {
+            STROKE.observe(&mut arbiter, now);
+            arbiter.begin_tick(now);
+            let time = arbiter.moment(now);
+            let decided = arbiter.cases.decide(&arbiter.tracks, &room, time, |_| true);
+            verdicts += decided.verdicts.len();
+            if now == CONTACT_AT {
+                arbiter.report(&room, &hit, ATTACKER, now);
+            } else if is_denied && now == Micros::from_millis(1_350) {
+                arbiter.cases.deny(&hit, CONTACT_AT);
+            }
+        }
+        assert_eq!(verdicts, usize::from(!is_denied));
     }
 }
