@@ -56,7 +56,7 @@ pub enum ContactMessage {
     Meeting(Meeting),
     /// The sender has deflected a body that the receiver owns.
     Deflection(TouchNotice),
-    /// The sender has seen this hit on itself while it ran. It counts only with the attacker's claim.
+    /// The sender has seen this hit on itself while it ran. It needs the attacker's claim too.
     Consent(ContactClaim),
 }
 

@@ -67,9 +67,9 @@ impl<'a> Run<'a> {
             })
     }
 
-    /// Whether the runner has kept its course until `seen_at`, when its screen showed the stroke. It
-    /// was then only ahead of the attacker's picture, and has not evaded anything. Returns `None`
-    /// while the track is too short to tell.
+    /// Whether the runner has kept its course until `seen_at`, when its screen showed the stroke.
+    /// It was then only ahead of the attacker's picture, and has not evaded anything. Returns
+    /// `None` while the track is too short to tell.
     pub(super) fn lasts_until(&self, seen_at: Micros) -> Option<bool> {
         if self.has_turned_by(seen_at) {
             return Some(false);

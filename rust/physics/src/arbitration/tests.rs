@@ -410,7 +410,7 @@ fn an_open_report_follows_the_referee_once() {
     let mut room = Room::new(["Arena"; 5]);
     room.me = ATTACKER;
     let (mut cases, claim) = (Arbiter::default().cases, contact(ATTACKER, Held, VICTIM));
-    cases.report(&claim, ATTACKER, CONTACT_AT, Receipt::default());
+    cases.report(&claim, ATTACKER, CONTACT_AT, Micros::ZERO);
     assert_eq!(cases.take_referred(&room), []);
     room.players.remove(0);
     assert_eq!(cases.take_referred(&room), [claim]);
