@@ -12,6 +12,7 @@
 //! | [`NodeOwnership`], [`Mover`] | who moves a body |
 //! | [`AttachmentState`] | what holds a node on this screen |
 //! | [`Pull`] | how hands move a body on a joint |
+//! | [`HandOver`] | who simulates that body after the hands have let go |
 //! | [`ContactRecords`] | the contacts that the log has confirmed |
 //! | [`Arbiter`] | the contacts between the things of two players |
 //!
@@ -26,6 +27,7 @@ mod contacts;
 mod correction;
 mod engine;
 mod flight;
+mod hand_over;
 mod outcomes;
 mod ownership;
 mod pass;
@@ -54,6 +56,7 @@ pub use correction::{BodyOffset, lost_motion};
 pub use engine::{
     AreaEntry, Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities,
 };
+pub use hand_over::{HandOver, Successor};
 pub use outcomes::{ContactRecords, ReportedContact};
 pub use ownership::{Mover, NodeOwnership};
 pub use pass::{Deferred, PhysicsPass, SweptCollision, receive_notice};

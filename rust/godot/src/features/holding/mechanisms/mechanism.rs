@@ -1,10 +1,7 @@
 //! A mechanism while hands hold it, and its hand-over to a simulator afterwards.
 
-use synced_physics::{Grip, Pull};
-use synced_protocol::{
-    id::{NodeId, PlayerId},
-    time::Micros,
-};
+use synced_physics::{Grip, HandOver, Pull, Successor};
+use synced_protocol::id::{NodeId, PlayerId};
 
 use super::{
     assembly::Assembly,
@@ -16,30 +13,13 @@ use crate::{
     state::SessionState,
 };
 
-/// Releases that are closer than this count as simultaneous. Both players then claim the parts, and
-/// the log decides.
-const RELEASE_TOLERANCE: Micros = Micros::from_millis(100);
-
 #[derive(Debug)]
 pub(super) struct Mechanism {
     /// The synced parts.
     parts: Vec<NodeId>,
     nested: NestedParts,
     hands: Vec<PullingHand>,
-    history: History,
-}
-
-/// What has happened since the first hand took the mechanism.
-#[derive(Debug, Default, Clone, Copy)]
-struct History {
-    /// Whether this player has claimed the parts for its present hold.
-    has_claimed: bool,
-    /// The session time of this player's last release.
-    own_release: Option<Micros>,
-    /// Whether the log has ended this player's hold, or this game was behind at its release.
-    is_doubtful: bool,
-    /// The last release of any other player.
-    other_release: Option<(Micros, PlayerId)>,
+    history: HandOver,
 }
 
 impl Mechanism {
@@ -78,11 +58,9 @@ impl Mechanism {
             keys.filter(|key| found.iter().all(|(found, _)| found != key))
         {
             if player == state.connection.me() {
-                (history.has_claimed, history.own_release) = (false, Some(state.clock.now()));
-                history.is_doubtful = is_doubtful(held);
+                history.release(state.clock.now(), is_doubtful(held));
             } else {
-                let at = state.clock.shown_at(player).trackers;
-                history.other_release = history.other_release.max(Some((at, player)));
+                history.see_release(player, state.clock.shown_at(player).trackers);
             }
         }
         std::mem::take(&mut self.hands)
@@ -92,20 +70,14 @@ impl Mechanism {
     pub(super) fn hand_over(mut self, state: &mut SessionState, held: &[Self]) {
         self.parts
             .retain(|id| held.iter().all(|mechanism| !mechanism.contains(*id)));
-        let History {
-            own_release,
-            other_release,
-            is_doubtful,
-            ..
-        } = self.history;
-        let other_at = other_release.map(|(at, _)| at);
-        let is_outdated = is_doubtful && self.parts.iter().any(|id| is_superseded(state, *id));
-        if !is_outdated && own_release.is_some_and(|at| Some(at + RELEASE_TOLERANCE) >= other_at) {
-            claim(state, &self.parts);
-        } else if let Some((_, player)) = other_release {
-            self.parts
+        let is_outdated = || self.parts.iter().any(|id| is_superseded(state, *id));
+        match self.history.successor(is_outdated) {
+            Successor::Me => claim(state, &self.parts),
+            Successor::Other(player) => self
+                .parts
                 .iter()
-                .for_each(|id| state.clock.released(*id, player));
+                .for_each(|id| state.clock.released(*id, player)),
+            Successor::Unknown => {}
         }
         self.parts.iter().for_each(|id| unseat(state, *id));
     }
@@ -138,7 +110,7 @@ impl Mechanism {
         let me = state.connection.me();
         self.nested.leave_to_joints();
         let is_own = self.hands.iter().any(|hand| hand.key().player == me);
-        if is_own && !std::mem::replace(&mut self.history.has_claimed, true) {
+        if is_own && self.history.hold() {
             claim(state, &self.parts);
         }
         let is_streamed = self.hands.iter().all(|hand| hand.key().is_streamed);
