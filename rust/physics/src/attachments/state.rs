@@ -335,6 +335,8 @@ impl AttachmentState {
                 Due::At(player, since.min(at))
             }
             (None, _) if matches!(self.logged, Logged::Thrown(_)) => self.due,
+            // The commit is later than the release, so the withdrawing hand would drag the body.
+            (None, Some(shown)) if shown.mount.is_pulled() && !shown.mount.is_streamed => Due::Now,
             (None, Some(shown)) if shown.mount.is_hand() => Due::At(shown.mount.player, at),
             (None, _) => Due::Now,
         };
@@ -357,7 +359,11 @@ impl AttachmentState {
         self.hold = match (self.hold, answer) {
             (Hold::Requested { is_borrowed }, Ok(())) if is_answered => Hold::Held { is_borrowed },
             (Hold::Requested { .. }, Err(_)) if is_answered => Hold::Free,
-            (Hold::Letting { grab }, _) if grab == seq => Hold::Free,
+            (Hold::Letting { grab }, _) if grab == seq => {
+                // The winner's hand must take the node before it returns to its confirmed pose.
+                self.due = Due::Now;
+                Hold::Free
+            }
             _ => return,
         };
         self.events

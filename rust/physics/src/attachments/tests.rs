@@ -84,6 +84,31 @@ fn a_grab_that_is_released_before_its_answer_still_gets_it() {
 }
 
 #[test]
+fn a_refused_grab_shows_the_winner_at_once_although_the_hand_has_let_go() {
+    let mut state = AttachmentState::default();
+    state.attach(hand(ME), false, true);
+    state.sent(ClientSeq(1));
+    state.let_go(true);
+    state.sent(ClientSeq(2));
+    assert!(holders(&mut state, 0).is_empty());
+    state.confirm(Some(hand(OTHER)), Micros::from_millis(1_100));
+    state.resolve(ClientSeq(1), Err(OTHER));
+    assert_eq!(holders(&mut state, 0), [OTHER]);
+}
+
+#[test]
+fn a_pulling_hand_lets_go_as_soon_as_the_log_tells() {
+    for (coupling, left) in [(Coupling::Pulled, vec![]), (Coupling::Rigid, vec![OTHER])] {
+        let mut held = hand(OTHER);
+        held.mount.coupling = coupling;
+        let mut state = confirmed(held);
+        assert_eq!(holders(&mut state, 1_900), [OTHER]);
+        state.confirm(None, Micros::from_millis(2_000));
+        assert_eq!(holders(&mut state, 1_900), left);
+    }
+}
+
+#[test]
 fn a_hold_ends_once_when_the_log_takes_it_away() {
     for (next, end) in [
         (None, HoldEvent::Lost),
