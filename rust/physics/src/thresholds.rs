@@ -129,6 +129,8 @@ pub(crate) const JUMP_OVERLAP_MAX: Micros = Micros::from_millis(50);
 pub(crate) const TICK_ERROR_PARTS: u64 = 16;
 /// Extrapolation ignores obstacles, so a longer one would put a falling body below the floor.
 pub(crate) const EXTRAPOLATION_MAX: Micros = Micros::from_millis(100);
+/// A game that returns from a stall takes no older state for news. Playout delays are shorter.
+pub(crate) const NEWS_AGE_MAX: Micros = Micros::from_millis(500);
 /// A body that was streamed in motion this recently cannot have come to rest yet.
 pub(crate) const RECENT_MOTION: Micros = Micros::from_millis(300);
 

@@ -177,7 +177,8 @@ impl Body {
         let Some(flying) = self
             .motion
             .flight()
-            .filter(|_| self.notices.trusts(from, now))
+            // A hand may have taken the body since the last tick.
+            .filter(|_| self.notices.trusts(from, now) && !engine.is_frozen())
         else {
             return false;
         };

@@ -30,6 +30,10 @@ impl Body {
         self.is_governed = ownership.stands_in();
         if self.restraint == Some(Restraint::Seat) {
             self.motion.take_flight();
+            if self.is_pulled() {
+                // The players take their turns to resume the body from the end of the pull.
+                self.mover_changed_at = tick.now;
+            }
         } else {
             let mover = ownership.mover(tick.me);
             if mover != self.mover {
@@ -167,6 +171,12 @@ impl Body {
             || self.is_pulled();
         self.is_stale |= is_affected;
         is_affected
+    }
+
+    /// Drops the states up to a session time, which a stall has outdated. The copy would jump to
+    /// the last of them, and again when the news arrives.
+    pub(crate) fn drop_states_until(&mut self, at: Micros) {
+        self.received.skip_until(at);
     }
 
     /// Replaces stale motion, without smoothing, once a confirmed pose or a stream is available.

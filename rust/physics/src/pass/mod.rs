@@ -38,7 +38,7 @@ use crate::{
     scene::{BodyMut, Request, Scene},
     send_queue::SendQueue,
     takeover::Interaction,
-    thresholds::{SILENCE_MAX, SLEEP_INTERVAL, SLOW_M_S},
+    thresholds::{NEWS_AGE_MAX, SILENCE_MAX, SLEEP_INTERVAL, SLOW_M_S},
     tick::{Step, Tick},
     tick_clock::TickClock,
 };
@@ -175,7 +175,7 @@ impl PhysicsPass {
         deferred: &mut Deferred,
     ) {
         let (is_late, ran_at) = (self.is_late(now), now);
-        self.due_at = Some(now + length);
+        let due_at = self.due_at.replace(now + length).unwrap_or(now);
         let now = self.clock.tick(now, length, scene.burst_max());
         let tick = Tick {
             now,
@@ -192,7 +192,9 @@ impl PhysicsPass {
         }
         self.list_bodies(scene, &tick, areas);
         let has_stalled = is_late && scene.players().nth(1).is_some();
-        let is_any_stale = (has_stalled || scene.is_behind()) && Self::mark_stale(scene, ran_at);
+        let stalled_at = has_stalled.then(|| scene.session_time(due_at));
+        let is_any_stale =
+            (has_stalled || scene.is_behind()) && Self::mark_stale(scene, ran_at, stalled_at);
         if has_stalled && is_any_stale {
             // An empty event queue proves nothing, because the network thread may have stalled too.
             // The answer to this empty claim follows all earlier commits.
@@ -293,11 +295,15 @@ impl PhysicsPass {
         });
     }
 
-    /// Returns whether any body was moving when this game fell behind.
-    fn mark_stale(scene: &mut impl Scene, now: Micros) -> bool {
+    /// Returns whether any body was moving when this game fell behind. `stalled_at` is the session
+    /// time at which the stall began, if this tick ends it.
+    fn mark_stale(scene: &mut impl Scene, now: Micros, stalled_at: Option<Micros>) -> bool {
         scene.activity().restart(now);
+        let oldest = scene.session_time(now).since(NEWS_AGE_MAX);
+        let outdated_at = oldest.max(stalled_at.unwrap_or_default());
         let mut is_any_stale = false;
         scene.for_each_body(|shared| {
+            shared.body.drop_states_until(outdated_at);
             is_any_stale |= shared.engine.is_alive() && shared.body.mark_stale(shared.engine)
         });
         is_any_stale
