@@ -31,6 +31,10 @@ pub enum InjectedBug {
     LostCall,
     /// A game does not notice that it has stalled, and trusts its old copies of bodies.
     UnnoticedStall,
+    /// After a pause, a game shows its moving bodies at their confirmed poses.
+    RewoundStall,
+    /// A game that returns claims the mechanism that it held, although others have moved it on.
+    TrustedHold,
     /// A game takes a body whose mover has left for one that rests.
     LostInterruption,
     /// A hit counts without the defender's view.
@@ -48,7 +52,7 @@ pub enum InjectedBug {
 }
 
 /// Each bug with its name on the command line.
-pub const INJECTED_BUGS: [(InjectedBug, &str); 20] = [
+pub const INJECTED_BUGS: [(InjectedBug, &str); 22] = [
     (InjectedBug::EarlyPublish, "early-publish"),
     (InjectedBug::LostVote, "lost-vote"),
     (InjectedBug::DoubleApply, "double-apply"),
@@ -62,6 +66,8 @@ pub const INJECTED_BUGS: [(InjectedBug, &str); 20] = [
     (InjectedBug::WrongView, "wrong-view"),
     (InjectedBug::LostCall, "lost-call"),
     (InjectedBug::UnnoticedStall, "unnoticed-stall"),
+    (InjectedBug::RewoundStall, "rewound-stall"),
+    (InjectedBug::TrustedHold, "trusted-hold"),
     (InjectedBug::LostInterruption, "lost-interruption"),
     (InjectedBug::IgnoredDefense, "ignored-defense"),
     (InjectedBug::UnsweptBat, "unswept-bat"),

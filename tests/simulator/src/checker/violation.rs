@@ -44,10 +44,12 @@ pub enum Invariant {
     TrueTime,
     /// A moving body soon has exactly one player who simulates it.
     OneMover,
-    /// No screen shows a body take a step above the bound, unless news of a touch came late.
+    /// No screen shows a body take a step above the bound, or jump further than late news explains.
     SmoothMotion,
     /// All copies of a body come to rest at its confirmed pose.
     SameRest,
+    /// A mechanism rests where the last running hand has left it, whoever returns afterward.
+    KeptWork,
     /// All players get the same confirmed contacts, in the same order.
     SameContacts,
     /// An attack ends as it does offline, whoever hosts and whatever a player falsely claims.
@@ -97,6 +99,7 @@ impl fmt::Display for Invariant {
             Self::OneMover => "one mover",
             Self::SmoothMotion => "smooth motion",
             Self::SameRest => "same rest",
+            Self::KeptWork => "kept work",
             Self::SameContacts => "same contacts",
             Self::FairContacts => "fair contacts",
             Self::WholeRounds => "whole rounds",

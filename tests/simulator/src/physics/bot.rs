@@ -142,14 +142,12 @@ impl Bot {
                 self.intend(Watch, now, 400);
                 return Some((id, "throws"));
             }
-            (None, PhysicsGame::Rally | PhysicsGame::Duel | PhysicsGame::Forgery) => {
-                self.intend(Strike, now, 3_600_000)
-            }
             (None, PhysicsGame::Scramble) => self.intend(
                 random.pick(&[Watch, Watch, Strike, Push, Grab]),
                 now,
                 random.between([500, 2_500]),
             ),
+            (None, _) => self.intend(Strike, now, 3_600_000),
         }
         None
     }

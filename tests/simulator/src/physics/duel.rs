@@ -10,6 +10,8 @@ use synced_protocol::{
 use synced_testbed::Random;
 
 use super::{
+    Exit,
+    courses::Courses,
     engine::{GRAVITY, RADIUS_M},
     game::{Game, HAND, HEAD, Shown},
     referee::JUMP_MAX_M,
@@ -19,6 +21,8 @@ use crate::checker::{Invariant, Violation, ensure};
 /// The players return to their places in the first part of a round.
 pub(super) const ROUND: Micros = Micros::from_millis(2_600);
 const PAUSE_S: f32 = 1.2;
+/// A long frame before this time in a round must not change its outcome.
+const READY_AT: Micros = Micros::from_millis(800);
 const THRUST_M_S: f32 = 2.4;
 const REACTION_M_S: f32 = 5.0;
 const FLIGHT_S: f32 = 0.6;
@@ -52,13 +56,6 @@ enum Exchange {
     Leave,
 }
 
-/// What a player does to its whole game.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Exit {
-    Sleep(Micros),
-    Leave,
-}
-
 /// The confirmed contacts of a round.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 struct Outcome {
@@ -73,6 +70,8 @@ struct Round {
     owns_balls: bool,
     /// The time after the throw at which a sleep or a departure begins, in seconds.
     exit_s: f32,
+    /// Whether a fighter has had a long frame while it had to act.
+    is_hitched: bool,
 }
 
 /// One player's progress in the present round.
@@ -136,6 +135,7 @@ impl Duel {
                 },
                 owns_balls: random.below(2) == 0,
                 exit_s: 0.1 + 0.5 * random.unit() as f32,
+                is_hitched: false,
             })
             .collect();
         Self {
@@ -154,11 +154,21 @@ impl Duel {
             .map(|own| if own == seat { usize::MAX } else { own });
     }
 
+    /// Records a long frame of a seat, which lasts `from` one time `to` another.
+    pub(super) fn hitch(&mut self, seat: usize, from: Micros, to: Micros) {
+        for (number, round) in (0..).zip(&mut self.rounds) {
+            let starts_at = self.starts_at + Micros(number * ROUND.0);
+            round.is_hitched |=
+                self.seats.contains(&seat) && to > starts_at + READY_AT && from < starts_at + ROUND;
+        }
+    }
+
     /// Plays one tick of a seat, and checks each round at its end.
     pub(super) fn play(
         &mut self,
         seat: usize,
         game: &mut Game,
+        courses: &Courses,
         now: Micros,
         count: impl FnOnce(&'static str),
     ) -> Result<Option<Exit>, Violation> {
@@ -212,14 +222,19 @@ impl Duel {
             // A batted ball reaches the wall within a round trip, and is then out of play.
             fighter.is_out |=
                 round.exchange == Exchange::Bat && ball.position.abs().max_element() > 3.0;
-            // Nobody sees a sleeper's screen, and the copies of an owned ball return to its owner.
-            let is_unseen = fighter.has_exited
+            // A sleeper learns late of its ball, the copies of an owned ball return to its owner,
+            // and those of a deserted one go to the player who resumes it.
+            let is_late = fighter.has_exited
                 || round.exchange == Exchange::Sleep && round.owns_balls
+                || round.exchange == Exchange::Leave
+                || round.is_hitched
                 || fighter.is_out;
+            let drift_m = is_late.then(|| courses.drift_max_m(game.me(), &ball));
+            let is_bounded = ball.jump.length() < JUMP_MAX_M + drift_m.unwrap_or(0.0);
             ensure!(
-                ball.jump.length() < JUMP_MAX_M || is_unseen,
+                is_bounded,
                 SmoothMotion,
-                "{} sees {ball:?} in {round:?}",
+                "{} sees {ball:?} in {round:?}, after a drift of {drift_m:?} m",
                 game.me()
             );
         }
@@ -241,6 +256,7 @@ impl Duel {
                 player != PlayerId::SERVER && id == NodeId::spawned(player, counter)
             })
         };
+        let mut is_block_ignored = false;
         // A ball is out of play once it has hit the floor or a wall.
         for signal in &game.confirmed()[fighter.confirmed..] {
             match &signal.contact {
@@ -251,6 +267,7 @@ impl Duel {
                         "{signal:?} in {round:?}"
                     );
                     found.hits += 1;
+                    is_block_ignored |= found.blocks > 0;
                 }
                 ReportedContact::Hit(target) if is(target.anchor, HAND) => found.blocks += 1,
                 ReportedContact::Hit(target) if game.ownership(target.anchor).is_some() => {
@@ -280,6 +297,12 @@ impl Duel {
             Exchange::Sleep => ("hits by a sleeping thrower", [1, 0, 0]),
             Exchange::Leave => ("hits by a thrower who has left", [1, 0, 0]),
         };
+        // A fighter who misses its moment changes the outcome, and a late guard may still touch the
+        // weapon. But no attack hits twice, or after it was blocked.
+        let is_timed = !matches!(round.exchange, Exchange::Stand | Exchange::ForgedHit);
+        if round.is_hitched && is_timed && found.hits <= 1 && !is_block_ignored {
+            return Ok("rounds with a long frame");
+        }
         ensure!(
             found
                 == Outcome {

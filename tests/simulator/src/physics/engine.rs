@@ -23,6 +23,9 @@ const BOUNCE: f32 = 0.5;
 /// A slower collision does not bounce.
 const BOUNCE_MIN_M_S: f32 = 0.8;
 const FRICTION_M_S2: f32 = 5.0;
+/// A drawer moves along the x axis, up to this distance from the origin.
+const RAIL_M: f32 = 0.5;
+const RAIL_DAMPING_PER_S: f32 = 5.0;
 /// A ball falls asleep after it has stood still for this long.
 const SLEEP_S: f32 = 0.5;
 
@@ -42,6 +45,8 @@ pub(super) struct Sphere {
     position: Vec3,
     velocity: Vec3,
     mode: Mode,
+    /// Whether the sphere is a drawer, which a joint keeps on a rail.
+    is_on_rail: bool,
     still_s: f32,
     shift: Vec3,
     /// Whether the position was set since [`Self::take_notification`].
@@ -53,9 +58,10 @@ pub(super) struct Sphere {
 }
 
 impl Sphere {
-    pub(super) const fn new(id: ObjectId, position: Vec3) -> Self {
+    pub(super) const fn new(id: ObjectId, position: Vec3, is_on_rail: bool) -> Self {
         Self {
             id,
+            is_on_rail,
             position,
             velocity: Vec3::ZERO,
             mode: Mode::Asleep,
@@ -70,6 +76,10 @@ impl Sphere {
 
     pub(super) const fn position(&self) -> Vec3 {
         self.position
+    }
+
+    pub(super) const fn is_on_rail(&self) -> bool {
+        self.is_on_rail
     }
 
     pub(super) const fn velocity(&self) -> Vec3 {
@@ -132,6 +142,29 @@ impl Sphere {
         }
         self.has_moved = true;
         self.colliders.clear();
+        if self.is_on_rail {
+            self.slide(seconds);
+        } else {
+            self.fly(seconds);
+        }
+        self.still_s = if self.velocity.length() < 0.01 {
+            self.still_s + seconds
+        } else {
+            0.0
+        };
+        if self.still_s > SLEEP_S {
+            self.sleep_at(self.position);
+        }
+    }
+
+    fn slide(&mut self, seconds: f32) {
+        let speed = self.velocity.x * (1.0 - RAIL_DAMPING_PER_S * seconds);
+        let x = self.position.x + speed * seconds;
+        self.position = Vec3::new(x.clamp(-RAIL_M, RAIL_M), RADIUS_M, 0.0);
+        self.velocity = Vec3::X * if x.abs() < RAIL_M { speed } else { 0.0 };
+    }
+
+    fn fly(&mut self, seconds: f32) {
         for index in 0..self.obstacles.len() {
             let other = self.obstacles[index];
             let away = self.position - other.position;
@@ -156,14 +189,6 @@ impl Sphere {
                     .velocity
                     .move_towards(Vec3::ZERO, FRICTION_M_S2 * seconds);
             }
-        }
-        self.still_s = if self.velocity.length() < 0.01 {
-            self.still_s + seconds
-        } else {
-            0.0
-        };
-        if self.still_s > SLEEP_S {
-            self.sleep_at(self.position);
         }
     }
 

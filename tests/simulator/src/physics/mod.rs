@@ -2,13 +2,17 @@
 //!
 //! The server, the sessions and the bodies' state machines are the shipped ones. A run checks that
 //! - a body has one mover, and every screen soon shows its holder;
-//! - no screen shows a step above the bound, except for jumps after a conflict or a fault;
+//! - no screen shows a step above the bound, except for one jump after a conflict or a fault,
+//!   which the ball's speed and the age of the news bound;
 //! - all copies come to rest at the confirmed pose;
 //! - all players get the same confirmed contacts;
 //! - each attack of a duel ends as it does offline, also with the seats exchanged;
+//! - a drawer rests where the last running hand has left it;
 //! - no forged contact is confirmed.
 
 mod bot;
+mod courses;
+mod drawer;
 mod duel;
 mod engine;
 mod forgery;
@@ -34,7 +38,9 @@ use synced_testbed::{EventLoop, NetworkConditions, Purpose, Random, Timeouts, in
 
 use self::{
     bot::Bot,
-    duel::{Duel, Exit},
+    courses::Courses,
+    drawer::Drawer,
+    duel::Duel,
     engine::RADIUS_M,
     forgery::{FORGERS, Forgery, Host},
     game::Game,
@@ -52,6 +58,15 @@ const WARM_UP: Micros = Micros::from_secs(2);
 /// All balls must rest within this many seconds after the players have stopped.
 const REST_SECONDS_MAX: usize = 20;
 const TICK_RATES: [u64; 3] = [60, 72, 90];
+const LONG_FRAME_MS: [u64; 2] = [50, 300];
+
+/// What a player does to its whole game.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Exit {
+    Stall(Micros),
+    Sleep(Micros),
+    Leave,
+}
 
 struct Player {
     client: usize,
@@ -69,6 +84,8 @@ struct Match<'a> {
     plan: PhysicsPlan,
     net: EventLoop<Server, NetworkSession>,
     random: Random,
+    /// Draws the long frames.
+    frames: Random,
     seats: usize,
     balls: usize,
     tick: Micros,
@@ -77,9 +94,11 @@ struct Match<'a> {
     /// The games of the players who have left.
     former: Vec<Game>,
     referee: Referee,
+    courses: Courses,
     /// Each of these replaces the bots.
     duel: Option<Duel>,
     forgery: Option<Forgery>,
+    drawer: Option<Drawer>,
     /// Makes the next player the game server.
     ticket: Option<Ticket>,
 }
@@ -149,6 +168,9 @@ impl<'a> Match<'a> {
             ends_at: net.now() + WARM_UP + config.time,
             net,
             random,
+            frames: Random::new(config.seed, Purpose::Faults),
+            courses: Courses::default(),
+            drawer: None,
             players: Vec::new(),
             former: Vec::new(),
             referee: Referee::new(has_loss),
@@ -160,6 +182,11 @@ impl<'a> Match<'a> {
             PhysicsGame::Duel => play.seat_duel(seating, round_trip),
             PhysicsGame::Forgery => play.seat_forgery(id),
             _ => play.players = (0..play.seats).map(|seat| play.join(seat)).collect(),
+        }
+        if plan.game == PhysicsGame::Drawer {
+            let times = [play.net.now() + WARM_UP, play.ends_at];
+            play.drawer = Some(Drawer::new(&mut play.random, play.seats, times));
+            play.balls = 1;
         }
         Ok(play)
     }
@@ -260,7 +287,13 @@ impl<'a> Match<'a> {
             self.run_until(fault_at, report)?;
             self.inject_fault(report);
         }
-        self.run_until(self.ends_at, report)
+        self.run_until(self.ends_at, report)?;
+        while let Some(end) = self.drawer.as_ref().map(Drawer::busy_until)
+            && end > self.net.now()
+        {
+            self.run_until(end + self.tick, report)?;
+        }
+        Ok(())
     }
 
     fn inject_fault(&mut self, report: &mut RunReport) {
@@ -283,6 +316,12 @@ impl<'a> Match<'a> {
     fn pause(&mut self, seat: usize, time: Micros, is_sleep: bool) {
         self.interrupt(seat);
         let player = &mut self.players[seat];
+        tracing::debug!(
+            now = self.net.now().0,
+            player = player.game.me().0,
+            ?time,
+            "pause"
+        );
         player.frame_at = self.net.now() + time;
         player.running_since = player.running_since.and(Some(player.frame_at));
         if is_sleep {
@@ -294,6 +333,7 @@ impl<'a> Match<'a> {
 
     fn replace(&mut self, seat: usize, report: &mut RunReport) {
         self.interrupt(seat);
+        self.courses.leave(self.players[seat].game.me());
         self.players[seat].game.leave();
         self.wake(seat);
         let successor = self.join(seat);
@@ -378,65 +418,108 @@ impl<'a> Match<'a> {
                 .filter(|player| player.frame_at <= at + self.tick);
             self.referee
                 .check_movers(running.map(|player| &player.game), at)?;
+            if let Some(drawer) = &mut self.drawer {
+                let games = self.players.iter().map(|player| &player.game);
+                drawer.check(games, at, &mut self.random, report)?;
+            }
         }
     }
 
     fn frame(&mut self, seat: usize, report: &mut RunReport) -> Result<(), Violation> {
-        let Player {
-            client,
-            game,
-            pass,
-            bot,
-            frame_at,
-            running_since,
-            is_suspended,
-        } = &mut self.players[seat];
-        if std::mem::take(is_suspended) {
-            game.set_suspended(false);
+        let (now, player) = (self.net.now(), &mut self.players[seat]);
+        if std::mem::take(&mut player.is_suspended) {
+            player.game.set_suspended(false);
         }
-        let (now, mut result) = (self.net.now(), Ok(None));
-        *frame_at = now + self.tick;
-        game.frame(pass, self.net.client_time(*client), |game| {
-            if let Some(duel) = &mut self.duel {
-                game.trace(now);
-                result = duel.play(seat, game, now, |outcome| report.count(outcome));
-                return;
-            }
-            if let Some(forgery) = &mut self.forgery {
-                forgery.play(seat, game, now, &mut self.random);
-                return;
-            }
-            let since = *running_since.get_or_insert_with(|| {
-                game.spawn_paddle(bot.paddle());
-                for number in (0..self.balls as u32).filter(|_| *client == 0) {
-                    game.spawn_ball(number, Vec3::new(0.0, RADIUS_M, 0.4 * number as f32));
-                }
-                now
-            });
+        player.frame_at = now + self.tick;
+        let mut exit = None;
+        for _ in 0..player.game.begin_frame(self.net.client_time(player.client)) {
+            let Player { game, pass, .. } = &mut self.players[seat];
+            game.before_scripts(pass);
             game.trace(now);
-            result = self
-                .referee
-                .check_steps(game, bot.paddle(), since, now, report)
-                .map(|()| None);
-            if now >= self.ends_at {
-                bot.retire(game);
-            } else if let Some((ball, action)) = bot.play(game, now, &mut self.random) {
-                self.referee.touch(ball, game.me(), now);
-                if action == bot::FUMBLE {
-                    self.referee.disturb(ball, now);
-                }
-                report.count(action);
+            let me = game.me();
+            let shown = Vec::from_iter(game.balls());
+            exit = exit.or(self.run_scripts(seat, report)?);
+            for ball in &shown {
+                self.courses.record(me, ball, now);
             }
-        });
-        match result? {
+            self.players[seat].game.after_scripts();
+        }
+        self.players[seat].game.end_frame();
+        match exit {
+            Some(Exit::Stall(time)) => self.pause(seat, time, false),
             Some(Exit::Sleep(time)) => self.pause(seat, time, true),
             Some(Exit::Leave) => {
                 self.duel.iter_mut().for_each(|duel| duel.vacate(seat));
                 self.replace(seat, report);
             }
-            None => {}
+            None => self.draw_long_frame(seat, report),
         }
         Ok(())
+    }
+
+    /// Checks what a screen shows in one tick, and lets its player act.
+    fn run_scripts(
+        &mut self,
+        seat: usize,
+        report: &mut RunReport,
+    ) -> Result<Option<Exit>, Violation> {
+        let Player {
+            client,
+            game,
+            bot,
+            running_since,
+            ..
+        } = &mut self.players[seat];
+        let now = self.net.now();
+        if let Some(duel) = &mut self.duel {
+            return duel.play(seat, game, &self.courses, now, |name| report.count(name));
+        }
+        if let Some(forgery) = &mut self.forgery {
+            forgery.play(seat, game, now, &mut self.random);
+            return Ok(None);
+        }
+        let since = *running_since.get_or_insert_with(|| {
+            game.spawn_paddle(bot.paddle());
+            for number in (0..self.balls as u32).filter(|_| *client == 0) {
+                let position = Vec3::new(0.0, RADIUS_M, 0.4 * number as f32);
+                match self.drawer {
+                    Some(_) => game.spawn_drawer(position),
+                    None => game.spawn_ball(number, position),
+                }
+            }
+            now
+        });
+        self.referee
+            .check_steps(game, &self.courses, bot.paddle(), since, now, report)?;
+        if let Some(drawer) = &mut self.drawer {
+            return Ok(drawer.play(seat, game, now, &mut self.random));
+        }
+        if now >= self.ends_at {
+            bot.retire(game);
+        } else if let Some((ball, action)) = bot.play(game, now, &mut self.random) {
+            self.referee.touch(ball, game.me(), now);
+            if action == bot::FUMBLE {
+                self.referee.fumble(ball, now);
+            }
+            report.count(action);
+        }
+        Ok(None)
+    }
+
+    /// Sometimes makes the frame that has just run a long one.
+    fn draw_long_frame(&mut self, seat: usize, report: &mut RunReport) {
+        let now = self.net.now();
+        let Some(ms) = self.plan.long_frame_every_ms.filter(|_| now < self.ends_at) else {
+            return;
+        };
+        if self.frames.below(ms * 1_000) < self.tick.0 {
+            let time = Micros::from_millis(self.frames.between(LONG_FRAME_MS));
+            self.pause(seat, time, false);
+            if let Some(duel) = &mut self.duel {
+                duel.hitch(seat, now, now + time);
+            }
+            report.count("long frames");
+        }
     }
 
     /// Lets a player's network thread take the commands of its game.

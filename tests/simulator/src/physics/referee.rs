@@ -10,6 +10,7 @@ use synced_protocol::{
 };
 
 use super::{
+    courses::Courses,
     engine::RADIUS_M,
     game::{Game, Shown},
 };
@@ -22,22 +23,26 @@ use crate::{
 const NEWS_TIME: Micros = Micros::from_millis(1_500);
 /// The most that a tick may move a ball beyond the range between standing still and its own step.
 const STEP_MAX_M: f32 = 0.1;
-/// The largest jump after a touch.
+/// The largest jump after a touch. Late news may add the way that the copies have come since.
 pub(super) const JUMP_MAX_M: f32 = 0.3;
 /// Two players who touch a ball within this time may not know of each other.
 const CONFLICT_TIME: Micros = Micros::from_millis(400);
+/// Copies that are still in one place this long after an event have taken it alike.
+const PARTING_TIME: Micros = Micros::from_millis(400);
 
 #[derive(Debug)]
 pub(super) struct Referee {
     balls: BTreeMap<NodeId, Record>,
-    /// Whether one jump after a touch is still allowed, because lost packets can delay the news.
-    excuses_jump: bool,
+    /// Whether lost packets may still delay the news of one touch.
+    may_lose_news: bool,
 }
 
 #[derive(Debug, Default)]
 struct Record {
     /// The last time at which a conflict, a fault or another ball may have changed the course.
     disturbed_at: Micros,
+    /// The last time at which a script has given the ball an invalid velocity.
+    fumbled_at: Option<Micros>,
     /// The last player who may have touched the ball, and the time of that.
     touch: (PlayerId, Micros),
     /// The last time at which the ball had one mover, or needed none.
@@ -50,7 +55,7 @@ impl Referee {
     pub(super) const fn new(has_loss: bool) -> Self {
         Self {
             balls: BTreeMap::new(),
-            excuses_jump: has_loss,
+            may_lose_news: has_loss,
         }
     }
 
@@ -61,6 +66,12 @@ impl Referee {
             ..Record::default()
         };
         self.balls.entry(ball).or_insert_with(new).disturbed_at = now;
+    }
+
+    /// Records that a ball has to return to its confirmed pose.
+    pub(super) fn fumble(&mut self, ball: NodeId, now: Micros) {
+        self.disturb(ball, now);
+        self.balls.entry(ball).or_default().fumbled_at = Some(now);
     }
 
     /// Records that a player may have changed a ball's course.
@@ -76,12 +87,12 @@ impl Referee {
     pub(super) fn check_steps(
         &mut self,
         game: &Game,
+        courses: &Courses,
         paddle: Vec3,
         since: Micros,
         now: Micros,
         report: &mut RunReport,
     ) -> Result<(), Violation> {
-        let is_informed = now.since(since) > NEWS_TIME;
         for ball in game.balls() {
             self.check_holder(game, &ball)?;
             if ball.is_caught {
@@ -118,32 +129,63 @@ impl Referee {
             let own_step = ball.velocity * game.length().as_secs_f64() as f32;
             let slowed =
                 (-ball.shift.dot(own_step) / own_step.length_squared().max(1e-9)).clamp(0.0, 1.0);
-            let (shift_m, jump_m) = (
-                (ball.shift + own_step * slowed).length(),
-                ball.jump.length(),
-            );
-            let record = self.balls.entry(ball.id).or_default();
-            let jump_max_m = if !is_informed || now.since(record.disturbed_at) < NEWS_TIME {
-                f32::INFINITY
-            } else if now.since(record.touch.1) < NEWS_TIME {
-                JUMP_MAX_M
-            } else {
-                STEP_MAX_M
-            };
-            let is_lost_news = jump_max_m == JUMP_MAX_M
-                && jump_m > jump_max_m
-                && std::mem::take(&mut self.excuses_jump);
-            if is_lost_news {
-                record.disturbed_at = now;
-                report.count("jumps after a touch");
-            }
-            let is_bounded = shift_m <= STEP_MAX_M && (jump_m <= jump_max_m || is_lost_news);
-            ensure!(is_bounded, SmoothMotion, "{} sees {ball:?}", game.me());
-            if jump_m > STEP_MAX_M && is_informed {
-                report.count("jumps after late news");
+            let shift_m = (ball.shift + own_step * slowed).length();
+            let is_smooth = shift_m <= STEP_MAX_M;
+            ensure!(is_smooth, SmoothMotion, "{} sees {ball:?}", game.me());
+            if ball.jump.length() > STEP_MAX_M {
+                report.count(self.check_jump(game.me(), &ball, courses, since, now)?);
             }
         }
         Ok(())
+    }
+
+    /// Returns the name of the jump's cause.
+    fn check_jump(
+        &mut self,
+        player: PlayerId,
+        ball: &Shown,
+        courses: &Courses,
+        resumed_at: Micros,
+        now: Micros,
+    ) -> Result<&'static str, Violation> {
+        let record = self.balls.entry(ball.id).or_default();
+        if ball.position == ball.confirmed
+            && record
+                .fumbled_at
+                .take_if(|at| now.since(*at) < NEWS_TIME)
+                .is_some()
+        {
+            return Ok("jumps back from an invalid velocity");
+        }
+        let (news, jump_m) = (courses.news(player, ball.id), ball.jump.length());
+        let is_open = |at: Micros| now.since(at) < NEWS_TIME && news.shared_at < at + PARTING_TIME;
+        let is_touched = now.since(record.touch.1) < NEWS_TIME;
+        // An excuse ends with the correction that answers it.
+        let is_answered = news.corrected_at.min(news.shared_at) > record.disturbed_at;
+        let (name, cause) = if is_open(resumed_at) && news.corrected_at < resumed_at {
+            ("jumps after a pause", "a pause")
+        } else if (is_open(record.disturbed_at) && !is_answered)
+            || (is_touched && jump_m <= JUMP_MAX_M)
+        {
+            ("jumps after late news", "late news")
+        } else {
+            ensure!(
+                is_touched && std::mem::take(&mut self.may_lose_news),
+                SmoothMotion,
+                "{player} jumps {jump_m} m without a cause, with {news:?}: {ball:?}"
+            );
+            record.disturbed_at = now;
+            ("jumps after late news", "lost news")
+        };
+        let jump_max_m = JUMP_MAX_M + courses.drift_max_m(player, ball);
+        let is_bounded = jump_m <= jump_max_m;
+        ensure!(
+            is_bounded,
+            SmoothMotion,
+            "{player} jumps {} m too far after {cause}, with {news:?}: {ball:?}",
+            jump_m - jump_max_m
+        );
+        Ok(name)
     }
 
     fn check_holder(&mut self, game: &Game, ball: &Shown) -> Result<(), Violation> {

@@ -20,6 +20,8 @@ pub struct PhysicsPlan {
     pub loss_percent: [u64; 2],
     /// The mean time until a player stalls or is replaced. Without it, neither happens.
     pub fault_every_ms: Option<u64>,
+    /// The mean time between two frames of 50 to 300 ms in one game. Without it, there are none.
+    pub long_frame_every_ms: Option<u64>,
 }
 
 /// What the players of a physics game do.
@@ -34,6 +36,8 @@ pub enum PhysicsGame {
     Duel,
     /// Two connections forge contacts. The game always has four players, and no balls.
     Forgery,
+    /// One or two players pull a drawer, which is the only body.
+    Drawer,
 }
 
 impl PhysicsPlan {
@@ -45,6 +49,7 @@ impl PhysicsPlan {
         round_trip_ms: [0, 150],
         loss_percent: [0, 0],
         fault_every_ms: None,
+        long_frame_every_ms: None,
     };
 
     pub(super) fn check(&self) -> Result<(), PlanError> {
@@ -57,8 +62,12 @@ impl PhysicsPlan {
             within(name, from, min, max)?;
             within(name, to, from, max)?;
         }
-        self.fault_every_ms.map_or(Ok(()), |ms| {
-            within("physics.fault_every_ms", ms, 100, 3_600_000)
-        })
+        for (name, ms) in [
+            ("physics.fault_every_ms", self.fault_every_ms),
+            ("physics.long_frame_every_ms", self.long_frame_every_ms),
+        ] {
+            ms.map_or(Ok(()), |ms| within(name, ms, 100, 3_600_000))?;
+        }
+        Ok(())
     }
 }

@@ -92,6 +92,23 @@ fn a_game_that_ignores_its_stall_makes_bodies_jump() {
 }
 
 #[test]
+fn a_jump_after_a_pause_that_its_length_does_not_explain_is_found() {
+    let report = |seed| run_with("bodies", seed, SECONDS, Some(InjectedBug::RewoundStall));
+    let mut violations = (1..=SEEDS).filter_map(|seed| report(seed).violation);
+    assert!(violations.any(|violation| violation.to_string().contains("too far after a pause")));
+}
+
+#[test]
+fn a_player_who_returns_and_trusts_its_hold_undoes_the_work_of_another() {
+    assert_found_within(
+        20,
+        "mechanisms",
+        InjectedBug::TrustedHold,
+        &[Invariant::KeptWork],
+    );
+}
+
+#[test]
 fn a_body_whose_interruption_is_lost_hangs_in_the_air() {
     assert_found(
         "bodies",
@@ -103,7 +120,7 @@ fn a_body_whose_interruption_is_lost_hangs_in_the_air() {
 #[test]
 fn a_hit_that_ignores_the_defender_is_unfair() {
     assert_found(
-        "duel",
+        "duel-steady",
         InjectedBug::IgnoredDefense,
         &[Invariant::FairContacts],
     );
@@ -114,7 +131,7 @@ fn a_ball_that_only_the_engine_bounces_misses_a_fast_bat() {
     // One round in fourteen has a bat, and the engine misses it in few phases of its ticks.
     assert_found_within(
         20,
-        "duel",
+        "duel-steady",
         InjectedBug::UnsweptBat,
         &[Invariant::FairContacts],
     );

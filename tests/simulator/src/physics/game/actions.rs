@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 use synced_testbed::builders;
 
-use super::{Game, HAND, POSITION};
+use super::{DRAWER, Game, HAND, POSITION};
 
 impl Game {
     pub(in crate::physics) fn spawn_paddle(&mut self, position: Vec3) {
@@ -17,6 +17,10 @@ impl Game {
 
     pub(in crate::physics) fn spawn_ball(&mut self, number: u32, position: Vec3) {
         self.spawn(2 + number, PlayerId::SERVER, Lane::Body, position);
+    }
+
+    pub(in crate::physics) fn spawn_drawer(&mut self, position: Vec3) {
+        self.spawn(DRAWER, PlayerId::SERVER, Lane::Body, position);
     }
 
     pub(in crate::physics) fn spawn(

@@ -10,10 +10,13 @@ use synced_protocol::{
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::ParentRef,
+    time::Micros,
 };
 
 use super::{ConfirmedContact, Game, HEAD};
 use crate::{bug::InjectedBug, physics::engine::RADIUS_M};
+
+const USUAL_FRAME_MAX: Micros = Micros::from_millis(30);
 
 impl Game {
     pub(super) fn arbitrate(&mut self) {
@@ -66,8 +69,11 @@ impl Game {
             };
             let at = if player == self.me {
                 now
-            } else {
+            } else if kind == ColliderKind::Free {
                 self.shown_at(id, player, self.now)
+            } else {
+                // The ticks after a long frame still show other players as that frame has.
+                self.shown_at(id, player, self.now.min(self.played_at + USUAL_FRAME_MAX))
             };
             let cause = if kind == ColliderKind::Free {
                 self.cause(id, player)
@@ -99,6 +105,7 @@ impl Game {
         if !Arbiter::admit(self, confirmed) {
             return;
         }
+        tracing::debug!(player = self.me.0, ?claim, "contact");
         let seen = match confirmed.contact.witness {
             Witness::Mover { seen } => seen,
             Witness::Referee { .. } => {

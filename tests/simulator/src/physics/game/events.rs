@@ -17,7 +17,7 @@ use synced_protocol::{
 };
 use synced_scene::Game as _;
 
-use super::{Ball, Game, POSITION, Paddle, Pending, position_in};
+use super::{Ball, DRAWER, Game, POSITION, Paddle, Pending, position_in};
 use crate::{bug::InjectedBug, physics::engine::Sphere};
 
 const BALL: BodyConfig = BodyConfig {
@@ -153,9 +153,10 @@ impl Game {
             );
             return;
         }
+        let is_drawer = id.spawner().map(|player| NodeId::spawned(player, DRAWER)) == Some(id);
         let (mut body, sphere) = (
             Body::new(BALL, Mode::Asleep),
-            Sphere::new(ObjectId(id.0), position),
+            Sphere::new(ObjectId(id.0), position, is_drawer),
         );
         if ownership.owner() != PlayerId::SERVER || simulator == Simulator::default() {
             body.handle(BodyEvent::Confirmed);

@@ -3,7 +3,7 @@
 use glam::Vec3;
 use synced_physics::{Blend, BodyEvent, Command, EngineBody, Mover, Role, Scene};
 use synced_protocol::{
-    attachment::{Attachment, HolderKind, Mount},
+    attachment::{Attachment, Coupling, HolderKind, Mount},
     id::{NodeId, PlayerId},
     input::Pose,
     mutation::Mutation,
@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 use synced_testbed::builders;
 
-use super::{Ball, GRIP, Game, Holding, Pending, shown_at};
+use super::{Ball, GRIP, Game, HAND, Holding, Pending, shown_at};
 
 impl Game {
     /// The ball that this player holds.
@@ -23,21 +23,27 @@ impl Game {
     }
 
     pub(in crate::physics) fn grab(&mut self, id: NodeId) {
-        let (since, hand) = (
-            self.session_time(self.now),
-            builders::under(NodeId::spawned(self.me, 1)),
-        );
-        let mount = Mount {
-            offset: pose_at(GRIP).into(),
-            since,
-            ..Mount::new(hand, HolderKind::Hand, self.me)
-        };
+        let (since, hand) = (self.session_time(self.now), NodeId::spawned(self.me, HAND));
+        let paddle = self.position(hand).unwrap_or_default();
         let Some(ball) = self.balls.get_mut(id) else {
             return;
         };
-        ball.holding
-            .state
-            .attach(Attachment::new(mount), false, true);
+        let is_drawer = ball.sphere.is_on_rail();
+        let (coupling, offset) = if is_drawer {
+            (Coupling::Pulled, ball.sphere.position() - paddle)
+        } else {
+            (Coupling::Rigid, GRIP)
+        };
+        let attachment = Attachment {
+            is_shared: is_drawer,
+            ..Attachment::new(Mount {
+                offset: pose_at(offset).into(),
+                since,
+                coupling,
+                ..Mount::new(builders::under(hand), HolderKind::Hand, self.me)
+            })
+        };
+        ball.holding.state.attach(attachment, is_drawer, true);
         self.update_holder(id);
         let Some(ball) = self.balls.get_mut(id) else {
             return;
@@ -73,6 +79,14 @@ impl Game {
         self.send_request(id, None);
     }
 
+    /// Opens the hand, and leaves the held body its velocity.
+    pub(in crate::physics) fn let_go(&mut self) {
+        if let Some(ball) = self.held().and_then(|id| self.balls.get_mut(id)) {
+            ball.holding.state.let_go(true);
+            self.update_holders();
+        }
+    }
+
     pub(super) fn confirm_holder(&mut self, id: NodeId, attachment: Option<&Attachment>) {
         let at = self.session_time(self.now) - Micros(self.round_trip.0 / 2);
         let Some(Ball { holding, .. }) = self.balls.get_mut(id) else {
@@ -93,6 +107,9 @@ impl Game {
     fn update_holder(&mut self, id: NodeId) {
         let (me, now) = (self.me, self.session_time(self.now));
         let in_hand = |held: &Attachment| {
+            if held.mount.is_pulled() {
+                return None;
+            }
             Some(
                 pose_at(self.paddles.get(&held.mount.holder.anchor)?.position)
                     * held.mount.offset.into(),
@@ -102,16 +119,20 @@ impl Game {
             return;
         };
         let state = &mut ball.holding.state;
+        if state.upcoming().is_some_and(|held| held.mount.is_pulled()) {
+            ball.body.handle(BodyEvent::Jointed);
+        }
         let is_flying = state.upcoming().is_some_and(|held| {
             in_hand(held).is_some_and(|pose| {
                 ball.body
                     .approach(held.mount.player, held.mount.since, pose.position)
             })
         });
-        let was_pending = state.is_pending();
+        let (was_pending, was_in_hand) = (state.is_pending(), state.is_in_hand());
         let has_changed = state.advance(me, ball.ownership.owner(), is_flying, |player, at| {
             shown_at(&self.delays, player, now) >= at
         });
+        self.mechanism.is_lost |= was_in_hand && !state.is_in_hand();
         while state.poll().is_some() {}
         let target = state.shown().and_then(in_hand);
         if has_changed {
@@ -142,7 +163,10 @@ impl Game {
         let Some(mut outgoing) = ball.holding.state.outgoing(id, self.me) else {
             return;
         };
-        outgoing.transaction.steps.extend(claim);
+        outgoing
+            .transaction
+            .steps
+            .extend(claim.filter(|_| outgoing.takes));
         let seq = self.channel.propose(outgoing.transaction);
         ball.holding.state.sent(seq);
         if outgoing.takes {
@@ -181,7 +205,7 @@ impl Ball {
     }
 }
 
-fn pose_at(position: Vec3) -> Pose {
+pub(super) fn pose_at(position: Vec3) -> Pose {
     Pose {
         position,
         ..Pose::default()

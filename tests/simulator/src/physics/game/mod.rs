@@ -5,6 +5,7 @@ mod balls;
 mod colliders;
 mod events;
 mod holding;
+mod mechanisms;
 mod scene;
 
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ use synced_protocol::{
 };
 use synced_testbed::builders;
 
-use self::balls::Balls;
+use self::{balls::Balls, mechanisms::Mechanism};
 use super::engine::{Obstacle, Sphere};
 use crate::{bug::InjectedBug, levels::TreeGame};
 
@@ -36,6 +37,10 @@ pub(super) const GRIP: Vec3 = Vec3::new(0.1, 0.3, 0.0);
 /// The counters in the ids of a player's paddle, and of the second one that is its head in a duel.
 pub(super) const HAND: u32 = 1;
 pub(super) const HEAD: u32 = 2;
+/// The counter in the id of the ball that is a drawer.
+const DRAWER: u32 = 10_000;
+/// Godot's default for the most ticks in a frame. It drops the rest of a longer frame.
+const BURST_MAX: u64 = 8;
 /// The only property of balls and paddles.
 const POSITION: PropertyId = PropertyId(0);
 
@@ -45,6 +50,8 @@ pub(super) struct Game {
     /// The local time of this tick, and the length of a tick.
     now: Micros,
     length: Micros,
+    /// The local time at which the other players' paddles were last moved.
+    played_at: Micros,
     me: PlayerId,
     /// The players, the levels and the nodes. Each bound node has a ball or a paddle.
     tree: TreeGame,
@@ -57,6 +64,7 @@ pub(super) struct Game {
     pending: BTreeMap<ClientSeq, Pending>,
     balls: Balls<Ball>,
     paddles: BTreeMap<NodeId, Paddle>,
+    mechanism: Mechanism,
     activity: SimulatorActivity,
     records: ContactRecords,
     arbiter: Arbiter,
@@ -104,6 +112,8 @@ pub(super) struct Shown {
     pub(super) holders: [Option<PlayerId>; 2],
     /// Whether the ball is flying into the hand of a player who has caught it.
     pub(super) is_caught: bool,
+    /// How late this screen plays the mover's stream.
+    pub(super) delay: Micros,
     /// The movements of this tick that are not the engine's.
     pub(super) shift: Vec3,
     pub(super) jump: Vec3,
@@ -128,6 +138,7 @@ impl Game {
             bug,
             now: Micros::ZERO,
             length,
+            played_at: Micros::ZERO,
             me: PlayerId::SERVER,
             tree: TreeGame::new(0, 0, None),
             joined_at: None,
@@ -138,7 +149,7 @@ impl Game {
             pending: BTreeMap::new(),
             balls: Balls::new(),
             paddles: BTreeMap::new(),
-
+            mechanism: Mechanism::default(),
             activity: SimulatorActivity::default(),
             records: ContactRecords::default(),
             arbiter: Arbiter::default(),
@@ -148,42 +159,52 @@ impl Game {
         }
     }
 
-    /// Runs one frame with one physics tick, in Godot's order. `script` is the game's own code.
-    pub(super) fn frame(
-        &mut self,
-        pass: &mut PhysicsPass,
-        now: Micros,
-        script: impl FnOnce(&mut Self),
-    ) {
-        self.now = now;
-        if self.joined_at.is_some() {
-            let (mut deferred, length) = (Deferred::default(), self.length);
-            if self.bug == Some(InjectedBug::UnnoticedStall) {
-                pass.skip(now, length);
-            }
-            self.balls
-                .activate_where(|ball| ball.sphere.take_notification());
-            let is_swept = self.bug != Some(InjectedBug::UnsweptBat);
-            let swept = if is_swept { length } else { Micros::ZERO };
-            for collision in pass.collide(self, swept).to_vec() {
-                let ball = self.balls.visit().entry(collision.node);
-                ball.and_modify(|ball| {
-                    ball.sphere
-                        .move_to(ball.sphere.position() + collision.offset.distance)
-                });
-            }
-            pass.run(self, now, length, length, &[], &mut deferred);
-            self.execute(&deferred);
-            PhysicsPass::before_scripts(self);
-            script(self);
-            self.arbitrate();
-            PhysicsPass::after_scripts(self, now);
-            self.step();
-            PhysicsPass::after_steps(self);
+    /// Begins a frame at a local time, and returns the number of its ticks. As in Godot, each tick
+    /// has a part before the game's scripts and one after them, and events wait for the last tick.
+    pub(super) fn begin_frame(&mut self, now: Micros) -> u64 {
+        let due = now.since(std::mem::replace(&mut self.now, now)).0 / self.length.0;
+        self.joined_at.map_or(0, |_| due.clamp(1, BURST_MAX))
+    }
+
+    pub(super) fn before_scripts(&mut self, pass: &mut PhysicsPass) {
+        let (mut deferred, now, length) = (Deferred::default(), self.now, self.length);
+        if self.bug == Some(InjectedBug::UnnoticedStall) {
+            pass.skip(now, length);
         }
+        let is_late = pass.is_late(now);
+        self.update_mechanism(is_late || self.is_behind());
+        self.balls
+            .activate_where(|ball| ball.sphere.take_notification());
+        let is_swept = self.bug != Some(InjectedBug::UnsweptBat);
+        let swept = if is_swept { length } else { Micros::ZERO };
+        for collision in pass.collide(self, swept).to_vec() {
+            let ball = self.balls.visit().entry(collision.node);
+            ball.and_modify(|ball| {
+                ball.sphere
+                    .move_to(ball.sphere.position() + collision.offset.distance)
+            });
+        }
+        pass.run(self, now, length, length, &[], &mut deferred);
+        self.execute(&deferred);
+        if is_late && self.bug == Some(InjectedBug::RewoundStall) {
+            self.balls.visit().values_mut().for_each(Ball::rewind);
+        }
+        PhysicsPass::before_scripts(self);
+    }
+
+    pub(super) fn after_scripts(&mut self) {
+        self.arbitrate();
+        PhysicsPass::after_scripts(self, self.now);
+        self.pull_drawer();
+        self.step();
+    }
+
+    pub(super) fn end_frame(&mut self) {
+        PhysicsPass::after_steps(self);
         self.receive();
         self.play_streams();
         self.update_holders();
+        self.record_hands();
         self.channel.flush();
     }
 
@@ -228,7 +249,8 @@ impl Game {
     }
 
     pub(super) fn balls(&self) -> impl Iterator<Item = Shown> {
-        self.balls.iter().map(|(&id, ball)| Shown {
+        let now = self.session_now();
+        self.balls.iter().map(move |(&id, ball)| Shown {
             id,
             position: ball.sphere.position(),
             velocity: ball.sphere.velocity(),
@@ -240,6 +262,7 @@ impl Game {
                 ball.holding.confirmed,
             ],
             is_caught: ball.body.is_caught(),
+            delay: now.since(shown_at(&self.delays, ball.ownership.sender(), now)),
             shift: ball.sphere.shift(),
             jump: ball.jump,
         })
@@ -310,6 +333,7 @@ impl Game {
     }
 
     fn play_streams(&mut self) {
+        self.played_at = self.now;
         let now = self.session_time(self.now);
         let play = |stream: &mut ValueStream, ownership: &NodeOwnership| {
             position_in(&stream.play(shown_at(&self.delays, ownership.sender(), now))?)
@@ -318,6 +342,13 @@ impl Game {
             paddle.position =
                 play(&mut paddle.stream, &paddle.ownership).unwrap_or(paddle.position);
         }
+    }
+}
+
+impl Ball {
+    fn rewind(&mut self) {
+        self.jump += self.confirmed - self.sphere.position();
+        self.sphere.move_to(self.confirmed);
     }
 }
 

@@ -19,7 +19,7 @@ use synced_scene::Game as _;
 use synced_scene::PropertyKey;
 use synced_testbed::builders;
 
-use super::{Ball, Game, HEAD, Pending, shown_at};
+use super::{BURST_MAX, Ball, Game, HEAD, Pending, shown_at};
 
 fn parts(ball: &mut Ball) -> BodyMut<'_> {
     BodyMut {
@@ -93,7 +93,7 @@ impl Scene for Game {
     }
 
     fn burst_max(&self) -> u64 {
-        1
+        BURST_MAX
     }
 
     fn is_behind(&self) -> bool {
