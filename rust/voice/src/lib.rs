@@ -22,6 +22,7 @@ mod limiter;
 mod loudness;
 mod playout;
 mod sender;
+pub mod timeline;
 mod units;
 
 pub use binaural::{Hrtf, RenderLoad, Spatializer};

@@ -12,7 +12,7 @@ use godot::{
 use super::{context, session::SyncedSession};
 use crate::{
     engine::{hierarchy, lockstep},
-    features::levels,
+    features::{holding::travel, levels},
     send::hand_over,
     session::{
         frame::{EarlyFrame, LateFrame},
@@ -52,7 +52,7 @@ impl INode for SyncedDriver {
                     .parked()
                     .filter(|root| root.is_instance_valid())
                     .map(|root| Gd::clone(root));
-                Vec::from_iter(parked.chain(state.features.travelers().end_session()))
+                Vec::from_iter(parked.chain(travel::end_session(state)))
             });
             let is_orphan =
                 |node: &Gd<Node>| node.is_instance_valid() && node.get_parent().is_none();

@@ -19,7 +19,7 @@ use super::{
         attachments::{self, rescue},
         news,
         state::Holding,
-        travel::departure,
+        travel::leaving,
     },
     physics::scene::PhysicsScene,
 };
@@ -81,7 +81,7 @@ impl Hooks<SessionState> for FeatureHooks {
     }
 
     fn followed_player(&self, state: &SessionState, id: NodeId) -> Option<PlayerId> {
-        departure::followed_player(state, id)
+        leaving::followed_player(state, id)
     }
 
     fn found_spawner<'a>(

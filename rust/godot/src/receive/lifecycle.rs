@@ -25,8 +25,8 @@ use crate::{
     engine::{error_log, game_server, hierarchy, room},
     scene::{advice, arrival, authored, binding, levels, player_data, report},
     state::{
-        ChangeStage, Chore, EndedSession, LostSession, PeerEnding, SessionHandle,
-        SessionState, Urgency,
+        ChangeStage, Chore, EndedSession, LostSession, PeerEnding, SessionHandle, SessionState,
+        Urgency,
     },
 };
 

@@ -129,7 +129,7 @@ fn report_unsent(session: &SessionHandle, node: &NodeHandle, method: &str) {
 }
 
 /// Proposes what must precede a change to a node. Runs scripts.
-pub(super) fn prepare(session: &SessionHandle, id: Option<NodeId>) {
+pub(crate) fn prepare(session: &SessionHandle, id: Option<NodeId>) {
     make_known(session, id);
     written::begin_operation(session, Subject::Node(id));
 }
@@ -317,7 +317,7 @@ pub(crate) fn unfinished_spawn(session: &SessionHandle, node: &NodeHandle) -> Op
 }
 
 /// Proposes the current values of the live properties of a node that this player holds.
-pub(super) fn settle(session: &SessionHandle, id: NodeId) {
+pub(crate) fn settle(session: &SessionHandle, id: NodeId) {
     let values = read_all(session.with(|state| confirm::held_live_targets(state, id)));
     session.with(|state| confirm::propose_settled(state, id, values));
 }

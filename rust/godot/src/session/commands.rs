@@ -8,7 +8,7 @@ use crate::{
     engine::hierarchy,
     features::holding::{
         attachments::{rescue, whole},
-        travel::departure,
+        travel::{self, leaving},
     },
     receive::{answers, nodes},
     scene::{
@@ -26,9 +26,7 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
         TreeCommand::Instantiate { id, parent } => {
             instantiate::instantiate(session, id, parent.as_deref().cloned())
         }
-        TreeCommand::Search(id) => {
-            _ = session.with(|state| state.features.travelers_mut().sought().insert(id))
-        }
+        TreeCommand::Search(id) => session.with(|state| travel::seek(state, id)),
         TreeCommand::Defer(nodes) => deferred::begin(session, &nodes),
         TreeCommand::Read(id) => declaration::declare(session, id),
         TreeCommand::Anchor(id) => declaration::declare_anchor(session, id),
@@ -68,7 +66,7 @@ pub(crate) fn execute(session: &SessionHandle, command: TreeCommand<SessionState
             pose,
         } => rescue::drop_into(session, id, &root, &parent, Some(pose)),
         TreeCommand::Remove(root) => hierarchy::take_out(&root),
-        TreeCommand::Park { id, root } => departure::park(session, id, &root),
+        TreeCommand::Park { id, root } => leaving::park(session, id, &root),
         TreeCommand::Restore(homes) => returning::restore(session, &homes),
         // The engine counts on until the name is unique.
         TreeCommand::Rename(root) => Gd::clone(&root).set_name(&format!("{}2", root.get_name())),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use godot::{classes::CollisionObject3D, prelude::*};
-use synced_physics::{ColliderSpec, ColliderState, Favored, ObjectId, Shape};
+use synced_physics::{ColliderSpec, ColliderState, Favored, ObjectId, Scene, Shape};
 use synced_scene::SessionQueries;
 
 use synced_protocol::{
@@ -17,7 +17,10 @@ use synced_protocol::{
 
 use crate::{
     engine::{driven_body::object_id, math, shapes, space},
-    features::holding::attachments::{holders, sticking},
+    features::{
+        holding::attachments::{holders, sticking},
+        physics::scene::PhysicsScene,
+    },
     state::{SceneNode, SessionState},
 };
 
@@ -113,7 +116,7 @@ impl Colliders {
                 state.playout_time(id, state.clock.shown_at_time(sender, read_at))
             };
             let cause = if kind == ColliderKind::Free {
-                state.cause(id, player)
+                PhysicsScene::new(state).cause(id, player)
             } else {
                 player
             };

@@ -349,11 +349,7 @@ pub(crate) fn drop_if_unsupported(session: &SessionHandle, change: &HolderChange
 
 /// Shows and proposes the unsent requests of these nodes, after the values that a release of the
 /// ownership would lose. Runs scripts.
-pub(super) fn submit(
-    session: &SessionHandle,
-    nodes: &[NodeId],
-    caller: Caller,
-) -> Option<ClientSeq> {
+fn submit(session: &SessionHandle, nodes: &[NodeId], caller: Caller) -> Option<ClientSeq> {
     for &id in nodes {
         attachments::update_node(session, id);
         written::begin_operation(session, written::Subject::Node(Some(id)));

@@ -8,7 +8,7 @@ use synced_protocol::{
 };
 use synced_scene::Answer;
 
-use super::{state::pull, travel::departure};
+use super::{state::pull, travel::leaving};
 use crate::state::{AuthoredStage, News, OptimisticChange, SceneNode, SessionState};
 
 /// The method of the calls that report the action of a held node.
@@ -37,7 +37,7 @@ pub(crate) fn hear(state: &mut SessionState, news: News<'_>) {
             machine.despawning(seq)
         }
         News::Decided(seq, answer, changes) => decide(state, seq, answer, changes),
-        News::Reporting => departure::depart(state),
+        News::Reporting => leaving::depart(state),
         News::PlayerRestarted(player) => attachments.holder_restarted(player),
         _ => {}
     }
@@ -86,7 +86,7 @@ pub(crate) fn take_action(state: &mut SessionState, call: &MethodCall) -> bool {
 pub(crate) fn end_session(state: &mut SessionState, has_lost_host: bool) -> Vec<Gd<Node>> {
     let is_implicit = state.connection.is_implicit();
     if is_implicit {
-        departure::await_next_hands(state);
+        leaving::await_next_hands(state);
     }
     let keeps_scene =
         is_implicit || has_lost_host || state.authored.stage() == AuthoredStage::Orphaned;

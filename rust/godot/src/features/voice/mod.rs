@@ -17,7 +17,6 @@ mod output;
 mod pass;
 mod shutter;
 mod stream;
-mod timeline;
 mod voices;
 mod worker;
 

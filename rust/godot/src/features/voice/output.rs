@@ -9,9 +9,8 @@ use godot::{
     },
     prelude::*,
 };
-use synced_voice::SAMPLE_RATE;
+use synced_voice::{SAMPLE_RATE, timeline::QUEUE_MAX};
 
-use super::timeline::QUEUE_MAX;
 use crate::engine::{
     generator::{GeneratorLease, GeneratorSlot},
     viewpoint,

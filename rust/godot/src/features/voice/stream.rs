@@ -8,13 +8,12 @@ use std::sync::{
 use glam::Vec3;
 use synced_protocol::{id::PlayerId, time::Micros};
 use synced_transport::clock;
-use synced_voice::{Playout, Spatializer};
-
-use super::{
-    ears::Ears,
+use synced_voice::{
+    Playout, Spatializer,
     timeline::{LEAD_MAX, Timeline, samples},
-    voices::VoiceStatus,
 };
+
+use super::{ears::Ears, voices::VoiceStatus};
 use crate::engine::generator::{Generator, GeneratorSlot};
 
 /// How long the first word waits for the main thread to start an audio player.

@@ -19,12 +19,14 @@ use synced_protocol::{
     voice::{MAX_SPEAKERS, Scope, Source},
 };
 use synced_transport::clock;
-use synced_voice::{Hrtf, NoiseModel, Playout, Sender, SenderSettings, VoiceError};
+use synced_voice::{
+    Hrtf, NoiseModel, Playout, Sender, SenderSettings, VoiceError,
+    timeline::{TICK, TickPace},
+};
 
 use super::{
     ears::Ears,
     stream::{self, BLOCK_SAMPLES, StreamControl, StreamWriter},
-    timeline::{TICK, TickPace},
     voices::VoiceStatus,
 };
 

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     features::holding::travel::{
-        departure,
+        leaving,
         travelers::{OwnHolder, Resumer},
     },
     state::{SessionHandle, Shared},
@@ -49,7 +49,7 @@ pub(super) fn refuse(
         if state.features.travelers().journey(original).is_none()
             && state.features.attachments().is_in_hand(original)
             && matches!(pickable.stage, Stage::New { .. })
-            && let Some(journey) = departure::plan(state, original, departure::arrived())
+            && let Some(journey) = leaving::plan(state, original, leaving::arrived())
         {
             state.features.travelers_mut().begin(original, journey);
             state

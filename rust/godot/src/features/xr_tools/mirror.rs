@@ -220,7 +220,7 @@ pub(super) fn act(session: &SessionHandle, tools: &Shared<XrTools>, id: NodeId, 
         return session.with(|state| {
             let logged = state.replicated.get(id).and_then(|node| node.attachment());
             if logged.is_some_and(|held| held.mount.is_hand()) {
-                state.features.attachments().add_action(id, is_pressed);
+                state.features.attachments_mut().add_action(id, is_pressed);
             }
         });
     }

@@ -23,7 +23,7 @@ use crate::{
     engine::math,
     features::holding::{
         attach::{self, Caller},
-        attachments::holders,
+        attachments::{self, holders},
         news::ACTION,
         sockets::{self, Occasion, Sockets},
         travel::travelers::{OwnHolder, Resumer},

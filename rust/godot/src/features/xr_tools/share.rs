@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     engine::hierarchy::self_and_ancestors,
-    features::holding::travel::departure,
+    features::holding::travel::leaving,
     scene::report,
     state::{NodeHandle, SessionHandle, Shared},
 };
@@ -303,7 +303,7 @@ fn drop_when_unloaded(session: &SessionHandle, tools: &Shared<XrTools>, pickable
         if node
             .get_parent()
             .is_none_or(|parent| !parent.is_inside_tree())
-            && session.with(|state| departure::may_travel(state, &node.clone().upcast()))
+            && session.with(|state| leaving::may_travel(state, &node.clone().upcast()))
         {
             node.set_block_signals(true);
             mirror::drop(&session, &tools, &node);

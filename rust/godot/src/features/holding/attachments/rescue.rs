@@ -14,7 +14,7 @@ use crate::{
         hierarchy::{self_and_ancestors, take_out},
         pose::GlobalPose,
     },
-    features::holding::travel::departure,
+    features::holding::travel::leaving,
     scene::{confirm, report},
     state::SessionHandle,
 };
@@ -29,7 +29,7 @@ pub(crate) fn prepare(
 ) -> bool {
     let handle = session.clone();
     if let Some((park, parent)) = session
-        .with(|state| departure::prepare(state, id, root))
+        .with(|state| leaving::prepare(state, id, root))
         .zip(root.get_parent())
     {
         confirm_pose(session, id);
@@ -86,7 +86,7 @@ fn confirm_pose(session: &SessionHandle, id: NodeId) {
                 .is_some_and(|node| node.config().is_pose(property.0.into()))
         });
         if !state.lives.is_ending(id)
-            && departure::followed_player(state, id) == Some(state.connection.me())
+            && leaving::followed_player(state, id) == Some(state.connection.me())
         {
             confirm::propose_settled(
                 state,

@@ -5,7 +5,7 @@ use synced_protocol::{id::NodeId, mutation::ParentRef};
 use synced_transport::clock;
 
 use super::{
-    departure,
+    leaving,
     travelers::{Journey, Origin, Stage},
 };
 use crate::{
@@ -49,7 +49,7 @@ pub(crate) fn advance(session: &SessionHandle) {
                     state
                         .features
                         .travelers_mut()
-                        .advance(id, departure::arrived())
+                        .advance(id, leaving::arrived())
                 });
                 None
             }
@@ -95,7 +95,7 @@ fn follow_whole(state: &mut SessionState, part: NodeId) {
         state
             .features
             .travelers_mut()
-            .advance(part, departure::arrived());
+            .advance(part, leaving::arrived());
     }
 }
 
@@ -124,11 +124,11 @@ fn proceed(
         return true;
     }
     if let Some(parent) = destination
-        && let Some(place) = departure::origin(state, &parent)
+        && let Some(place) = leaving::origin(state, &parent)
     {
         // An anchor could end with the level's round, or fail to be declared.
         let path = state.roots.to_session(&hierarchy::path_from_root(&parent));
-        departure::reparent(
+        leaving::reparent(
             state,
             id,
             ParentRef {
@@ -157,7 +157,7 @@ fn proceed(
         state
             .features
             .travelers_mut()
-            .advance(id, departure::arrived());
+            .advance(id, leaving::arrived());
         return true;
     }
     is_in_transit == matches!(stage, Stage::InTransit(_))

@@ -3,7 +3,7 @@
 use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
-use super::{departure, travelers::Stage};
+use super::{leaving, travelers::Stage};
 use crate::{features::holding::attachments::whole, state::SessionState};
 
 /// The attached nodes of the latest room change.
@@ -37,7 +37,7 @@ impl Luggage {
                     .is_some_and(|spawner| spawner.class().assigned_id().is_none())
         };
         let must_stay =
-            |id| (state.directory.root(id)).is_some_and(|root| departure::must_stay(&root));
+            |id| (state.directory.root(id)).is_some_and(|root| leaving::must_stay(&root));
         while let Some(id) = state
             .features
             .attachments()
@@ -68,7 +68,7 @@ impl Luggage {
             }));
         }
         for &(id, ..) in &self.nodes {
-            if let Some(journey) = departure::plan(state, id, Stage::ChangingRoom) {
+            if let Some(journey) = leaving::plan(state, id, Stage::ChangingRoom) {
                 state.features.travelers_mut().begin(id, journey);
             }
         }
@@ -106,7 +106,7 @@ impl Luggage {
                 None if journey.key.is_none() && !journey.attachment.mount.is_hand() => continue,
                 None => {}
             }
-            (journey.id, journey.stage) = (now, departure::arrived());
+            (journey.id, journey.stage) = (now, leaving::arrived());
             state.features.travelers_mut().begin(id, journey);
         }
     }

@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 use synced_scene::LifeEvent;
 
-use super::departure;
+use super::leaving;
 use crate::{
     engine::{background_load, hierarchy, level_list},
     scene::report,
@@ -145,7 +145,7 @@ impl LevelSearch {
                 // Each round of the level can have yielded another scene.
                 self.files
                     .extend(wanted.first().map(|_| scene.get_path().to_string()));
-                session.with(|state| departure::keep_ids(state, id, &root, &path_of(&root)));
+                session.with(|state| leaving::keep_ids(state, id, &root, &path_of(&root)));
                 taken.push(root.clone());
                 found.push(LifeEvent::Found {
                     id,
@@ -165,6 +165,16 @@ impl LevelSearch {
             .into_iter()
             .for_each(|event| _ = session.report(event));
     }
+}
+
+/// Has the instance or the spawner of a node looked for.
+pub(crate) fn seek(state: &mut SessionState, id: NodeId) {
+    state.features.travelers_mut().sought().insert(id);
+}
+
+/// Ends the journeys between levels. The caller must free the returned nodes.
+pub(crate) fn end_session(state: &mut SessionState) -> Vec<Gd<Node>> {
+    state.features.travelers_mut().end_session()
 }
 
 fn home(state: &SessionState, id: NodeId) -> Option<SceneKey> {

@@ -93,7 +93,7 @@ pub(crate) fn park(session: &SessionHandle, id: NodeId, root: &Gd<Node>) {
 }
 
 /// Returns what parks a node that is leaving the tree, if the node is a traveler.
-pub(super) fn prepare(
+pub(crate) fn prepare(
     state: &mut SessionState,
     id: NodeId,
     root: &Gd<Node>,
@@ -248,7 +248,7 @@ fn stow(state: &mut SessionState, id: NodeId, journey: Journey) {
 }
 
 /// Takes this player's nodes out of the levels that it has left. A restart resets them instead.
-pub(super) fn depart(state: &mut SessionState) {
+pub(crate) fn depart(state: &mut SessionState) {
     for Journey { id, stage, .. } in state.features.travelers().journeys() {
         let is_in_tree = |node: &Gd<Node>| node.is_instance_valid() && node.is_inside_tree();
         let origin = match stage {

@@ -4,23 +4,26 @@
 //! delay therefore does not grow, up to [`LEAD_MAX`]. The jitter buffer catches up the rest.
 
 use synced_protocol::time::Micros;
-use synced_voice::SAMPLE_RATE;
+
+use crate::units::SAMPLE_RATE;
 
 /// The interval at which the voice thread decodes.
-pub(super) const TICK: Micros = Micros::from_millis(4);
+pub const TICK: Micros = Micros::from_millis(4);
 /// The most that is decoded ahead.
-pub(super) const LEAD_MAX: Micros = Micros::from_millis(50);
+pub const LEAD_MAX: Micros = Micros::from_millis(50);
 /// Covers the time that decoding takes.
 const LEAD_MARGIN: Micros = Micros::from_millis(2);
 /// The most that waits in a generator: the lead, and the largest block that a driver mixes at once.
-pub(super) const QUEUE_MAX: Micros = Micros(LEAD_MAX.0 + 100_000);
+pub const QUEUE_MAX: Micros = Micros(LEAD_MAX.0 + 100_000);
 /// How long the earliest mix is remembered.
 const WINDOW: Micros = Micros::from_secs(1);
 /// The lead follows the longest ticks in this many periods.
 const PERIODS: usize = 16;
 const PERIOD: Micros = Micros::from_millis(500);
 
-pub(super) const fn samples(time: Micros) -> usize {
+/// The number of samples that last for a time.
+#[must_use]
+pub const fn samples(time: Micros) -> usize {
     (time.0 * SAMPLE_RATE as u64 / 1_000_000) as usize
 }
 
@@ -30,7 +33,7 @@ const fn duration(samples: usize) -> Micros {
 
 /// How regularly the voice thread gets to run.
 #[derive(Debug, Default)]
-pub(super) struct TickPace {
+pub struct TickPace {
     /// The longest tick of each period, newest first.
     lengths: [Micros; PERIODS],
     period_end: Micros,
@@ -39,12 +42,12 @@ pub(super) struct TickPace {
 
 impl TickPace {
     /// Leaves out the time until the next tick, because the thread sleeps on purpose.
-    pub(super) const fn pause(&mut self) {
+    pub const fn pause(&mut self) {
         self.ticked_at = None;
     }
 
     /// Records a tick. Returns how far ahead samples must be decoded to last until the next one.
-    pub(super) fn lead(&mut self, now: Micros) -> Micros {
+    pub fn lead(&mut self, now: Micros) -> Micros {
         if now >= self.period_end {
             self.lengths.rotate_right(1);
             (self.lengths[0], self.period_end) = (Micros::ZERO, now + PERIOD);
@@ -63,16 +66,18 @@ impl TickPace {
 
 /// What one tick does with the decoded samples, in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Transfer {
+pub struct Transfer {
     /// Zeros to play, because the first sample is not due yet.
     pub silence: usize,
+    /// Samples that are late, or that the generator has no room for.
     pub dropped: usize,
+    /// The remaining samples.
     pub played: usize,
 }
 
 /// Follows the clock of the audio device, by the level of one generator.
 #[derive(Debug)]
-pub(super) struct Timeline {
+pub struct Timeline {
     /// Sample `n` must be in the generator at `origin + duration(n)`.
     origin: Micros,
     /// The number of samples that were played or dropped.
@@ -84,7 +89,9 @@ pub(super) struct Timeline {
 }
 
 impl Timeline {
-    pub(super) fn new(origin: Micros) -> Self {
+    /// Begins with a first sample that is due at the local time `origin`.
+    #[must_use]
+    pub fn new(origin: Micros) -> Self {
         Self {
             origin,
             taken: 0,
@@ -94,12 +101,13 @@ impl Timeline {
     }
 
     /// When the next sample must be in the generator.
-    pub(super) fn due(&self) -> Micros {
+    #[must_use]
+    pub fn due(&self) -> Micros {
         self.origin + duration(self.taken)
     }
 
     /// Plans a tick in which the generator holds `queued` samples, and `decoded` ones are new.
-    pub(super) fn advance(&mut self, now: Micros, queued: usize, decoded: usize) -> Transfer {
+    pub fn advance(&mut self, now: Micros, queued: usize, decoded: usize) -> Transfer {
         let (mut silence, mut late) = (0, 0);
         if queued == 0 {
             let due = self.due();
