@@ -8,7 +8,7 @@ use synced_protocol::{input::Pose, value::BodyState};
 
 use crate::{
     engine::Velocities,
-    thresholds::{ANCHOR_JOLT_M_S, ANCHOR_STILL_M_S},
+    thresholds::{ANCHOR_JOLT_M_S, ANCHOR_JOLTS_MAX, ANCHOR_STILL_M_S},
 };
 
 /// An anchor's pose, with the velocities of its origin. The default is the world.
@@ -26,8 +26,18 @@ pub struct AnchorFrame {
 /// or a gap in its stream. The joints would slam every door.
 #[derive(Debug, Default)]
 pub(crate) struct JoltGuard {
-    /// The anchor and the part's relative state in the last tick.
-    last: Option<Box<(AnchorFrame, BodyState)>>,
+    last: Option<Box<Ride>>,
+}
+
+/// A part on its anchor, in one tick.
+#[derive(Debug)]
+struct Ride {
+    relative: BodyState,
+    /// The anchor's velocities in the last step, and those that the part has for the next one.
+    measured: Velocities,
+    assumed: Velocities,
+    /// The number of consecutive ticks with a jolt.
+    jolts: u8,
 }
 
 impl JoltGuard {
@@ -37,13 +47,35 @@ impl JoltGuard {
             self.last = None;
             return None;
         };
-        let relative = anchor.relative(&state);
-        let last = &mut **self.last.get_or_insert_with(|| (anchor, relative).into());
-        let speed =
-            |anchor: &AnchorFrame| anchor.velocity_at(anchor.to_world(&last.1).position.into());
-        let is_jolt = speed(&anchor).distance(speed(&last.0)) > ANCHOR_JOLT_M_S;
-        *last = (anchor, if is_jolt { last.1 } else { relative });
-        is_jolt.then(|| anchor.to_world(&last.1))
+        let mut ride = Ride {
+            relative: anchor.relative(&state),
+            measured: anchor.velocities,
+            assumed: anchor.velocities,
+            jolts: 0,
+        };
+        let Some(last) = &mut self.last else {
+            self.last = Some(ride.into());
+            return None;
+        };
+        let with = |velocities| AnchorFrame {
+            velocities,
+            ..anchor
+        };
+        let velocity = |velocities| with(velocities).velocity_at(state.position.into());
+        if velocity(ride.measured).distance(velocity(last.assumed)) > ANCHOR_JOLT_M_S {
+            ride.jolts = last.jolts.saturating_add(1);
+        }
+        // An anchor that always moves unevenly would keep the hands from moving the part.
+        let is_undone = (1..=ANCHOR_JOLTS_MAX).contains(&ride.jolts);
+        if is_undone {
+            ride.relative = last.relative;
+            // A leap does not go on, so the part must not get its speed.
+            if velocity(last.measured).length() < velocity(ride.measured).length() {
+                ride.assumed = last.measured;
+            }
+        }
+        **last = ride;
+        is_undone.then(|| with(last.assumed).to_world(&last.relative))
     }
 }
 
@@ -95,7 +127,8 @@ impl AnchorFrame {
     }
 
     /// The velocity in m/s of a point that is fixed to the anchor.
-    fn velocity_at(&self, point: Vec3) -> Vec3 {
+    #[must_use]
+    pub fn velocity_at(&self, point: Vec3) -> Vec3 {
         self.velocities.linear + self.velocities.angular.cross(point - self.pose.position)
     }
 }
@@ -166,5 +199,17 @@ mod tests {
         let restored = guard.check(at(stopped, 2.0)).unwrap();
         assert!((stopped.relative(&restored).position[2] - 1.1).abs() < 1e-5);
         assert!(Vec3::from(restored.linear_velocity).length() < 1e-4);
+    }
+
+    #[test]
+    fn an_anchor_that_never_moves_evenly_leaves_ticks_to_the_hands() {
+        let mut guard = JoltGuard::default();
+        let undone = (0..100).filter(|tick| {
+            let mut anchor = carousel(0.0);
+            anchor.velocities.linear.x = [3.3, 6.7][tick % 2];
+            let state = anchor.to_world(&join(Default::default()));
+            guard.check(Some((anchor, state))).is_some()
+        });
+        assert!(undone.count() <= 50);
     }
 }

@@ -196,6 +196,8 @@ pub(crate) const JOINTED_GLIDE_RAD_S: f32 = 2.0;
 pub(crate) const ANCHOR_STILL_M_S: f32 = 0.02;
 /// A larger change of an anchor's velocity in one tick, in m/s, is a jolt. That is 3 g at 60 Hz.
 pub(crate) const ANCHOR_JOLT_M_S: f32 = 0.5;
+/// A stream has caught up after this many jolts in a row.
+pub(crate) const ANCHOR_JOLTS_MAX: u8 = 16;
 /// A body that moves only locally is put back after this time. A claim would have arrived by then.
 pub(crate) const SLIP_TIME_MAX: Micros = Micros::from_millis(500);
 /// Resting bodies are put to sleep at this interval, because engines keep some of them awake.
@@ -437,6 +439,11 @@ pub(crate) const BLOCK_TIME_MAX: Micros = Micros::from_millis(600);
 pub(crate) const STRAIGHT_SHARE: f32 = 0.8;
 /// A stroke has paused if it makes less than this share of its way in a quarter of its time.
 pub(crate) const PAUSE_SHARE: f32 = 0.03;
+/// It goes on nevertheless if its mean speed is this share of that before the block.
+pub(crate) const PACE_SHARE: f32 = 0.7;
+/// No hand makes a step of this length that is this many times as long as the one before.
+pub(crate) const LEAP_M: f32 = 0.1;
+pub(crate) const LEAP_GROWTH: f32 = 4.0;
 /// An engine notices a kinematic body one step after it has moved.
 pub(crate) const REPLAY_TICKS: u8 = 2;
 

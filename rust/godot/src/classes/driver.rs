@@ -47,12 +47,13 @@ impl INode for SyncedDriver {
         if what == NodeNotification::PREDELETE {
             // No tree frees the nodes that are between two levels when the game quits.
             let outside = context::session().with(|state| {
+                let spawners = travel::end_session(state);
                 let parked = state
                     .lives
                     .parked()
                     .filter(|root| root.is_instance_valid())
                     .map(|root| Gd::clone(root));
-                Vec::from_iter(parked.chain(travel::end_session(state)))
+                Vec::from_iter(parked.chain(spawners))
             });
             let is_orphan =
                 |node: &Gd<Node>| node.is_instance_valid() && node.get_parent().is_none();

@@ -15,8 +15,8 @@ use super::{
 };
 use crate::thresholds::{
     BLOCK_TIME_MAX, CLAIM_ERROR_M, CLAIM_TIME_ERROR, CORE_SHARE, DODGE_TIME, LONG_REACH_M,
-    PARTING_M, PAUSE_SHARE, PREDICTION_ERROR_M, PREDICTION_TIME_MAX, REWIND_MAX, STRAIGHT_SHARE,
-    UNNOTICED_M,
+    PACE_SHARE, PARTING_M, PAUSE_SHARE, PREDICTION_ERROR_M, PREDICTION_TIME_MAX, REWIND_MAX,
+    STRAIGHT_SHARE, UNNOTICED_M,
 };
 
 /// Whether both colliders were where a claim says, and touch there.
@@ -29,6 +29,7 @@ pub(super) fn supports(tracks: &Tracks, scene: &impl Jurisdiction, claim: &Conta
             .find(&seen.collider)
             .filter(|track| track.has_been(seen))?;
         let located = track.locate(seen, window)?;
+        let allowance_m = allowance_m + track.unseen_way_m(seen);
         // The copies of a free body bounce at different points of a step.
         let drift_m = if seen.kind == ColliderKind::Free {
             located.step_m / 2.0 + PREDICTION_ERROR_M
@@ -166,12 +167,16 @@ pub(super) fn is_blocked(tracks: &Tracks, hit: &ContactClaim, block: &ContactCla
     let path = [0, 1, 2, 3, 4].map(|index| place(weapon.at + Micros(span.0 * index / 4)));
     let steps_m = [0, 1, 2, 3].map(|index| path[index].distance(path[index + 1]));
     let way_m: f32 = steps_m.iter().sum();
-    let was_striking = (path[0] - place(weapon.at.since(DODGE_TIME)))
-        .dot((path[4] - path[0]).normalize_or_zero())
-        > UNNOTICED_M;
-    let goes_on = path[0].distance(path[4]) > STRAIGHT_SHARE * way_m
-        && steps_m[..3]
-            .iter()
-            .all(|step_m| *step_m > PAUSE_SHARE * way_m);
+    let lead_in_m =
+        (path[0] - place(weapon.at.since(DODGE_TIME))).dot((path[4] - path[0]).normalize_or_zero());
+    let was_striking =
+        lead_in_m > UNNOTICED_M || track.leaps(weapon.at.since(DODGE_TIME), weapon.at);
+    let has_paused = steps_m[..3]
+        .iter()
+        .any(|step_m| *step_m <= PAUSE_SHARE * way_m);
+    // A long frame of the attacker looks like a pause, but the weapon then makes up for it.
+    let keeps_pace = way_m * DODGE_TIME.0 as f32 > PACE_SHARE * lead_in_m * span.0 as f32
+        || track.leaps(weapon.at.since(DODGE_TIME), hit.striker.at);
+    let goes_on = path[0].distance(path[4]) > STRAIGHT_SHARE * way_m && (!has_paused || keeps_pace);
     way_m < CLAIM_ERROR_M || was_striking && (span < DODGE_TIME || goes_on)
 }

@@ -19,9 +19,10 @@ use super::shape::{Shape, Sweep, between};
 use crate::{
     engine::ObjectId,
     thresholds::{
-        BOUNCE_STEPS, CASE_LIFETIME, CLAIM_ERROR_M, CLAIM_STEP_SHARE, EVEN_STEP_SHARES,
-        FREE_SWEEP_MAX_M, HELD_SWEEP_MAX_M, LONG_REACH_M, NEGLIGIBLE_M, REWIND_MAX, STEADY_TIME,
-        STEADY_TIME_MIN, SWEPT_M_S, UNSEEN_AIM_M_S, UNSEEN_DRIFT_M_S,
+        BOUNCE_STEPS, CASE_LIFETIME, CLAIM_ERROR_M, CLAIM_STEP_SHARE, CLAIM_TIME_ERROR,
+        EVEN_STEP_SHARES, FREE_SWEEP_MAX_M, HELD_SWEEP_MAX_M, LEAP_GROWTH, LEAP_M, LONG_REACH_M,
+        NEGLIGIBLE_M, REWIND_MAX, SAME_FRAME, STALL_MIN, STEADY_TIME, STEADY_TIME_MIN, SWEPT_M_S,
+        UNSEEN_AIM_M_S, UNSEEN_DRIFT_M_S,
     },
 };
 
@@ -397,6 +398,43 @@ impl Track {
             })
             .chain(self.locate_after_end(seen))
             .min_by(|one, other| one.excess_m.total_cmp(&other.excess_m))
+    }
+
+    /// Whether the collider starts from rest as no hand can, between two shown times. Its player's
+    /// game has then had a long frame.
+    pub(super) fn leaps(&self, from: Micros, to: Micros) -> bool {
+        let way_m = |one: &ColliderState, next: &ColliderState| {
+            one.pose.position.distance(next.pose.position)
+        };
+        let mut steps = self.steps().zip(self.steps().skip(1));
+        steps.any(|((_, first, second), (_, _, third))| {
+            third.at >= from
+                && second.at <= to
+                && way_m(second, third) > LEAP_M
+                && way_m(second, third) > LEAP_GROWTH * way_m(first, second)
+        })
+    }
+
+    /// How far the collider may have come unseen, in meters, if a stall of this game has skipped the
+    /// time of a sighting. That is the way at the speed which it had before.
+    pub(super) fn unseen_way_m(&self, seen: &Sighting) -> f32 {
+        let ticks = self.states.iter().zip(self.states.iter().skip(1));
+        let mut speed_m_s = 0.0;
+        for ((before, from), (after, to)) in ticks {
+            let (span, way_m) = (
+                after.since(*before),
+                from.pose.position.distance(to.pose.position),
+            );
+            let seconds = span.as_secs_f64() as f32;
+            if span < STALL_MIN {
+                if span > SAME_FRAME && way_m < FREE_SWEEP_MAX_M {
+                    speed_m_s = way_m / seconds;
+                }
+            } else if (from.at..*after + CLAIM_TIME_ERROR).contains(&(seen.at + CLAIM_TIME_ERROR)) {
+                return ((speed_m_s + UNSEEN_DRIFT_M_S) * seconds).min(LONG_REACH_M);
+            }
+        }
+        0.0
     }
 
     /// Whether a free body's course led to a sighting at the collider of a `target` player. A copy

@@ -164,13 +164,11 @@ impl Body {
         }
     }
 
-    /// Records that this game is behind the session. Returns whether that affects the body.
-    pub(crate) fn mark_stale(&mut self, engine: &dyn EngineBody) -> bool {
-        let is_affected = engine.mode() == Mode::Awake
+    /// Records that this game is behind the session.
+    pub(crate) fn mark_stale(&mut self, engine: &dyn EngineBody) {
+        self.is_stale |= engine.mode() == Mode::Awake
             || self.restraint == Some(Restraint::Stream)
             || self.is_pulled();
-        self.is_stale |= is_affected;
-        is_affected
     }
 
     /// Drops the states up to a session time, which a stall has outdated. The copy would jump to

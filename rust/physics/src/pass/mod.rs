@@ -193,9 +193,11 @@ impl PhysicsPass {
         self.list_bodies(scene, &tick, areas);
         let has_stalled = is_late && scene.players().nth(1).is_some();
         let stalled_at = has_stalled.then(|| scene.session_time(due_at));
-        let is_any_stale =
-            (has_stalled || scene.is_behind()) && Self::mark_stale(scene, ran_at, stalled_at);
-        if has_stalled && is_any_stale {
+        if has_stalled || scene.is_behind() {
+            Self::mark_stale(scene, ran_at, stalled_at);
+        }
+        // Others may have moved a body that sleeps here, and a touch would take it back.
+        if has_stalled && !(self.ids.is_empty() && self.dormant.is_empty()) {
             // An empty event queue proves nothing, because the network thread may have stalled too.
             // The answer to this empty claim follows all earlier commits.
             let claim = SimulationClaim::Takeover { from: tick.me };
@@ -295,18 +297,17 @@ impl PhysicsPass {
         });
     }
 
-    /// Returns whether any body was moving when this game fell behind. `stalled_at` is the session
-    /// time at which the stall began, if this tick ends it.
-    fn mark_stale(scene: &mut impl Scene, now: Micros, stalled_at: Option<Micros>) -> bool {
+    /// `stalled_at` is the session time at which the stall began, if this tick ends it.
+    fn mark_stale(scene: &mut impl Scene, now: Micros, stalled_at: Option<Micros>) {
         scene.activity().restart(now);
         let oldest = scene.session_time(now).since(NEWS_AGE_MAX);
         let outdated_at = oldest.max(stalled_at.unwrap_or_default());
-        let mut is_any_stale = false;
         scene.for_each_body(|shared| {
             shared.body.drop_states_until(outdated_at);
-            is_any_stale |= shared.engine.is_alive() && shared.body.mark_stale(shared.engine)
+            if shared.engine.is_alive() {
+                shared.body.mark_stale(shared.engine);
+            }
         });
-        is_any_stale
     }
 
     /// Reads the bodies, their contacts and their surroundings.

@@ -40,7 +40,7 @@ pub(super) struct PullingHand {
     anchor: Anchor,
     /// In the anchor's frame, because the ticks move a vehicle and the frames move a hand.
     track: HandTrack,
-    /// The grip's global velocity in the last pull, and the change that the hand has asked for.
+    /// The grip's velocity relative to the anchor in the last pull, and the change that the hand has asked for.
     last_velocity: Vec3,
     last_change: Vec3,
 }
@@ -119,6 +119,14 @@ impl PullingHand {
         })
     }
 
+    /// The global velocity that the anchor gives a grip.
+    fn carried_at(&self, grip: Pose) -> Vec3 {
+        self.anchor
+            .simulated()
+            .unwrap_or_default()
+            .velocity_at(grip.position)
+    }
+
     /// Keeps the grip at its last velocity for a tick of `seconds`, with a part of the last force.
     pub(super) fn loosen(&mut self, seconds: f32) {
         if let Some(Pull {
@@ -128,7 +136,7 @@ impl PullingHand {
             self.last_change *= LOOSENING_SHARE;
             self.mass.launch(
                 vector3(grip.position),
-                vector3(self.last_velocity + self.last_change),
+                vector3(self.carried_at(grip) + self.last_velocity + self.last_change),
             );
         }
     }
@@ -136,7 +144,8 @@ impl PullingHand {
     /// Has the next step change the velocities of the grip, as far as the joints allow.
     pub(super) fn apply(&mut self, pull: &Pull, change: Velocities, seconds: f32) {
         let (grip, velocities) = pull.grip;
-        (self.last_velocity, self.last_change) = (velocities.linear, change.linear);
+        (self.last_velocity, self.last_change) =
+            (velocities.linear - self.carried_at(grip), change.linear);
         self.mass.launch(
             vector3(grip.position),
             vector3(velocities.linear + change.linear),
