@@ -26,6 +26,16 @@ pub struct TickStamp {
 }
 
 impl TickStamp {
+    /// Begins with a property that is known to change in ticks. Below the tick rate, no frame lacks
+    /// a tick that could show this.
+    #[must_use]
+    pub const fn of_ticks() -> Self {
+        Self {
+            has_changed: false,
+            pauses: PAUSES_MIN,
+        }
+    }
+
     /// Records whether the property has changed in a frame. Returns the local time of the change.
     pub fn observe(&mut self, has_changed: bool, frame: FrameTime) -> Micros {
         let had_changed = std::mem::replace(&mut self.has_changed, has_changed);

@@ -89,7 +89,7 @@ impl Anchor {
         search(body, is_fixed).1.unwrap_or_default()
     }
 
-    fn body(&self) -> Option<&Gd<PhysicsBody3D>> {
+    pub(crate) fn body(&self) -> Option<&Gd<PhysicsBody3D>> {
         let body = self.0.as_ref();
         body.filter(|body| body.is_instance_valid() && body.is_inside_tree())
     }

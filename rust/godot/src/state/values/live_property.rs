@@ -83,7 +83,7 @@ pub(crate) enum LiveChange {
 }
 
 impl LiveProperty {
-    pub(in crate::state) fn new(seen: EngineValue, version: LogIndex) -> Self {
+    pub(in crate::state) fn new(seen: EngineValue, version: LogIndex, stamp: TickStamp) -> Self {
         Self {
             seen,
             is_outdated: false,
@@ -96,7 +96,7 @@ impl LiveProperty {
             guarded_changes: GUARDED_CHANGES,
             was_set_back: false,
             version,
-            stamp: TickStamp::default(),
+            stamp,
             unchanged_at: Micros::ZERO,
             last_step: None,
             step_before: None,

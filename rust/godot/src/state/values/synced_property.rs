@@ -8,6 +8,7 @@ use synced_protocol::{
     time::Micros,
     value::Value,
 };
+use synced_scene::TickStamp;
 
 use super::{live_property::LiveProperty, stray_write::StrayWrite};
 use crate::engine::{
@@ -63,7 +64,12 @@ impl SyncedProperty {
                 PropertyState::Confirmed(OptimisticValue::new(shown, version))
             }
             Lane::Live | Lane::Body => {
-                PropertyState::Live(Box::new(LiveProperty::new(shown, version)))
+                let stamp = if target.moves_platform() {
+                    TickStamp::of_ticks()
+                } else {
+                    TickStamp::default()
+                };
+                PropertyState::Live(Box::new(LiveProperty::new(shown, version, stamp)))
             }
         };
         Self {

@@ -5,7 +5,10 @@ use synced_physics::Arm;
 use synced_protocol::id::{NodeId, PlayerId};
 
 use crate::{
-    engine::joints::{self, Anchor},
+    engine::{
+        hierarchy::self_and_ancestors,
+        joints::{self, Anchor},
+    },
     state::SessionState,
 };
 
@@ -54,6 +57,20 @@ impl Assembly {
 
     pub(super) fn anchor(&self) -> Anchor {
         self.anchor.clone().unwrap_or_default()
+    }
+
+    /// The player who moves the vehicle that the mechanism is jointed to.
+    pub(super) fn driver(&self, state: &SessionState) -> Option<PlayerId> {
+        let body = self.anchor.as_ref()?.body()?.clone().upcast();
+        let id =
+            self_and_ancestors(&body).find_map(|node| state.directory.id_of(node.instance_id()))?;
+        let vehicle = state
+            .scene
+            .get(id)
+            .filter(|node| node.config().has_live_position())?;
+        let is_carried = state.features.attachments().shown(id).is_some();
+        let sender = vehicle.sender();
+        sender.filter(|player| *player != PlayerId::SERVER && !is_carried)
     }
 
     pub(super) fn stiffen(&self) {

@@ -19,6 +19,7 @@ pub(super) struct Mechanism {
     parts: Vec<NodeId>,
     nested: NestedParts,
     hands: Vec<PullingHand>,
+    driver: Option<PlayerId>,
     history: HandOver,
 }
 
@@ -29,6 +30,7 @@ impl Mechanism {
             parts: assembly.ids(state),
             nested: assembly.nested(),
             hands: Vec::new(),
+            driver: assembly.driver(state),
             history: former.map(|former| former.history).unwrap_or_default(),
         }
     }
@@ -66,12 +68,19 @@ impl Mechanism {
         std::mem::take(&mut self.hands)
     }
 
-    /// Hands the parts that are in none of the `held` mechanisms to the player who has let go last.
+    /// Hands the parts that are in none of the `held` mechanisms to their vehicle's driver, or
+    /// else to the player who has let go last.
     pub(super) fn hand_over(mut self, state: &mut SessionState, held: &[Self]) {
         self.parts
             .retain(|id| held.iter().all(|mechanism| !mechanism.contains(*id)));
         let is_outdated = || self.parts.iter().any(|id| is_superseded(state, *id));
-        match self.history.successor(is_outdated) {
+        let successor = match self.driver {
+            // Any other game shows the vehicle at an uneven speed, which would move the parts.
+            Some(driver) if driver == state.connection.me() => Successor::Me,
+            Some(_) => Successor::Unknown,
+            None => self.history.successor(is_outdated),
+        };
+        match successor {
             Successor::Me => claim(state, &self.parts),
             Successor::Other(player) => self
                 .parts
