@@ -22,8 +22,8 @@ pub struct AnchorFrame {
     pub is_kinematic: bool,
 }
 
-/// Keeps a part in its place while a kinematic anchor stops or leaps, as one does after a long frame
-/// or a gap in its stream. The joints would slam every door.
+/// Keeps a part in its place while a kinematic anchor stops or leaps, as one does after a long
+/// frame or a gap in its stream. The joints would slam every door.
 #[derive(Debug, Default)]
 pub(crate) struct JoltGuard {
     last: Option<Box<Ride>>,
@@ -62,7 +62,9 @@ impl JoltGuard {
             ..anchor
         };
         let velocity = |velocities| with(velocities).velocity_at(state.position.into());
-        if velocity(ride.measured).distance(velocity(last.assumed)) > ANCHOR_JOLT_M_S {
+        // The hands have pulled with the measured velocity, and the part has had the assumed one.
+        let differs = |before| velocity(ride.measured).distance(velocity(before)) > ANCHOR_JOLT_M_S;
+        if differs(last.measured) || differs(last.assumed) {
             ride.jolts = last.jolts.saturating_add(1);
         }
         // An anchor that always moves unevenly would keep the hands from moving the part.
@@ -210,6 +212,6 @@ mod tests {
             let state = anchor.to_world(&join(Default::default()));
             guard.check(Some((anchor, state))).is_some()
         });
-        assert!(undone.count() <= 50);
+        assert_eq!(undone.count(), usize::from(ANCHOR_JOLTS_MAX));
     }
 }

@@ -77,6 +77,10 @@ pub(crate) struct FeatureLink<S: 'static> {
     states: Vec<Box<dyn Any>>,
 }
 
+#[expect(
+    clippy::expect_used,
+    reason = "the hooks and their states are fixed at the start"
+)]
 impl<S> FeatureLink<S> {
     pub(super) fn new(hooks: &'static dyn Hooks<S>) -> Self {
         Self {

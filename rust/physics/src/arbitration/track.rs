@@ -415,8 +415,8 @@ impl Track {
         })
     }
 
-    /// How far the collider may have come unseen, in meters, if a stall of this game has skipped the
-    /// time of a sighting. That is the way at the speed which it had before.
+    /// How far the collider may have come unseen, in meters, if a stall of this game has skipped
+    /// the time of a sighting. That is the way at the speed which it had before.
     pub(super) fn unseen_way_m(&self, seen: &Sighting) -> f32 {
         let ticks = self.states.iter().zip(self.states.iter().skip(1));
         let mut speed_m_s = 0.0;

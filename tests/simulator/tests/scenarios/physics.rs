@@ -71,6 +71,20 @@ fn seeds_of_duels_that_once_failed_hold() {
 }
 
 #[test]
+fn a_long_frame_of_the_referee_loses_no_contact() {
+    for seed in [19, 299] {
+        assert_seed_holds("duel", seed, 10);
+    }
+}
+
+#[test]
+fn a_long_frame_of_the_attacker_lets_no_blocked_stroke_hit() {
+    for seed in [20, 268] {
+        assert_seed_holds("duel", seed, 10);
+    }
+}
+
+#[test]
 fn a_drawer_rests_where_the_last_running_hand_has_left_it() {
     let counts = play(
         "mechanisms",

@@ -40,7 +40,8 @@ pub(super) struct PullingHand {
     anchor: Anchor,
     /// In the anchor's frame, because the ticks move a vehicle and the frames move a hand.
     track: HandTrack,
-    /// The grip's velocity relative to the anchor in the last pull, and the change that the hand has asked for.
+    /// The grip's velocity relative to the anchor in the last pull, and the change that the hand
+    /// has asked for.
     last_velocity: Vec3,
     last_change: Vec3,
 }

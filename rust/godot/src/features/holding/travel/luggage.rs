@@ -88,7 +88,8 @@ impl Luggage {
         };
         for &(id, ..) in &nodes {
             let journey = state.features.travelers().journey(id).cloned();
-            state.features.travelers_mut().finish(id); // The player has taken the contents only for the transfer.
+            state.features.travelers_mut().finish(id);
+            // The player has taken the contents only for the transfer.
             if arrived.is_empty()
                 && journey
                     .as_ref()
