@@ -12,7 +12,8 @@ func _test() -> void:
 	if player == 1:
 		at("Spawner").spawn("res://pistol.tscn", {position = Vector3(4, 0.05, 0)}, false)
 	await until("both pistols rest", func() -> bool:
-		return all_of(&"things").size() == 4 and all_of(&"things").all(func(part: Node) -> bool: return part.sleeping))
+		var parts := all_of(&"things")
+		return parts.size() == 4 and parts.all(func(part: Node) -> bool: return part.sleeping))
 	await meet()
 	if player == 2:
 		hand.global_position = at("Pistol/Frame").global_position
@@ -24,7 +25,8 @@ func _test() -> void:
 		await leave()
 		await open("res://house.tscn", false)
 	else:
-		await until("that player has left", func() -> bool: return SyncedSession.get_players().size() == 2)
+		await until("that player has left", func() -> bool:
+			return SyncedSession.get_players().size() == 2)
 	await meet()
 	if player == 2:
 		await _enter("res://house.tscn")
@@ -55,14 +57,17 @@ func _slide_of(pistol: Node) -> Vector3:
 
 
 func _expect_pistols() -> void:
-	await until("both pistols are there", func() -> bool: return all_of(&"pistols").size() == 2 and hand_of(2))
-	var spawned: Node = all_of(&"pistols").filter(func(it: Node) -> bool: return it.name != "Pistol")[0]
+	await until("both pistols are there", func() -> bool:
+		return all_of(&"pistols").size() == 2 and hand_of(2))
+	var pistols := all_of(&"pistols")
+	var spawned := pistols[1 - pistols.find(at("Pistol"))]
 	await expect("Pistol/Frame", hand_of(2), Vector3(2, 1, 2))
 	await expect("%s/Frame" % spawned.name, hand_of(2).get_node("Holster"), Vector3(2, 1.5, 2))
 	await get_tree().create_timer(0.3).timeout
 	for pistol: Node in all_of(&"pistols"):
 		var slide := _slide_of(pistol)
-		check("the slide of %s is at %s" % [pistol.name, slide], slide.distance_to(Vector3(clampf(slide.x, 0, TRAVEL), 0, 0)) < 0.01)
+		var gap := slide.distance_to(Vector3.RIGHT * clampf(slide.x, 0, TRAVEL))
+		check("the slide of %s is at %s" % [pistol.name, slide], gap < 0.01)
 	await meet()
 
 
@@ -72,5 +77,6 @@ func _rack() -> void:
 		if player == 2:
 			await create_tween().tween_property(hand, "rotation:z", end[0], 0.5).finished
 		await until("the slide falls to its stop", func() -> bool:
-			return absf(hand_of(2).rotation.z - end[0]) < 0.01 and _slide_of(at("Pistol")).distance_to(Vector3(end[1], 0, 0)) < 0.01)
+			var gap := _slide_of(at("Pistol")).distance_to(Vector3(end[1], 0, 0))
+			return absf(hand_of(2).rotation.z - end[0]) < 0.01 and gap < 0.01)
 		await meet()

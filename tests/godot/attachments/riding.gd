@@ -44,8 +44,8 @@ func _test() -> void:
 func _physics_process(delta: float) -> void:
 	if _is_driving:
 		_cart_speed = move_toward(_cart_speed, SPEED, 2.5 * delta)
-		at("Cart").transform = at("Cart").transform.translated_local(Vector3.RIGHT * _cart_speed * delta) \
-				.rotated_local(Vector3.UP, 0.02 * _cart_speed * delta)
+		var way := _cart_speed * delta
+		at("Cart").transform *= Transform3D(Basis(Vector3.UP, 0.02 * way), Vector3.RIGHT * way)
 
 
 func _process(_delta: float) -> void:
@@ -53,7 +53,8 @@ func _process(_delta: float) -> void:
 		hand.global_transform = _seat.global_transform * _in_seat
 
 
-func _build_vehicle(vehicle: Node3D, title: String, place: Vector3, confirmed: Array, live: Array) -> void:
+func _build_vehicle(vehicle: Node3D, title: String, place: Vector3, confirmed: Array,
+		live: Array) -> void:
 	vehicle.name = title
 	vehicle.position = place
 	var synced := SyncedNode.new()
@@ -93,8 +94,10 @@ func _ride(title: String) -> void:
 	await _watch(title, "released", ANGLE)
 	await _move(title, "Drawer", Transform3D(Basis(), DRAWER + Vector3.RIGHT * PULLED))
 	for when: String in ["held", "released"]:
-		var error := await _median(func() -> float: return absf(_in_vehicle(title, "Drawer").origin.x - PULLED))
-		check("%s, the drawer of the %s is %.3f m off" % [when, title, error], player == 3 or error < 0.05)
+		var error := await _median(func() -> float:
+			return absf(_in_vehicle(title, "Drawer").origin.x - PULLED))
+		check("%s, the drawer of the %s is %.3f m off" % [when, title, error],
+				player == 3 or error < 0.05)
 		await meet()
 		at(title + "Drawer/SyncedGrab").release()
 
@@ -115,8 +118,10 @@ func _move(title: String, part: String, to: Transform3D) -> void:
 
 
 func _watch(title: String, when: String, angle: float, count := 2) -> void:
-	var gap := await _median(func() -> float: return _in_vehicle(title, "Lever").origin.distance_to(LEVER))
-	var error := await _median(func() -> float: return absf(_in_vehicle(title, "Lever").basis.get_euler().z - angle))
+	var gap := await _median(func() -> float:
+		return _in_vehicle(title, "Lever").origin.distance_to(LEVER))
+	var error := await _median(func() -> float:
+		return absf(_in_vehicle(title, "Lever").basis.get_euler().z - angle))
 	if player <= count:
 		check("%s, the lever of the %s is %.3f m off its hinge" % [when, title, gap], gap < 0.01)
 		check("%s, the lever of the %s is %.3f rad off" % [when, title, error], error < 0.1)
