@@ -97,7 +97,12 @@ fn follow_notice(scene: &mut impl Scene, from: PlayerId, notice: &TouchNotice, n
     };
     let is_next = match ownership.announcer() {
         Some(announcer) => announcer == from,
-        None => ownership.mover(me).player(me) == notice.former && notice.former != from,
+        // A notice that its own claim has overtaken would wait for another one.
+        None => {
+            ownership.mover(me).player(me) == notice.former
+                && notice.former != from
+                && ownership.sender() != from
+        }
     };
     let is_open = (ownership.owner() == PlayerId::SERVER || policy.transfer == Transfer::Always)
         && matches!(policy.write, Access::Owner | Access::Anyone);

@@ -238,8 +238,12 @@ pub(super) fn take_over_part<G: Game>(game: &mut G, id: NodeId) {
     if let Some(former) = former
         && let Some(root) = give_up(game, former)
     {
-        game.rename(former, id);
-        game.replicated_mut().reattach(id);
+        // The log tells of all other holders, but only this game knows where its hand was.
+        let held = game.replicated().get(id).and_then(|node| node.attachment());
+        if held.is_some_and(|held| held.hand_of(game.link().me).is_some()) {
+            game.rename(former, id);
+            game.replicated_mut().reattach(id);
+        }
         game.lives_mut().set(id, Life::Parked { root, home: None });
     }
 }

@@ -131,6 +131,8 @@ impl TreeGame {
             self.shown(*id)
                 .is_some_and(|held| held.travels && held.mount.player == self.link.me)
                 && self.lives.is_parked(*id)
+                // As in the extension, a part changes levels only with its scene.
+                && !id.is_part()
                 && !self.lives.is_ending(*id)
                 && !self.proposals.has(&OptimisticChange::Step(*id))
         };
