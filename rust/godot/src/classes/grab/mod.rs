@@ -29,7 +29,12 @@ use super::node::SyncedNode;
 /// A body on a [Joint3D], such as a door or its knob, stays on the joint. The hand pulls it with at
 /// most 500 N, and lets go 0.5 m from its grip. Several hands can pull at once. A pulled body
 /// enters no socket, and stays in its level. If the joints lead to nothing fixed, a hand carries
-/// the heaviest part and pulls the lighter ones.
+/// the heaviest part and pulls the lighter ones. Such siblings go to another level as their parent,
+/// which needs a [SyncedNode] and no other bodies. Otherwise they stay, with a warning.
+///
+/// A joint can also lead to a moving platform or a vehicle. A vehicle that is a [RigidBody3D] must
+/// be ten times as heavy as the part. If any other one stops or leaps within one tick, as it does
+/// after a long frame, the parts keep their places on it.
 ///
 /// This node also works without a session, and then accepts a hand that nobody owns.
 #[derive(GodotClass)]
@@ -43,7 +48,7 @@ pub(crate) struct SyncedGrab {
     /// The [Marker3D]s below the node at which a right hand holds it. The node snaps so that the
     /// nearest free marker has the hand's position and rotation. For a left hand, the markers are
     /// mirrored along the node's X axis. If empty, the node keeps its offset from the hand. A body
-    /// that is pulled on a joint does not snap.
+    /// that is pulled on a joint does not snap. The editor draws both hands and the reach.
     #[export]
     grip_points: Array<NodePath>,
 
