@@ -7,20 +7,9 @@ use glam::{Quat, Vec3};
 use synced_protocol::{input::Pose, value::BodyState};
 
 use crate::{
-    engine::Velocities,
+    engine::{AnchorFrame, Velocities},
     thresholds::{ANCHOR_JOLT_M_S, ANCHOR_JOLTS_MAX, ANCHOR_STILL_M_S},
 };
-
-/// An anchor's pose, with the velocities of its origin. The default is the world.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct AnchorFrame {
-    /// In meters.
-    pub pose: Pose,
-    /// In the same space as the pose.
-    pub velocities: Velocities,
-    /// Whether a script or a stream moves the anchor, which then has no inertia.
-    pub is_kinematic: bool,
-}
 
 /// Keeps a part in its place while a kinematic anchor stops or leaps, as one does after a long
 /// frame or a gap in its stream. The joints would slam every door.

@@ -1,9 +1,9 @@
 //! What the logic reads from a physics engine, and what it tells the engine to do.
 
 use glam::{Mat3, Vec3};
-use synced_protocol::value::BodyState;
+use synced_protocol::{input::Pose, value::BodyState};
 
-use crate::{anchor_frame::AnchorFrame, correction::BodyOffset};
+use crate::correction::BodyOffset;
 
 /// An engine's handle of a collider, an area or another node. It differs between machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -77,6 +77,17 @@ impl From<&BodyState> for Velocities {
 /// The linear speed of a body, in meters per second.
 pub(crate) fn speed(state: &BodyState) -> f32 {
     Vec3::from(state.linear_velocity).length()
+}
+
+/// An anchor's pose, with the velocities of its origin. The default is the world.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct AnchorFrame {
+    /// In meters.
+    pub pose: Pose,
+    /// In the same space as the pose.
+    pub velocities: Velocities,
+    /// Whether a script or a stream moves the anchor, which then has no inertia.
+    pub is_kinematic: bool,
 }
 
 /// How a body reacts to a collision with one that does not yield. Vectors are in shared space.

@@ -42,7 +42,6 @@ mod thresholds;
 mod tick;
 mod tick_clock;
 
-pub use anchor_frame::AnchorFrame;
 pub use arbitration::{
     Arbiter, ColliderSpec, ColliderState, ContactNode, Convex, Favored, Forecast, Jurisdiction,
     Shape, Shot,
@@ -54,7 +53,7 @@ pub use attachments::{
 pub use body::{Body, BodyConfig, BodyEvent, Placement};
 pub use correction::{BodyOffset, lost_motion};
 pub use engine::{
-    AreaEntry, Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities,
+    AnchorFrame, AreaEntry, Command, EngineBody, Mode, ObjectId, Obstruction, Response, Velocities,
 };
 pub use hand_over::{HandOver, Successor};
 pub use outcomes::{ContactRecords, ReportedContact};

@@ -20,9 +20,9 @@ pub trait MountedNode {
     /// The synced node of its first holder.
     fn anchor(&self) -> Option<NodeId>;
     /// The node has rested, and is visited again.
-    fn wake(&mut self);
+    fn wake(mounted: &mut Self);
     /// The log has another attachment for the node.
-    fn reattach(&mut self);
+    fn reattach(mounted: &mut Self);
 }
 
 /// The hit by which a body is foreseen to stick.
@@ -108,7 +108,7 @@ impl<M: MountedNode> Attachments<M> {
             && self.active.insert(id)
             && let Some(mounted) = self.mounted.get_mut(&id)
         {
-            mounted.wake();
+            M::wake(mounted);
             self.is_sorted = false;
             self.resting -= 1;
             self.activate_contents(id);
@@ -236,7 +236,7 @@ impl<M: MountedNode> Attachments<M> {
         while let Some(id) = nodes.next_reattached() {
             let confirmed = nodes.get(id).and_then(|node| node.attachment()).cloned();
             if let Some(mounted) = self.mounted.get_mut(&id).filter(|_| confirmed.is_some()) {
-                mounted.reattach();
+                M::reattach(mounted);
             }
             self.entry(id).confirm(confirmed, at);
         }

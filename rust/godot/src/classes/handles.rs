@@ -89,7 +89,7 @@ impl NodeClass for Gd<SyncedNode> {
     }
 
     fn first_transform(&self) -> Option<Transform3D> {
-        self.bind().first_transform
+        self.bind().first_transform()
     }
 
     fn mark_despawned(&self) {

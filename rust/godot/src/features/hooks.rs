@@ -23,8 +23,9 @@ use super::{
     },
     physics::scene::PhysicsScene,
 };
-use crate::state::{
-    Hooks, News, PropertyKey, ScriptHooks, SessionHandle, SessionState, SpawnerHandle,
+use crate::{
+    features::holding::state::HoldingState,
+    state::{Hooks, News, PropertyKey, ScriptHooks, SessionHandle, SessionState, SpawnerHandle},
 };
 
 #[derive(Debug)]

@@ -4,6 +4,7 @@
 use synced_protocol::id::NodeId;
 
 use crate::{
+    features::holding::state::HoldingState,
     send::propose,
     state::{SessionHandle, SessionState},
 };

@@ -7,8 +7,8 @@ use synced_protocol::time::Micros;
 use synced_testbed::Random;
 
 use super::{
-    Exit,
     engine::RADIUS_M,
+    exit::Exit,
     game::{Game, Shown},
     referee::check_rest,
 };
@@ -235,7 +235,9 @@ impl Round {
                 aim_m = (time >= PULL_AT).then_some(self.aim_m);
                 Stage::Pulling
             }
-            Stage::Relieving if is_alone && drawer.holders[1].is_none_or(|it| it == game.me()) => {
+            Stage::Relieving
+                if is_alone && drawer.holders[1].is_none_or(|partner| partner == game.me()) =>
+            {
                 grab(game);
                 Stage::PullingAlone { moved_at: now }
             }

@@ -10,9 +10,9 @@ use synced_protocol::{
 use synced_testbed::Random;
 
 use super::{
-    Exit,
     courses::Courses,
     engine::{GRAVITY, RADIUS_M},
+    exit::Exit,
     game::{Game, HAND, HEAD, Shown},
     referee::JUMP_MAX_M,
 };

@@ -15,6 +15,7 @@ mod courses;
 mod drawer;
 mod duel;
 mod engine;
+mod exit;
 mod forgery;
 mod game;
 mod referee;
@@ -42,6 +43,7 @@ use self::{
     drawer::Drawer,
     duel::Duel,
     engine::RADIUS_M,
+    exit::Exit,
     forgery::{FORGERS, Forgery, Host},
     game::Game,
     referee::{Referee, check_contacts, check_rest},
@@ -59,14 +61,6 @@ const WARM_UP: Micros = Micros::from_secs(2);
 const REST_SECONDS_MAX: usize = 20;
 const TICK_RATES: [u64; 3] = [60, 72, 90];
 const LONG_FRAME_MS: [u64; 2] = [50, 300];
-
-/// What a player does to its whole game.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Exit {
-    Stall(Micros),
-    Sleep(Micros),
-    Leave,
-}
 
 struct Player {
     client: usize,

@@ -330,7 +330,7 @@ pub(crate) struct SyncedNode {
     home: Option<(NodeId, String)>,
     /// The original parent of the root, for a scene node or a spawned scene.
     home_parent: Option<InstanceId>,
-    pub(super) first_transform: Option<Transform3D>,
+    first_transform: Option<Transform3D>,
     /// Whether the session has moved the root away from its original parent.
     is_carried: bool,
     /// The root's name when it entered the tree or was last renamed.

@@ -86,6 +86,10 @@ impl SyncedNode {
         }
     }
 
+    pub(in crate::classes) const fn first_transform(&self) -> Option<Transform3D> {
+        self.first_transform
+    }
+
     pub(in crate::classes) fn derive_id(&mut self) {
         if self.id.is_some() && self.spawned.is_none() {
             self.freed();

@@ -15,10 +15,14 @@ use synced_protocol::{
     time::Micros,
 };
 
+use super::state::ContactState;
 use crate::{
     engine::{driven_body::object_id, math, shapes, space},
     features::{
-        holding::attachments::{holders, sticking},
+        holding::{
+            attachments::{holders, sticking},
+            state::HoldingState,
+        },
         physics::scene::PhysicsScene,
     },
     state::{SceneNode, SessionState},

@@ -4,7 +4,7 @@ use godot::prelude::*;
 use synced_physics::Arbiter;
 use synced_protocol::contact::{ConfirmedContact, Witness};
 
-use super::signals;
+use super::{signals, state::ContactState};
 use crate::{
     features::{holding::attachments::sticking, physics::scene::PhysicsScene},
     state::SessionHandle,

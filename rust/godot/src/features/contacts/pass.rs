@@ -4,10 +4,13 @@ use godot::prelude::*;
 use synced_physics::Arbiter;
 use synced_transport::clock;
 
-use super::{Colliders, shots, signals};
+use super::{Colliders, shots, signals, state::ContactState};
 use crate::{
     engine::{error_log, math, pose, space},
-    features::{holding::attach, physics::scene::PhysicsScene},
+    features::{
+        holding::{attach, state::HoldingState},
+        physics::scene::PhysicsScene,
+    },
     state::{SessionHandle, Shared},
 };
 

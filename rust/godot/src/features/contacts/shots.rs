@@ -13,6 +13,7 @@ use synced_transport::clock;
 use super::{
     colliders::{self, Colliders},
     signals,
+    state::ContactState,
 };
 use crate::{
     engine::{

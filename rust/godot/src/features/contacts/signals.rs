@@ -8,6 +8,7 @@ use synced_protocol::{
     mutation::ParentRef,
 };
 
+use super::state::ContactState;
 use crate::{
     engine::{math, space},
     scene::tree,

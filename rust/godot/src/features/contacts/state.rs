@@ -21,16 +21,22 @@ impl Contacts {
     }
 }
 
-impl FeatureLink<SessionState> {
-    pub(in crate::features) fn contact_records(&self) -> &ContactRecords {
+pub(in crate::features) trait ContactState {
+    fn contact_records(&self) -> &ContactRecords;
+    fn contact_records_mut(&mut self) -> &mut ContactRecords;
+    fn arbiter(&mut self) -> &mut Arbiter;
+}
+
+impl ContactState for FeatureLink<SessionState> {
+    fn contact_records(&self) -> &ContactRecords {
         &self.get::<Contacts>().records
     }
 
-    pub(in crate::features) fn contact_records_mut(&mut self) -> &mut ContactRecords {
+    fn contact_records_mut(&mut self) -> &mut ContactRecords {
         &mut self.get_mut::<Contacts>().records
     }
 
-    pub(in crate::features) fn arbiter(&mut self) -> &mut Arbiter {
+    fn arbiter(&mut self) -> &mut Arbiter {
         &mut self.get_mut::<Contacts>().arbiter
     }
 }

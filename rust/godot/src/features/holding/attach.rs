@@ -12,9 +12,12 @@ use synced_protocol::{
 use synced_scene::SessionQueries;
 use synced_transport::clock;
 
-use super::attachments::{
-    self, holders,
-    mounted::{Holder, HolderChange},
+use super::{
+    attachments::{
+        self, holders,
+        mounted::{Holder, HolderChange},
+    },
+    state::HoldingState,
 };
 use crate::{
     features::physics::scene::PhysicsScene,

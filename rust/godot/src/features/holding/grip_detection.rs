@@ -10,7 +10,7 @@ use synced_protocol::{
 use synced_scene::grips::{Candidate, HANDS_MAX, Hand, HandPose};
 use synced_transport::clock;
 
-use super::{attach, attachments::holders};
+use super::{attach, attachments::holders, state::HoldingState};
 use crate::{
     engine::{math, space},
     state::{SessionHandle, SessionState},

@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 use godot::prelude::*;
 use synced_protocol::id::NodeId;
 
-use super::attachments::{
-    holders,
-    mounted::{Holder, Mounted},
+use super::{
+    attachments::{
+        holders,
+        mounted::{Holder, Mounted},
+    },
+    state::HoldingState,
 };
 use crate::{
     features::blocking::Blocks,

@@ -8,7 +8,10 @@ use synced_protocol::{
 };
 use synced_scene::Answer;
 
-use super::{state::pull, travel::leaving};
+use super::{
+    state::{HoldingState, pull},
+    travel::leaving,
+};
 use crate::state::{AuthoredStage, News, OptimisticChange, SceneNode, SessionState};
 
 /// The method of the calls that report the action of a held node.

@@ -12,7 +12,7 @@ use synced_protocol::{
 };
 use synced_transport::clock;
 
-use super::attachments;
+use super::{attachments, state::HoldingState};
 use crate::{
     engine::{error_log, space},
     scene::report,

@@ -14,7 +14,9 @@ use super::{
     grab::{self, GrabPass},
     grip_detection::GripDetector,
     hidden_holders::HiddenHolders,
-    mechanisms, offsets, sockets, travel,
+    mechanisms, offsets, sockets,
+    state::HoldingState,
+    travel,
 };
 use crate::{
     engine::transform_listener,

@@ -14,6 +14,7 @@ use super::{
         holders,
         mounted::{Holder, HolderChange},
     },
+    state::HoldingState,
 };
 use crate::{
     engine::handle::Handle,

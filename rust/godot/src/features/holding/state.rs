@@ -17,24 +17,32 @@ pub(crate) struct Holding {
     travelers: Travelers,
 }
 
-impl FeatureLink<SessionState> {
-    pub(in crate::features) fn attachments(&self) -> &Attachments<Mounted> {
+pub(in crate::features) trait HoldingState {
+    fn attachments(&self) -> &Attachments<Mounted>;
+    fn attachments_mut(&mut self) -> &mut Attachments<Mounted>;
+    fn holder_changes(&mut self) -> &mut HolderChanges;
+    fn travelers(&self) -> &Travelers;
+    fn travelers_mut(&mut self) -> &mut Travelers;
+}
+
+impl HoldingState for FeatureLink<SessionState> {
+    fn attachments(&self) -> &Attachments<Mounted> {
         &self.get::<Holding>().attachments
     }
 
-    pub(in crate::features) fn attachments_mut(&mut self) -> &mut Attachments<Mounted> {
+    fn attachments_mut(&mut self) -> &mut Attachments<Mounted> {
         &mut self.get_mut::<Holding>().attachments
     }
 
-    pub(super) fn holder_changes(&mut self) -> &mut HolderChanges {
+    fn holder_changes(&mut self) -> &mut HolderChanges {
         &mut self.get_mut::<Holding>().changes
     }
 
-    pub(in crate::features) fn travelers(&self) -> &Travelers {
+    fn travelers(&self) -> &Travelers {
         &self.get::<Holding>().travelers
     }
 
-    pub(in crate::features) fn travelers_mut(&mut self) -> &mut Travelers {
+    fn travelers_mut(&mut self) -> &mut Travelers {
         &mut self.get_mut::<Holding>().travelers
     }
 }

@@ -27,7 +27,7 @@ use crate::{
         driven_body::{node_in_tree, object_id},
         math, shapes, space, viewpoint,
     },
-    features::contacts::signals,
+    features::contacts::{signals, state::ContactState},
     scene::tree,
     state::{Label, OptimisticChange, Proposal, SessionState, SyncedProperty},
 };

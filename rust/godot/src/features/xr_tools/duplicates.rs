@@ -9,9 +9,12 @@ use super::{
     pickable::{Pickable, Stage},
 };
 use crate::{
-    features::holding::travel::{
-        leaving,
-        travelers::{OwnHolder, Resumer},
+    features::holding::{
+        state::HoldingState,
+        travel::{
+            leaving,
+            travelers::{OwnHolder, Resumer},
+        },
     },
     state::{SessionHandle, Shared},
 };

@@ -21,6 +21,7 @@ use crate::{
             mounted::{Holder, HolderChange},
         },
         sockets,
+        state::HoldingState,
     },
     state::{SessionHandle, Shared},
 };

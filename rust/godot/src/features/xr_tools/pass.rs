@@ -7,7 +7,10 @@ use synced_scene::SessionQueries;
 
 use super::{levers, local_holder, mirror, pickables, registry::XrTools, script, traveling};
 use crate::{
-    features::{holding::sockets::Sockets, jumps::Jumps},
+    features::{
+        holding::{sockets::Sockets, state::HoldingState},
+        jumps::Jumps,
+    },
     scene::report,
     send::spawn,
     state::{SessionHandle, Shared},

@@ -26,6 +26,7 @@ use crate::{
         attachments::{self, holders},
         news::ACTION,
         sockets::{self, Occasion, Sockets},
+        state::HoldingState,
         travel::travelers::{OwnHolder, Resumer},
     },
     state::{Label, Proposal, SessionHandle, SessionState, Shared},

@@ -7,6 +7,7 @@ use super::{XrTools, mirror, pickables};
 use crate::{
     features::holding::{
         attachments::holders,
+        state::HoldingState,
         travel::travelers::{OwnHolder, Resumer},
     },
     state::{SessionHandle, Shared},

@@ -4,37 +4,12 @@ use glam::Vec3;
 use synced_physics::{
     Arm, EngineBody, HandOver, HandTrack, Pull, Request, Role, Scene, Successor, Velocities,
 };
-use synced_protocol::{
-    id::{NodeId, PlayerId},
-    simulation::SimulationClaim,
-    time::Micros,
-};
+use synced_protocol::{id::PlayerId, simulation::SimulationClaim};
 
-use super::{Game, holding::pose_at, shown_at};
+use super::{Game, Mechanism, PullingHand, holding::pose_at, shown_at};
 use crate::bug::InjectedBug;
 
 const DRAWER_KG: f32 = 5.0;
-
-/// The state of the only drawer.
-#[derive(Debug, Default)]
-pub(super) struct Mechanism {
-    /// The drawer, from the first grab until its hand-over.
-    pulled: Option<(NodeId, HandOver)>,
-    hands: Vec<Hand>,
-    /// Whether the log has taken the drawer from this player since the last tick.
-    pub(super) is_lost: bool,
-    was_behind: bool,
-    recorded_at: Micros,
-}
-
-#[derive(Debug)]
-struct Hand {
-    player: PlayerId,
-    paddle: NodeId,
-    /// Where the drawer is relative to the paddle, if the hand does not strain.
-    offset: Vec3,
-    track: HandTrack,
-}
 
 impl Game {
     /// The players whose hands are on the drawer on this screen.
@@ -130,7 +105,7 @@ impl Game {
                 self.mechanism
                     .pulled
                     .get_or_insert((id, HandOver::default()));
-                found.push(Hand {
+                found.push(PullingHand {
                     player: mount.player,
                     paddle,
                     offset: mount.offset.position.into(),
@@ -142,7 +117,8 @@ impl Game {
             return;
         };
         for hand in self.mechanism.hands.drain(..) {
-            let is_same = |new: &&mut Hand| (new.player, new.offset) == (hand.player, hand.offset);
+            let is_same =
+                |new: &&mut PullingHand| (new.player, new.offset) == (hand.player, hand.offset);
             match found.iter_mut().find(is_same) {
                 Some(same) => *same = hand,
                 None if hand.player == self.me => hand_over.release(now, is_doubtful),

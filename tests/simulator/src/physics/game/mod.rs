@@ -16,9 +16,9 @@ use synced_client::{
     playout::{DelaySlew, ValueStream},
 };
 use synced_physics::{
-    Arbiter, AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, Jurisdiction,
-    Mode, Mover, NodeOwnership, ObjectId, PhysicsPass, Placement, ReportedContact, Role, Scene,
-    SimulatorActivity,
+    Arbiter, AttachmentState, Blend, Body, ContactRecords, Deferred, EngineBody, HandOver,
+    HandTrack, Jurisdiction, Mode, Mover, NodeOwnership, ObjectId, PhysicsPass, Placement,
+    ReportedContact, Role, Scene, SimulatorActivity,
 };
 use synced_protocol::{
     contact::ContactClaim,
@@ -28,7 +28,7 @@ use synced_protocol::{
 };
 use synced_testbed::builders;
 
-use self::{balls::Balls, mechanisms::Mechanism};
+use self::balls::Balls;
 use super::engine::{Obstacle, Sphere};
 use crate::{bug::InjectedBug, levels::TreeGame};
 
@@ -89,6 +89,27 @@ struct Ball {
     holding: Holding,
     /// How far the logic has moved the ball in this tick, without drawing the way.
     jump: Vec3,
+}
+
+/// The state of the only drawer.
+#[derive(Debug, Default)]
+struct Mechanism {
+    /// The drawer, from the first grab until its hand-over.
+    pulled: Option<(NodeId, HandOver)>,
+    hands: Vec<PullingHand>,
+    /// Whether the log has taken the drawer from this player since the last tick.
+    is_lost: bool,
+    was_behind: bool,
+    recorded_at: Micros,
+}
+
+#[derive(Debug)]
+struct PullingHand {
+    player: PlayerId,
+    paddle: NodeId,
+    /// Where the drawer is relative to the paddle, if the hand does not strain.
+    offset: Vec3,
+    track: HandTrack,
 }
 
 struct Paddle {

@@ -87,12 +87,12 @@ impl MountedNode for Mounted {
         Some(self.holders.first()?.mount.holder.anchor)
     }
 
-    fn wake(&mut self) {
-        self.still_frames = 0;
+    fn wake(mounted: &mut Self) {
+        mounted.still_frames = 0;
     }
 
-    fn reattach(&mut self) {
-        self.has_final_pose = false;
+    fn reattach(mounted: &mut Self) {
+        mounted.has_final_pose = false;
     }
 }
 

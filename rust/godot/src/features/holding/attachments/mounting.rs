@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     engine::{joints::Dragged, math, rigid_body::RigidBody, sleepers::Sleepers, space},
-    features::holding::state::{pull, wake},
+    features::holding::state::{HoldingState, pull, wake},
     scene::{confirm, dropping, report, tree},
     state::{PropertyKey, SceneNode, SessionHandle, SessionState},
 };

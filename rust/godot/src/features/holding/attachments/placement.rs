@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     engine::{hierarchy::self_and_ancestors, joints, math, physics_interpolation, pose, variant},
-    features::holding::state::{pull, wake},
+    features::holding::state::{HoldingState, pull, wake},
     state::{PropertyKey, SessionHandle, SessionState},
 };
 

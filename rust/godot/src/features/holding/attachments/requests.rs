@@ -5,7 +5,10 @@ use synced_protocol::{
     mutation::{Mutation, OnOwnerLeft},
 };
 
-use crate::state::{OptimisticChange, Proposal, SessionState};
+use crate::{
+    features::holding::state::HoldingState,
+    state::{OptimisticChange, Proposal, SessionState},
+};
 
 /// Proposes the unsent requests of these nodes as one transaction. The steps of `proposal`
 /// follow theirs. A request waits until its node and its holder are in the session.

@@ -14,7 +14,7 @@ use crate::{
         hierarchy::{self_and_ancestors, take_out},
         pose::GlobalPose,
     },
-    features::holding::travel::leaving,
+    features::holding::{state::HoldingState, travel::leaving},
     scene::{confirm, report},
     state::SessionHandle,
 };

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     engine::transform_listener::TransformListener,
-    features::holding::state::wake,
+    features::holding::state::{HoldingState, wake},
     scene::listeners,
     state::{SessionHandle, SessionState},
 };

@@ -20,6 +20,7 @@ use synced_transport::clock;
 use super::{holders, mounting};
 use crate::{
     engine::{driven_body::node_in_tree, hierarchy::self_and_ancestors, space},
+    features::holding::state::HoldingState,
     scene::tree,
     state::{SessionHandle, SessionState},
 };

@@ -5,6 +5,7 @@ use godot::{classes::RigidBody3D, prelude::*};
 use synced_protocol::id::NodeId;
 
 use crate::{
+    features::holding::state::HoldingState,
     scene::parts::SyncedParts,
     state::{SessionHandle, SessionState},
 };

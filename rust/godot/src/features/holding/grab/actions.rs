@@ -19,6 +19,7 @@ use crate::{
             mounted::{Holder, HolderChange},
         },
         sockets::{self, Occasion, Sockets},
+        state::HoldingState,
         travel::travelers::Trigger,
     },
     scene::{deferred, shift, tree, view},

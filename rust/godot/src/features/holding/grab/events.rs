@@ -6,7 +6,7 @@ use synced_protocol::id::NodeId;
 
 use super::{actions, grabs::Grabs, throw::Throw};
 use crate::{
-    features::holding::{attachments::holders, travel::travelers::Resumer},
+    features::holding::{attachments::holders, state::HoldingState, travel::travelers::Resumer},
     state::{SessionHandle, Shared},
 };
 

@@ -5,7 +5,10 @@ use synced_protocol::{id::NodeId, time::Micros};
 
 use super::{handle::GrabHandle, hold::Hold, holding_hand::HoldingHand};
 use crate::{
-    features::{holding::travel::travelers::Resumer, jumps::Jumps},
+    features::{
+        holding::{state::HoldingState, travel::travelers::Resumer},
+        jumps::Jumps,
+    },
     state::{NodeHandle, SessionState},
 };
 

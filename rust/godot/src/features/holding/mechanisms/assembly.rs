@@ -9,6 +9,7 @@ use crate::{
         hierarchy::self_and_ancestors,
         joints::{self, Anchor},
     },
+    features::holding::state::HoldingState,
     state::SessionState,
 };
 

@@ -5,7 +5,7 @@
 use synced_protocol::id::{NodeId, PlayerId};
 
 use super::parts::{claim, is_superseded, seat, unseat};
-use crate::state::SessionState;
+use crate::{features::holding::state::HoldingState, state::SessionState};
 
 #[derive(Debug, Default)]
 pub(super) struct CarriedParts {

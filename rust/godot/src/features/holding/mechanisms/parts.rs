@@ -7,7 +7,10 @@ use synced_protocol::{id::NodeId, simulation::SimulationClaim};
 use synced_transport::clock;
 
 use super::assembly::Assembly;
-use crate::{features::physics::scene::PhysicsScene, state::SessionState};
+use crate::{
+    features::{holding::state::HoldingState, physics::scene::PhysicsScene},
+    state::SessionState,
+};
 
 /// Leaves a part to this game's engine. A new binding undoes that.
 pub(super) fn seat(state: &mut SessionState, id: NodeId) {

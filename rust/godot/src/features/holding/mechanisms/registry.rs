@@ -13,9 +13,12 @@ use super::{
 };
 use crate::{
     engine::{error_log, joints, raw::tick_length},
-    features::holding::attachments::{
-        self,
-        mounted::{Holder, HolderChange},
+    features::holding::{
+        attachments::{
+            self,
+            mounted::{Holder, HolderChange},
+        },
+        state::HoldingState,
     },
     scene::report,
     state::{SessionHandle, SessionState},

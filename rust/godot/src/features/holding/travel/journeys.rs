@@ -13,6 +13,7 @@ use crate::{
     features::holding::{
         attach::{self, Caller, Target},
         attachments::holders,
+        state::HoldingState,
     },
     scene::{parts::SyncedParts, tree},
     state::{SessionHandle, SessionState},

@@ -16,7 +16,10 @@ use synced_transport::clock;
 use super::travelers::{Journey, Origin, Stage};
 use crate::{
     engine::hierarchy::{self, path_from_root, self_and_ancestors},
-    features::holding::attachments::{self, holders, whole},
+    features::holding::{
+        attachments::{self, holders, whole},
+        state::HoldingState,
+    },
     state::{OptimisticChange, Proposal, SessionHandle, SessionState},
 };
 

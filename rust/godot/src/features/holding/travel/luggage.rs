@@ -4,7 +4,10 @@ use synced_protocol::id::{NodeId, PlayerId};
 use synced_scene::SessionQueries;
 
 use super::{leaving, travelers::Stage};
-use crate::{features::holding::attachments::whole, state::SessionState};
+use crate::{
+    features::holding::{attachments::whole, state::HoldingState},
+    state::SessionState,
+};
 
 /// The attached nodes of the latest room change.
 #[derive(Debug, Default)]

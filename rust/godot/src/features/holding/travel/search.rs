@@ -15,6 +15,7 @@ use synced_scene::LifeEvent;
 use super::leaving;
 use crate::{
     engine::{background_load, hierarchy, level_list},
+    features::holding::state::HoldingState,
     scene::report,
     state::{SessionHandle, SessionState},
 };
